@@ -13,7 +13,7 @@ import click
 from msgspec.structs import replace
 
 from raftfleet.clock import SystemClock
-from raftfleet.errors import ExitCode, UsageError, nearest
+from raftfleet.errors import ExitCode, TaskError, UsageError, nearest
 
 from .options import shared_options
 from .output import output_options
@@ -38,9 +38,11 @@ def _seconds(_: click.Context, option: click.Parameter, value: str) -> float:
 
 
 def _kinds(_: click.Context, option: click.Parameter, value: str | None) -> tuple[str, ...]:
-    from raftfleet.drills.sequences import KINDS
+    from raftfleet.drills.sequences import KINDS, USUAL_KINDS
 
-    kinds = tuple(kind.strip() for kind in value.split(",")) if value else tuple(KINDS)
+    if value in {None, "", "all"}:
+        return tuple(KINDS) if value else USUAL_KINDS
+    kinds = tuple(dict.fromkeys(kind.strip() for kind in str(value).split(",")))
     for kind in kinds:
         if kind not in KINDS:
             close = nearest(kind, KINDS)
@@ -69,7 +71,7 @@ def _kinds(_: click.Context, option: click.Parameter, value: str | None) -> tupl
     "--kinds",
     metavar="KINDS",
     callback=_kinds,
-    help="Only these faults, with commas between, such as stop,kill,freeze.",
+    help="Only these faults, with commas between, such as stop,kill,freeze; or all, also those that put data at stake.",
 )
 @click.option("--seed", type=click.IntRange(min=0), help="Try the same again.")
 @click.option(
@@ -121,7 +123,8 @@ def command(
 
 def _begin(options: RunOptions, request: Request, seed: int | None) -> Path:
     from raftfleet.session import Session
-    from raftfleet.session.explore import Plan, begin_exploration, possible
+    from raftfleet.session.explorable import possible, settings_in_words
+    from raftfleet.session.explore import Plan, begin_exploration
     from raftfleet.session.messages import warn
     from raftfleet.session.series import begin_series
     from raftfleet.session.session import without_secrets
@@ -129,15 +132,16 @@ def _begin(options: RunOptions, request: Request, seed: int | None) -> Path:
     beyond_quorum = bool(request.words["--allow-quorum-loss"])
     kinds = request.words["--kinds"].split(",")
     with Session(dataclasses.replace(options, keep=False)) as session:
-        limits, lacking = possible(session, kinds, beyond_quorum=beyond_quorum)
+        limits, lacking = possible(session.control(), kinds, beyond_quorum=beyond_quorum)
+        settings = settings_in_words(session.control())
     for why in lacking:
-        warn(f"{why}, so that is not tried")
+        warn(why)
     words = ["raftfleet", *without_secrets(sys.argv[1:])]
     if seed is None:
         seed = random.randrange(10**6)  # noqa: S311 - no secret
         words += ["--seed", str(seed)]
     folder = begin_series(options.runs, request, SystemClock())
-    begin_exploration(folder, Plan(seed, limits, beyond_quorum, shlex.join(words)))
+    begin_exploration(folder, Plan(seed, limits, beyond_quorum, shlex.join(words), settings))
     return folder
 
 
@@ -148,6 +152,7 @@ def _explore(
     from raftfleet.session.ctrl_c import signals_as_ctrl_c
     from raftfleet.session.explore import Exploration, OutOfTime, Runs, read_plan
     from raftfleet.session.exports import write_series_junit
+    from raftfleet.session.messages import warn
     from raftfleet.session.shipped_drills import Step
 
     from .run_and_show import run_live, show_notices
@@ -174,6 +179,10 @@ def _explore(
         pass
     except KeyboardInterrupt:
         code = ExitCode.INTERRUPTED
+    except TaskError as error:
+        if not exploration.found:
+            raise
+        warn(f"{error.message}\nhint: {error.hint}")  # what was found remains the result
     finally:
         if output.junit is not None:
             write_series_junit(runs.series, output.junit)

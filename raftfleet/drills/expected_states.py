@@ -1,80 +1,144 @@
-"""The states that a sequence of steps should bring a cluster into, worked out before it runs.
+"""The states that a sequence of steps may bring a cluster into, and how likely each is, worked out before it runs.
 
-What a node holds follows from when it was there: a leader may have seen all writes itself, or have got some of them from
-others when it came back, and a node that is away may lack just those. Time is counted in steps, as writes never end.
+A state is what happens to a node, what that node has been through, and what its leader has: a leader may have seen
+all writes itself, or have got some from others when it came back, and a node that returns may lack just those. Nobody
+knows who takes over, or how soon, so the sequence is thought through for each case.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from string import ascii_uppercase
 from typing import TYPE_CHECKING
 
-from .sequences import DOWN, HARMLESS, KINDS
+from .sequences import DOWN, HARMLESS, KINDS, LEADER, Step
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
-    from .sequences import Step
+    from collections.abc import Sequence
 
 __all__ = ["expected_states"]
 
+_ELECTION = 5
+"""Seconds in which most clusters replace a leader."""
 
-def expected_states(sequence: Iterable[Step], nodes: int) -> frozenset[str]:
-    """Return the states of a cluster of so many nodes, in which A leads first, each in a few words."""
-    cluster = _Cluster(nodes)
-    found = set()
-    for step in sequence:
-        cluster.do(step)
-        found.add(cluster.state())
-    return frozenset(found)
+
+def expected_states(sequence: Sequence[Step], nodes: int) -> dict[str, float]:
+    """Return the states of a cluster of so many nodes, in which A leads first, each with its chance."""
+    clusters = [
+        _Cluster(nodes, successor, is_quick=is_quick)
+        for successor in range(max(nodes - 1, 1))
+        for is_quick in (False, True)
+    ]
+    found = Counter(state for cluster in clusters for state in cluster.go_through(sequence))
+    return {state: times / len(clusters) for state, times in found.items()}
 
 
 class _Cluster:
-    """Who leads, which faults there are, and since when each node has been there or away."""
+    """Who leads, which faults there are, and what each node has been through; time is counted in steps.
 
-    def __init__(self, size: int) -> None:
-        self._came = dict.fromkeys(ascii_uppercase[:size], 0)
-        self._left: dict[str, int] = {}
+    Of the nodes that are left, the one at the place ``successor`` takes over: at once if the leader is down
+    and the cluster ``is_quick``, else when that is waited for.
+    """
+
+    def __init__(self, size: int, successor: int, *, is_quick: bool) -> None:
+        self._successor = successor
+        self._is_quick = is_quick
+        self._nodes = ascii_uppercase[:size]
         self._faults: dict[str, str] = {}
+        self._left: dict[str, int] = {}
+        self._came = dict.fromkeys(self._nodes, 0)
+        self._was = dict.fromkeys(self._nodes, "")  # how it was away last
         self._forgotten: set[str] = set()  # the log no longer has what they missed
-        self._leader = "A"
+        self._missed: set[str] = set()  # they are cut off for long enough that others notice
+        self._leader = self._struck_leader = "A"
+        self._leads = "leads"
+        self._led = {"A"}
         self._now = 0
+        self._states: set[str] = set()
 
-    def do(self, step: Step) -> None:
-        """Do a step. Of the nodes that are left the first takes over, as any of them might."""
-        self._now += 1
-        if step.what in KINDS:
-            self._faults[step.node] = step.what
-            if step.what not in HARMLESS:
-                self._left[step.node] = self._now
-        elif step.what in {"start", "heal"}:
-            back = [step.node] if step.node else list(self._faults)
-            for node in back:
-                self._faults.pop(node, None)
-                self._forgotten.discard(node)
-                if self._left.pop(node, None):
-                    self._came[node] = self._now
-        elif step.what == "write":
-            self._forgotten |= self._left.keys()
-        there = [node for node in self._came if node not in self._left]
-        if self._leader not in there:
-            self._leader = there[0] if len(there) > len(self._came) // 2 else ""
+    def go_through(self, sequence: Sequence[Step]) -> set[str]:
+        """Return the states of a drill that does these steps, and heals at its end."""
+        for step in (*sequence, Step("heal")):
+            self._now += 1
+            self._do(step)
+            if self._is_quick and self._faults.get(self._leader) in DOWN:
+                self._elect()
+        return self._states
 
-    def state(self) -> str:
-        """Return the state, in which the names of nodes do not matter."""
-        return ", ".join(sorted(map(self._node, self._came)))
+    def _do(self, step: Step) -> None:
+        if step.what in KINDS and step.node == LEADER:
+            self._elect()
+            self._struck_leader = self._leader
+        node = self._struck_leader if step.node == LEADER else step.node
+        match step.what:
+            case "start" | "heal":
+                for name in [node] if node else list(self._faults):
+                    self._bring_back(name)
+            case "failover" if node == self._leader:
+                self._let_time_pass()
+            case "wait" if step.amount >= _ELECTION:
+                self._let_time_pass()
+            case "write":
+                self._elect()
+                self._forgotten |= self._left.keys()
+            case "replace":
+                self._strike(node, step.what)
+                self._elect()
+                self._bring_back(node)
+            case kind if kind in KINDS:
+                self._strike(node, kind)
 
-    def _node(self, node: str) -> str:
-        fault = self._faults.get(node, "")
-        words = [
-            "down" if fault in DOWN else "strained" if fault in HARMLESS else fault and "cut off"
-        ]
+    def _strike(self, node: str, kind: str) -> None:
+        role = "the leader" if node == self._leader else "a follower"
+        self._states.add(f"{kind}: {role}, {len(self._left)} away")
+        if kind not in HARMLESS:
+            self._note(node, "goes down" if kind in DOWN else "is cut off")
+            self._left[node] = self._now
+        self._faults[node] = kind
+
+    def _let_time_pass(self) -> None:
+        for node, kind in self._faults.items():
+            role = "the leader" if node == self._leader else "a follower"
+            self._states.add(f"{kind} lasts: {role}")
+        self._missed |= self._left.keys()
+        self._elect()
+
+    def _bring_back(self, node: str) -> None:
+        kind = self._faults.pop(node, "")
+        if node not in self._left:
+            return
+        how = "restarted" if kind in DOWN else "reconnected"
+        self._note(node, f"is {how}")
+        del self._left[node]
+        if kind not in DOWN and node not in self._missed:
+            return
+        self._came[node], self._was[node] = self._now, how
+        self._missed.discard(node)
+        self._forgotten.discard(node)
         if node == self._leader:
-            words.append("leads, with what it got from others" if self._came[node] else "leads")
-        elif self._leader and self._left.get(node, self._now) < self._came[self._leader]:
-            words.append("lacks what the leader got from others")
-        if node in self._left and self._came[node]:
-            words.append("again")
+            self._leads = f"leads on, {how}"
+
+    def _elect(self) -> None:
+        there = [node for node in self._nodes if node not in self._left]
+        if self._leader not in self._left or len(there) <= len(self._nodes) // 2:
+            return
+        self._leader = node = there[self._successor % len(there)]
+        self._leads = "leads again" if node in self._led else "took over"
+        self._leads += f", {self._was[node]}" if self._was[node] else ""
+        self._led.add(node)
+
+    def _note(self, node: str, happens: str) -> None:
+        """Take note of what happens to a node, with what it and its leader have been through."""
+        if node == self._leader:
+            self._states.add(f"the one that {self._leads} {happens}")
+            return
+        leader = "is away" if self._leader in self._left else self._leads
+        self._states.add(f"a follower {happens}; the leader {leader}")
+        if node in self._led:
+            self._states.add(f"the old leader {happens}")
+        if self._was[node]:
+            self._states.add(f"a follower that was {self._was[node]} {happens}")
         if node in self._forgotten:
-            words.append("needs a snapshot")
-        return " ".join(filter(None, words)) or "follows"
+            self._states.add(f"a follower that needs a snapshot {happens}")
+        if self._left.get(node, self._now) < self._came[self._leader]:
+            self._states.add(f"a follower {happens} and lacks what the leader missed, who {leader}")

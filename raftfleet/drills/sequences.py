@@ -1,7 +1,7 @@
-"""Sequences of steps that an exploration tries: made at random, shortened, written as playbooks.
+"""Sequences of steps that an exploration tries: which are allowed, how they are made and shortened.
 
 A sequence is plain data, and names its nodes by letters: A leads when it begins, so it does the same whoever
-leads a cluster.
+leads a cluster. Who takes over is not known before, so a step may also strike the `LEADER` of that moment.
 """
 
 from __future__ import annotations
@@ -9,26 +9,29 @@ from __future__ import annotations
 from string import ascii_uppercase
 from typing import TYPE_CHECKING, Any, Final
 
-import yaml
 from msgspec.structs import replace
 
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Sequence
     from random import Random
 
 __all__ = [
+    "BREAKING",
     "DOWN",
     "HARMLESS",
     "KINDS",
+    "LEADER",
     "MOST_NODES",
+    "USUAL_KINDS",
     "Limits",
     "Step",
     "in_words",
-    "playbook",
     "proposed",
     "shorter",
+    "struck_after",
+    "usual_seconds",
 ]
 
 KINDS: Final[dict[str, tuple[str, dict[str, Any]]]] = {
@@ -38,27 +41,40 @@ KINDS: Final[dict[str, tuple[str, dict[str, Any]]]] = {
     "cut off": ("raft_partition", {}),
     "deaf": ("raft_partition", {"direction": "in"}),
     "mute": ("raft_partition", {"direction": "out"}),
+    "lose store": ("raft_lose_store", {}),
     "slow link": ("raft_slow_link", {"delay": 0.1, "jitter": 0.05, "loss": 1}),
     "busy host": ("raft_cpu_load", {}),
     "wrong clock": ("raft_clock_jump", {}),
     "hanging disk": ("raft_disk", {}),
+    "slow disk": ("raft_disk", {"effect": "delay"}),
     "power": ("raft_power_off", {}),
+    "failing disk": ("raft_disk", {"effect": "error"}),
+    "full disk": ("raft_fill_disk", {}),
+    "replace": ("raft_member", {"state": "absent"}),
 }
-"""The kinds of faults, as those of the drill `mix`, with the task for each. They last until the node is started, or all is healed."""
+"""The kinds of faults, with the task for each. They last until the node is started or healed; `replace` ends by itself."""
 DOWN: Final = frozenset({"stop", "kill", "power"})
-HARMLESS: Final = frozenset({"slow link", "busy host", "wrong clock"})
+HARMLESS: Final = frozenset({"slow link", "slow disk", "busy host", "wrong clock"})
 """The quorum guard counts a node with one of these as there."""
+BREAKING: Final = frozenset({"failing disk", "full disk"})
+"""A node need not recover from these by itself, so it is restarted."""
+USUAL_KINDS: Final = tuple(kind for kind in KINDS if kind not in {*BREAKING, "replace"})
+"""Those that do not put a node's data at stake on purpose."""
+LEADER: Final = "leader"
 MOST_NODES = len(ascii_uppercase)
-_LONGEST = 12
+_LONGEST = 16
 _SHORTEST = 4
 _MOST_KINDS = 2
-_TRIES = 100
+_WAITS = (1, 2, 3, 5, 8)
+_DRILL_SECONDS = 20
+_WRITES_A_SECOND = 150
 
 
 class Step(Record, frozen=True, omit_defaults=True):
-    """One step: a fault, ``start``, ``heal``, ``wait`` or ``write``.
+    """One step: a fault, ``start``, ``heal``, ``wait``, ``write``, or ``failover``, which waits for that.
 
-    ``node`` is a letter, and ``amount`` how many seconds to wait or keys to write. Without a node all are healed.
+    ``node`` is a letter or `LEADER`, and ``amount`` how many seconds to wait, at most for a failover, or how many
+    keys to write. Without a node all are healed.
     """
 
     what: str
@@ -70,84 +86,116 @@ class Limits(Record, frozen=True):
     """What the sequences of an exploration may do.
 
     ``away`` is how many nodes may be missing at once, ``writes`` how many writes make the log forget what a node
-    that is down has missed; 0 if that is not known, or takes too many.
+    that is down has missed; 0 if that is not known, or takes too many. ``failover`` is for how many seconds one is
+    waited for: some leaders are never replaced, as when only their disk hangs.
     """
 
     nodes: int
     away: int
     faults: tuple[str, ...]
     writes: int = 0
+    failover: int = 60
 
-    def allow(self, sequence: Sequence[Step]) -> bool:
-        """Whether a sequence can be run: one fault at a time for a node, and never too many nodes away."""
-        for number, step in enumerate(sequence):
-            struck = _struck(sequence[:number])
-            missing = sum(fault not in HARMLESS for fault in struck.values())
-            slow = missing > (self.nodes - 1) // 2 or not DOWN.issuperset(struck.values())
-            if (step.what in KINDS and (step.node in struck or missing >= self.away)) or (
-                step.what == "write" and slow
-            ):
-                return False
-        return True
+    def allowed(self, steps: Iterable[Step]) -> tuple[Step, ...]:
+        """Return these steps without those that cannot be done where they stand, or would do nothing."""
+        kept: list[Step] = []
+        for step in steps:
+            if self.allow(kept, step):
+                kept.append(step)
+        return tuple(kept)
+
+    def allow(self, before: Sequence[Step], step: Step) -> bool:
+        """Whether a step makes sense after these: one fault at a time for a node, and never too many away."""
+        struck = struck_after(before)
+        missing = sum(fault not in HARMLESS for fault in struck.values())
+        has_majority = missing <= (self.nodes - 1) // 2
+        # A node that is only cut off or frozen may still seem to lead, and writes through it take long.
+        is_led = has_majority and DOWN.issuperset(struck.values())
+        match step.what:
+            case "start":
+                allowed = struck.get(step.node) in DOWN
+            case "heal":
+                allowed = step.node in struck if step.node else bool(struck)
+            case "wait":
+                allowed = bool(before) and before[-1].what != "wait"
+            case "failover":
+                is_away = step.node in struck and struck[step.node] not in {*HARMLESS, *BREAKING}
+                allowed = is_away and has_majority and before[-1].what == struck[step.node]
+                allowed = allowed and before[-1].node == step.node
+            case "write":
+                allowed = is_led and bool(struck) and before[-1].what != "write"
+            case "replace":
+                allowed = not struck and self.away > 0
+            case _:
+                # While the one that led is struck, any letter may mean it.
+                is_free = struck.keys().isdisjoint({step.node, LEADER})
+                allowed = is_free and missing < self.away and (step.node != LEADER or is_led)
+        return allowed
 
 
-def _struck(sequence: Sequence[Step]) -> dict[str, str]:
+def struck_after(sequence: Iterable[Step]) -> dict[str, str]:
     """Return the nodes that have a fault after these steps, and which."""
     struck: dict[str, str] = {}
     for step in sequence:
-        if step.what in KINDS:
+        if step.what in KINDS and step.what != "replace":
             struck[step.node] = step.what
-        elif step.what == "start" and struck.get(step.node) in DOWN:
-            del struck[step.node]
-        elif step.what == "heal" and step.node:
+        elif step.what in {"start", "heal"} and step.node:
             struck.pop(step.node, None)
         elif step.what == "heal":
             struck.clear()
     return struck
 
 
-# --- making them -------------------------------------------------------------------------------
+def usual_seconds(sequence: Iterable[Step]) -> float:
+    """Return about how long the drill of a sequence takes."""
+    seconds = {"wait": 1.0, "write": 1 / _WRITES_A_SECOND}
+    return _DRILL_SECONDS + sum(step.amount * seconds.get(step.what, 0) or 1 for step in sequence)
 
 
-def proposed(chance: Random, limits: Limits) -> tuple[Step, ...]:
-    """Return a random sequence."""
+def proposed(chance: Random, limits: Limits, beginning: Sequence[Step] = ()) -> tuple[Step, ...]:
+    """Return a random sequence, which may have a given beginning."""
     # Few kinds of faults at a time: with all of them, each two would rarely meet.
     kinds = chance.sample(limits.faults, min(chance.randint(1, _MOST_KINDS), len(limits.faults)))
     few = replace(limits, faults=tuple(kinds))
-    sequence: tuple[Step, ...] = ()
-    for _ in range(chance.randint(_SHORTEST, _LONGEST)):
-        sequence = _with_one_more(chance, few, sequence)
-    return sequence
-
-
-def _with_one_more(chance: Random, limits: Limits, sequence: tuple[Step, ...]) -> tuple[Step, ...]:
-    for _ in range(_TRIES):
-        longer = (*sequence, _step(chance, limits, sequence))
-        if limits.allow(longer):
-            return longer
-    return sequence
+    length = chance.randint(max(_SHORTEST, len(beginning)), _LONGEST)
+    sequence = list(beginning)
+    for _ in range(length * 10):
+        if len(sequence) == length:
+            break
+        step = _step(chance, few, sequence)
+        if few.allow(sequence, step):
+            sequence.append(step)
+    return tuple(sequence)
 
 
 def _step(chance: Random, limits: Limits, before: Sequence[Step]) -> Step:
-    """Return a step that makes sense after these: only what is down is started, for example."""
-    struck = _struck(before)
-    down = [node for node, fault in struck.items() if fault in DOWN]
-    kinds = ["fault", "fault", "fault"]
-    kinds += ["wait"] if struck and before[-1].what != "wait" else []
-    kinds += ["heal"] if len(struck) > len(down) else []
-    kinds += ["start", "start", "start"] if down else []
-    kinds += ["write"] if down and limits.writes else []
-    match chance.choice(kinds):
-        case "start":
-            return Step("start", chance.choice(down))
+    """Return a step that is likely to make sense after these."""
+    struck = struck_after(before)
+    # Until the first leader is struck, it is A.
+    has_moved = any(step.node == "A" and step.what not in HARMLESS for step in before)
+    may_lead = bool(before) and (has_moved or before[-1].node == "A")
+    weights = {
+        "fault": 4,
+        "end": 4 * bool(struck),
+        "heal all": len(struck) > 1,
+        "failover": 6 * may_lead,
+        "wait": bool(struck),
+        "write": bool(limits.writes),
+    }
+    match chance.choices(list(weights), list(weights.values()))[0]:
+        case "end":
+            node = chance.choice(list(struck))
+            return Step("start" if struck[node] in DOWN else "heal", node)
+        case "heal all":
+            return Step("heal")
+        case "failover":
+            return Step("failover", before[-1].node, limits.failover)
         case "wait":
-            return Step("wait", amount=chance.choice((1, 2, 3, 5, 8)))
-        case "heal":
-            some = [node for node in struck if node not in down]
-            return Step("heal", chance.choice(["", *some]) if len(struck) > 1 else "")
+            return Step("wait", amount=chance.choice(_WAITS))
         case "write":
             return Step("write", amount=limits.writes)
-    return Step(chance.choice(limits.faults), chance.choice(ascii_uppercase[: limits.nodes]))
+    nodes = [*ascii_uppercase[: limits.nodes], LEADER if has_moved else "A"]
+    return Step(chance.choice(limits.faults), chance.choice(nodes))
 
 
 def shorter(
@@ -157,14 +205,15 @@ def shorter(
 ) -> Iterator[tuple[Step, ...]]:
     """Yield shorter and shorter parts of a sequence that fails, each of which was seen to fail.
 
-    First large parts are taken away, then single steps, until none can be spared.
+    First large parts are taken away, then single steps, until none can be spared. With a fault goes the step
+    that ended it.
     """
     kept, size = tuple(sequence), max(len(sequence) // 2, 1)
     while True:
         at, before = 0, kept
         while at < len(kept):
-            rest = kept[:at] + kept[at + size :]
-            if rest and limits.allow(rest) and fails(rest):
+            rest = limits.allowed(kept[:at] + kept[at + size :])
+            if rest and fails(rest):
                 kept = rest
                 yield kept
             else:
@@ -174,68 +223,16 @@ def shorter(
         size = max(size // 2, 1)
 
 
-# --- showing and writing them ------------------------------------------------------------------
-
-
 def in_words(sequence: Sequence[Step]) -> str:
     """Return a sequence as one line."""
     return ", ".join(map(_in_words, sequence)) or "no fault"
 
 
 def _in_words(step: Step) -> str:
+    if step.what == "failover":
+        return "wait for failover"
     if step.amount:
         return f"{step.what} {step.amount}{' s' if step.what == 'wait' else ' times'}"
+    if step.node == LEADER:
+        return f"{step.what} {'the leader' if step.what in KINDS else 'it'}"
     return f"{step.what} {step.node}".rstrip()
-
-
-def playbook(sequence: Sequence[Step], drill: dict[str, Any], comments: Sequence[str] = ()) -> str:
-    """Return the playbook of a drill that does these steps; ``drill`` is what it declares."""
-    beyond_quorum = drill.get("allow_quorum_loss", False)
-    letters = sorted({step.node for step in sequence if step.node})
-    lines = [f"# {line}".rstrip() for text in comments for line in text.splitlines()]
-    lines += [
-        "- hosts: \"{{ raft_group | default('raft') }}\"",
-        "  gather_facts: false",
-        f"  drill: {_flow(drill)}",
-        "  tasks:" if sequence else "  tasks: []",
-    ]
-    if letters:
-        named = {
-            one: f"{{{{ raft.leaders_last[{-1 - ascii_uppercase.index(one)}] }}}}"
-            for one in letters
-        }
-        lines += [
-            f"    - set_fact: {_flow(named)}    # A leads as it begins",
-            "      run_once: true",
-        ]
-    leaderless = False
-    for step in sequence:
-        if leaderless and step.what in KINDS and not beyond_quorum:
-            lines.append("    - raft_wait: {for: leader}")  # the quorum guard asks it who votes
-            leaderless = False
-        lines += [f"    - {task}" for task in _tasks(step, beyond_quorum=beyond_quorum)]
-        leaderless = leaderless or (step.what in KINDS and step.what not in HARMLESS)
-    return "\n".join(lines) + "\n"
-
-
-def _tasks(step: Step, *, beyond_quorum: bool) -> Iterator[str]:
-    node = {"node": f"{{{{ {step.node} }}}}"}
-    match step.what:
-        case "start":
-            # Without a quorum it could not get ready.
-            yield f"raft_start: {_flow(node | ({'until': 'started'} if beyond_quorum else {}))}"
-        case "heal":
-            yield f"raft_heal: {_flow(node)}" if step.node else "raft_heal:"
-        case "wait":
-            yield f"pause: {_flow({'seconds': step.amount})}"
-        case "write":
-            yield "raft_wait: {for: leader}"
-            yield f"raft_write: {_flow({'count': step.amount, 'exceed_budget': True})}"
-        case fault:
-            module, arguments = KINDS[fault]
-            yield f"{module}: {_flow(node | arguments)}"
-
-
-def _flow(value: dict[str, Any]) -> str:
-    """Return a mapping as YAML on one line."""
-    return yaml.safe_dump(value, default_flow_style=True, sort_keys=False, width=10**6).strip()

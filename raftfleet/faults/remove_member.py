@@ -30,10 +30,13 @@ class RemoveMember:
         self.timeout = timeout
 
     def missing(self, control: Control) -> str:
-        """Return why the node could not be put back: that takes empty data, and a start."""
-        node, system = self.node, control.system
-        if not control.heals:
-            return ""
+        """Return why the node could not be put back, where a drill has to."""
+        return self.cannot_put_back(control, self.node) if control.heals else ""
+
+    @staticmethod
+    def cannot_put_back(control: Control, node: str) -> str:
+        """Return why a node could not be put back: that takes empty data, and a start."""
+        system = control.system
         if system.deploy is None:
             return (
                 f"nothing could start {node} again: the adapter of {system.name} has no part deploy"

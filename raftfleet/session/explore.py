@@ -8,10 +8,7 @@ made again, with the lines as answers as long as there are any.
 from __future__ import annotations
 
 import math
-from collections import Counter
-from pathlib import Path
 from random import Random
-from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 import msgspec
@@ -20,32 +17,23 @@ import yaml
 from raftfleet import __version__
 from raftfleet.checks import Severity, Verdict
 from raftfleet.drills.expected_states import expected_states
-from raftfleet.drills.sequences import (
-    KINDS,
-    MOST_NODES,
-    Limits,
-    Step,
-    in_words,
-    playbook,
-    proposed,
-    shorter,
-)
+from raftfleet.drills.sequence_playbook import playbook
+from raftfleet.drills.sequences import Limits, Step, proposed, shorter, usual_seconds
 from raftfleet.drills.states_seen import states_seen
 from raftfleet.errors import ExitCode, TaskError, UsageError
 from raftfleet.journal import write_file
 from raftfleet.record import Record
 from raftfleet.shipped import shipped
 
-from .rights import by_reason
 from .series import make_one_more, read_series
-from .shipped_drills import Step as PlaybookStep
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
+    from pathlib import Path
 
     from raftfleet.checks.series import Series, SeriesRun
 
-    from .session import RunResult, Session
+    from .session import RunResult
 
 __all__ = [
     "Exploration",
@@ -55,7 +43,6 @@ __all__ = [
     "Runs",
     "Tried",
     "begin_exploration",
-    "possible",
     "read_plan",
 ]
 
@@ -67,20 +54,19 @@ _LAST_RUNS = 5
 _MOST_TRIES = 10
 _ATTEMPTS = 2
 """How often a run is begun: before its drill it heals what the one before may have left."""
-_MOST_WRITES = 2000
-"""More would take minutes."""
-_PROPOSALS = 100
+_PROPOSALS = 300
 _MISSED = 0.1
 """How likely it may be that a shorter sequence fails and is taken for one that does not."""
 
 
 class Plan(msgspec.Struct, frozen=True):
-    """What an exploration was begun with; ``command`` repeats it."""
+    """What an exploration was begun with; ``command`` repeats it, ``settings`` are those of the cluster."""
 
     seed: int
     limits: Limits
     beyond_quorum: bool
     command: str
+    settings: str = ""
 
 
 class Tried(msgspec.Struct, frozen=True):
@@ -109,6 +95,10 @@ class OutOfTime(Exception):  # noqa: N818 - it is no error
     """The time that was given is over."""
 
 
+class _LastingError(Exception):
+    """A check is violated without any fault."""
+
+
 class Watcher(Protocol):
     """Is told what happens."""
 
@@ -119,35 +109,6 @@ class Watcher(Protocol):
     def found(self, found: Found) -> None:
         """Take note of a sequence that fails, and of each shorter one."""
         ...
-
-
-def possible(
-    session: Session, kinds: Sequence[str], *, beyond_quorum: bool
-) -> tuple[Limits, list[str]]:
-    """Return what sequences of these kinds may do to a cluster, and why its hosts cannot have some."""
-    with TemporaryDirectory() as folder:
-        file = Path(folder, "all.yml")
-        file.write_text(playbook([Step(what, "A") for what in kinds], _drill_of_mix()))
-        playbooks = [one for _, one in session.prepare([PlaybookStep(file)])]
-    lacks = session.faults_lacking(playbooks)
-    missing = {f"raft_{kind.replace('-', '_')}" for kind, _ in lacks}
-    faults = tuple(kind for kind in kinds if KINDS[kind][0] not in missing)
-    if not faults:
-        raise UsageError(
-            "these hosts can have none of the faults", hint="\n".join(by_reason(lacks))
-        )
-    view = session.control().look()
-    nodes = len(view.nodes)
-    if nodes > MOST_NODES:
-        raise UsageError(f"{nodes} nodes are too many to explore", hint=f"{MOST_NODES} at most")
-    writes = view.log_keeps * 13 // 10
-    limits = Limits(
-        nodes=nodes,
-        away=nodes if beyond_quorum else (nodes - 1) // 2,
-        faults=faults,
-        writes=writes if writes <= _MOST_WRITES else 0,
-    )
-    return limits, by_reason(lacks)
 
 
 def begin_exploration(folder: Path, plan: Plan) -> None:
@@ -215,8 +176,9 @@ class Exploration:
         watcher: Watcher,
         time_is_up: Callable[[], bool],
     ) -> None:
-        self.found: dict[str, Found] = {}
-        """By the check that they violate."""
+        self.found: dict[int, Found] = {}
+        """By the numbers of their files."""
+        self._explained: set[str] = set()  # one defect often violates several checks
         self.states: set[str] = set()
         self.tried: list[Tried] = []
         self._folder = folder
@@ -250,18 +212,26 @@ class Exploration:
 
     def go_on(self) -> Found:
         """Return the next sequence that fails, as short as it can be; raise `OutOfTime` before that."""
-        chance = Random(self._plan.seed)  # noqa: S311 - no secret
-        expected: Counter[str] = Counter()
+        expected: dict[str, float] = {}
+        number = 0
         while True:
-            sequence = _most_promising(chance, self._plan.limits, expected)
-            expected.update(expected_states(sequence, self._plan.limits.nodes))
+            number += 1
+            sequence = self._next(number, expected)
+            for state, likely in expected_states(sequence, self._plan.limits.nodes).items():
+                expected[state] = expected.get(state, 0) + likely
             tried = self._try(sequence)
             self.states |= tried.states
-            new = next((check for check in tried.violated if check not in self.found), None)
-            if new is not None:
-                found = self._narrow_down(tried, new)
+            new = [check for check in tried.violated if check not in self._explained]
+            if new:
+                found = self._narrow_down(sorted(new, key=_gravest_first))
                 if self._is_new:
                     return found
+
+    def _next(self, number: int, expected: Mapping[str, float]) -> tuple[Step, ...]:
+        if len(self.tried) < len(self._known):
+            return self._known[len(self.tried)].sequence  # choosing takes long, 1,000 times
+        chance = Random(f"{self._plan.seed} {number}")  # noqa: S311 - no secret
+        return _most_promising(chance, self._plan.limits, expected)
 
     # --- running a sequence --------------------------------------------------------------------
 
@@ -290,34 +260,65 @@ class Exploration:
 
     # --- what to do with one that fails --------------------------------------------------------
 
-    def _narrow_down(self, first: Tried, check: str) -> Found:
-        """Return the shortest part of a sequence that was seen to violate the same check."""
-        found = self._keep(first.sequence, check)
-        if check in self._try(()).violated:
-            if not self._is_new:
-                return found
-            raise TaskError(
-                f"{check} is violated without any fault, too: the cluster was so before, or this did it: "
-                f"{in_words(first.sequence)}",
-                hint=f"{found.file} repeats that on a cluster with new data",
-            )
-        found = self._repeat(found, _FIRST_RUNS)
+    def _narrow_down(self, checks: Sequence[str]) -> Found:
+        """Return the shortest part of the last sequence that was seen to violate the first of these checks.
+
+        Damage may last, as a store that differs from the others. What is violated without any fault then says
+        nothing of a shorter sequence, so another check takes its place.
+        """
+        number = len(self.found) + 1
+        *before, first = (one.sequence for one in self.tried[-2:])
+        found = self._keep(number, first, checks[0])
+        lasting = self._try(()).violated
+        self._explained.update(checks, lasting)
+        check = next((one for one in checks if one not in lasting), None)
+        if check is None:
+            return self._not_shortened(found)
+        self._keep(number, first, check)
+        try:
+            if not self._violates(first, check) and any(before):
+                both = self._plan.limits.allowed((*before[0], Step("heal"), *first))
+                first = both if self._violates_alone(both, check) else first
+            self._shorten(number, first, check)
+        except _LastingError:
+            return self._not_shortened(self.found[number])
+        return self._repeat(number, self.found[number], _LAST_RUNS)
+
+    def _shorten(self, number: int, whole: tuple[Step, ...], check: str) -> None:
+        found = self._repeat(number, self._keep(number, whole, check), _FIRST_RUNS)
         tries = _tries_needed(found.failed / found.runs)
 
         def fails(sequence: tuple[Step, ...]) -> bool:
-            failed, runs = self._counted(sequence, check)
-            return failed > 0 or any(
-                check in self._try(sequence).violated for _ in range(tries - runs)
-            )
+            _, runs = self._counted(sequence, check)
+            seen = any(self._violates(sequence, check) for _ in range(tries - runs))
+            return seen and any(self._violates_alone(sequence, check) for _ in range(tries))
 
-        for sequence in shorter(first.sequence, self._plan.limits, fails):
-            found = self._keep(sequence, check)
-        return self._repeat(found, _LAST_RUNS)
+        for sequence in shorter(whole, self._plan.limits, fails):
+            self._keep(number, sequence, check)
 
-    def _repeat(self, found: Found, runs: int) -> Found:
+    def _violates(self, sequence: tuple[Step, ...], check: str) -> bool:
+        return check in self._try(sequence).violated
+
+    def _violates_alone(self, sequence: tuple[Step, ...], check: str) -> bool:
+        """Whether it does after a run without faults, and so not by what another sequence left."""
+        if self._violates((), check):
+            raise _LastingError
+        return self._violates(sequence, check)
+
+    def _not_shortened(self, found: Found) -> Found:
+        """Raise `TaskError` for damage that lasts; an exploration that is continued goes on instead."""
+        if not self._is_new:
+            return found
+        raise TaskError(
+            f"{found.check} is violated without any fault, too, so no shorter sequence can be told: the "
+            "damage lasts, or the cluster was so before",
+            hint=f"{found.file} repeats it on a cluster with new data",
+        )
+
+    def _repeat(self, number: int, found: Found, runs: int) -> Found:
         while found.runs < runs:
             self._try(found.sequence)
-            found = self._keep(found.sequence, found.check)
+            found = self._keep(number, found.sequence, found.check)
         return found
 
     def _counted(self, sequence: tuple[Step, ...], check: str) -> tuple[int, int]:
@@ -325,15 +326,15 @@ class Exploration:
         runs = [check in one.violated for one in self.tried if one.sequence == sequence]
         return sum(runs), len(runs)
 
-    def _keep(self, sequence: tuple[Step, ...], check: str) -> Found:
+    def _keep(self, number: int, sequence: tuple[Step, ...], check: str) -> Found:
         """Write the playbook of a sequence that was seen to fail."""
-        number = list(self.found).index(check) + 1 if check in self.found else len(self.found) + 1
         failed, runs = self._counted(sequence, check)
         last = [one for one in self.tried if one.sequence == sequence and check in one.violated][-1]
         file = self._folder / f"found-{number}.yml"
         comments = (
             f"{check}: {last.violated[check]}",
             f"Failed in {failed} of {runs} runs on {last.cluster}, the last of them {last.run}.",
+            self._plan.settings,
             f"Found by raftfleet {__version__}: {self._plan.command}",
         )
         evidence = {"strikes": 1, "acknowledged_writes": 10}  # it has to write, whatever it expects
@@ -341,26 +342,39 @@ class Exploration:
         text = playbook(sequence, drill, comments)
         write_file(file, text.encode(), mode=0o644)
         found = Found(check, last.violated[check], sequence, file, failed, runs)
-        before = self.found.get(check)
-        self.found[check] = found
-        if self._is_new and (before is None or before.sequence != sequence):
+        before = self.found.get(number)
+        self.found[number] = found
+        if self._is_new and (not before or (before.check, before.sequence) != (check, sequence)):
             self._watcher.found(found)
         return found
 
 
 def _most_promising(
-    chance: Random, limits: Limits, expected: Mapping[str, int]
+    chance: Random, limits: Limits, expected: Mapping[str, float]
 ) -> tuple[Step, ...]:
-    """Return the one of many sequences that should bring the cluster into most states that no other did.
+    """Return a sequence that should bring the cluster into many states that no other did, for its time.
 
-    ``expected`` counts how many sequences should have brought it into each. Once all are known, rare ones count.
+    ``expected`` says how many sequences should have brought it into each. Once all are known, rare ones count.
+    The best so far gets another end, again and again.
     """
 
-    def promise(sequence: tuple[Step, ...]) -> tuple[int, float]:
-        times = [expected.get(one, 0) for one in expected_states(sequence, limits.nodes)]
-        return times.count(0), sum(1 / (1 + time) for time in times)
+    def promise(sequence: tuple[Step, ...]) -> float:
+        states = expected_states(sequence, limits.nodes).items()
+        news = sum(likely / (1 + expected.get(state, 0)) ** 2 for state, likely in states)
+        return news / usual_seconds(sequence)
 
-    return max((proposed(chance, limits) for _ in range(_PROPOSALS)), key=promise)
+    best: tuple[Step, ...] = ()
+    most = 0.0
+    for _ in range(_PROPOSALS):
+        other = proposed(chance, limits, best[: chance.randint(0, len(best))])
+        if (promised := promise(other)) > most:
+            best, most = other, promised
+    return best
+
+
+def _gravest_first(check: str) -> tuple[bool, bool]:
+    """Lost writes say most in a report, and a line of a log least."""
+    return check != "writes-survive", check == "logs-clean"
 
 
 def _what_came_of(sequence: tuple[Step, ...], run: SeriesRun, states: frozenset[str]) -> Tried:

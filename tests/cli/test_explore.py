@@ -48,7 +48,9 @@ def words(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[str]:
     inventory = tmp_path / "hosts.yml"
     inventory.write_text("all: {children: {raft: {hosts: {n1: {}, n2: {}, n3: {}}}}}")
     limits = Limits(3, 1, ("stop", "freeze"), 500)
-    monkeypatch.setattr("raftfleet.session.explore.possible", lambda *_, **__: (limits, []))
+    monkeypatch.setattr("raftfleet.session.Session.control", lambda _: None)
+    monkeypatch.setattr("raftfleet.session.explorable.possible", lambda *_, **__: (limits, []))
+    monkeypatch.setattr("raftfleet.session.explorable.settings_in_words", lambda _: "3 nodes")
     return ["explore", "--for", "1h", "-i", str(inventory)]
 
 

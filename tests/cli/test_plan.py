@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.cli import run
-from raftfleet.drills.sequences import KINDS, Limits, in_words, playbook, proposed
+from raftfleet.drills.sequence_playbook import playbook
+from raftfleet.drills.sequences import KINDS, Limits, in_words, proposed
 from raftfleet.report.text import cells
 from raftfleet.session import Session
 from raftfleet.session.shipped_drills import FULL, drills
@@ -347,7 +348,8 @@ def test_an_old_seed_with_its_kinds_repeats_its_mix(
 
 
 def test_the_quorum_guard_lets_the_sequences_of_an_exploration_pass(hosts: Path) -> None:
-    chance, limits = Random(1), Limits(3, 1, tuple(KINDS), 500)
+    kinds = tuple(kind for kind in KINDS if kind not in {"lose store", "replace"})
+    chance, limits = Random(1), Limits(3, 1, kinds, 500)
     for number in range(12):
         sequence = proposed(chance, limits)
         file = hosts.with_name(f"{number}.yml")

@@ -1,43 +1,59 @@
-"""What a sequence should do to a cluster is known before it runs."""
+"""What a sequence may do to a cluster is known before it runs, and how likely that is."""
 
 from __future__ import annotations
 
 from raftfleet.drills.expected_states import expected_states
-from raftfleet.drills.sequences import Step
+from raftfleet.drills.sequences import LEADER, Step
 
 
-def last_state(*steps: tuple[str, str]) -> str:
-    sequence = [Step(what, node) for what, node in steps]
-    (state,) = expected_states(sequence, 3) - expected_states(sequence[:-1], 3)
-    return state
+def states(*steps: tuple[str, str], nodes: int = 3) -> dict[str, float]:
+    return expected_states([Step(what, node) for what, node in steps], nodes)
 
 
-def test_names_of_nodes_do_not_matter() -> None:
-    assert last_state(("stop", "B")) == last_state(("kill", "C")) == "down, follows, leads"
-    assert last_state(("freeze", "B")) == "cut off, follows, leads"
-    assert last_state(("slow link", "A")) == "follows, follows, strained leads"
+def chance_of(words: str, found: dict[str, float]) -> float:
+    return sum(likely for state, likely in found.items() if words in state)
 
 
-def test_without_a_majority_nobody_leads() -> None:
-    assert last_state(("stop", "A"), ("stop", "B")) == "down, down, follows"
+def test_names_of_followers_do_not_matter() -> None:
+    assert states(("stop", "B")) == states(("stop", "C")) != states(("stop", "A"))
 
 
-def test_what_a_leader_got_from_others_may_be_lacking_elsewhere() -> None:
-    """C is away, B is back after C left, and then B leads."""
-    steps = (("stop", "C"), ("stop", "B"), ("start", "B"), ("stop", "A"), ("start", "A"))
-    assert last_state(*steps) == (
-        "down lacks what the leader got from others, follows, leads, with what it got from others"
+def test_a_leader_that_is_back_at_once_may_lead_on() -> None:
+    assert (
+        states(("kill", "A"), ("start", "A"), ("freeze", "A"))[
+            "the one that leads on, restarted is cut off"
+        ]
+        == 0.5
     )
-    assert "lacks" not in last_state(("stop", "B"), ("start", "B"), ("stop", "A"), ("stop", "C"))
+    waited = states(("kill", "A"), ("failover", "A"), ("start", "A"), ("freeze", "A"))
+    assert chance_of("leads on", waited) == 0
 
 
-def test_a_node_that_was_just_back_goes_again() -> None:
-    assert last_state(("stop", "B"), ("start", "B"), ("kill", "B")) == "down again, follows, leads"
+def test_without_a_majority_nobody_takes_over() -> None:
+    found = states(("stop", "B"), ("stop", "A"), ("failover", "A"), ("start", "B"))
+    assert found["a follower is restarted; the leader is away"] == 1
 
 
-def test_a_node_needs_a_snapshot_until_it_is_back() -> None:
-    written = (("stop", "B"), ("write", ""))
-    assert last_state(*written) == "down needs a snapshot, follows, leads"
-    assert expected_states([Step(*one) for one in (*written, ("start", "B"))], 3) >= {
-        "follows, follows, leads"
-    }
+def test_what_a_leader_missed_may_be_lacking_elsewhere() -> None:
+    """E is away, B is back after E left, and then B is one of three that may take over."""
+    steps = (("stop", "E"), ("stop", "B"), ("start", "B"), ("stop", "A"), ("failover", "A"))
+    assert 0 < chance_of("lacks what", states(*steps, ("start", "E"), nodes=5)) <= 1
+    assert chance_of("lacks what", states(*steps[1:], ("stop", "E"), nodes=5)) == 0
+
+
+def test_the_leader_of_the_moment_is_struck_whoever_it_is() -> None:
+    moved = (("stop", "A"), ("failover", "A"), ("start", "A"))
+    assert states(*moved, ("freeze", LEADER))["the one that took over is cut off"] == 1
+    assert states(*moved, ("freeze", "B"))["the one that took over is cut off"] == 0.5
+
+
+def test_a_node_that_is_cut_off_for_a_moment_is_not_missed() -> None:
+    again = [Step("heal", "B"), Step("stop", "B")]
+    brief = expected_states([Step("freeze", "B"), *again], 3)
+    long = expected_states([Step("freeze", "B"), Step("wait", amount=8), *again], 3)
+    assert "a follower that was reconnected goes down" in long.keys() - brief.keys()
+
+
+def test_a_node_needs_a_snapshot_after_many_writes() -> None:
+    assert chance_of("needs a snapshot", states(("stop", "B"), ("write", ""))) == 1
+    assert chance_of("needs a snapshot", states(("stop", "B"))) == 0

@@ -6,11 +6,10 @@ from random import Random
 from string import ascii_uppercase
 from typing import TYPE_CHECKING
 
-import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from raftfleet.drills.sequences import KINDS, Limits, Step, in_words, playbook, proposed, shorter
+from raftfleet.drills.sequences import KINDS, LEADER, Limits, Step, in_words, proposed, shorter
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -37,9 +36,9 @@ def test_a_guarded_sequence_leaves_a_majority(seed: int, nodes: int) -> None:
         assert sequence
         down: set[str] = set()
         for step in sequence:
-            assert step.node in {"", *ascii_uppercase[:nodes]}
+            assert step.node in {"", LEADER, *ascii_uppercase[:nodes]}
             if step.what in {"stop", "kill", "power", "freeze", "cut off"}:
-                assert step.node not in down
+                assert down.isdisjoint({step.node, LEADER}), "the leader may be any letter"
                 down.add(step.node)
                 assert len(down) <= (nodes - 1) // 2, in_words(sequence)
             elif step.what == "heal":
@@ -51,9 +50,25 @@ def test_a_guarded_sequence_leaves_a_majority(seed: int, nodes: int) -> None:
 def test_several_nodes_are_down_at_once_where_that_is_allowed() -> None:
     within = limits(3, 3)
     stops = (Step("stop", "A"), Step("kill", "B"), Step("stop", "C"))
-    assert within.allow(stops)
-    assert not limits(3, 1).allow(stops)
-    assert any(not limits(3, 1).allow(one) for one in made(1, within, 20))
+    assert within.allowed(stops) == stops
+    assert limits(3, 1).allowed(stops) == stops[:1]
+    assert any(limits(3, 1).allowed(one) != one for one in made(1, within, 20))
+
+
+def test_steps_that_would_do_nothing_or_wait_in_vain_are_left_out() -> None:
+    within, stop = limits(3, 3), Step("stop", "A")
+    assert within.allowed([Step("start", "A"), Step("heal"), Step("failover", "A")]) == ()
+    assert within.allowed([stop, Step("failover", "B")]) == (stop,)
+    alone = (stop, Step("kill", "B"))
+    for step in (Step("failover", "B"), Step("write", amount=5), Step("kill", LEADER)):
+        assert within.allowed([*alone, step]) == alone
+
+
+def test_a_beginning_is_kept() -> None:
+    beginning = (Step("stop", "A"), Step("failover", "A", 5))
+    ends = {proposed(Random(seed), limits(3, 1), beginning) for seed in range(10)}
+    assert len(ends) == 10
+    assert {sequence[:2] for sequence in ends} == {beginning}
 
 
 def test_faults_that_overlap_end_one_by_one_or_together() -> None:
@@ -86,33 +101,4 @@ def test_what_is_left_fails_and_no_step_of_it_can_be_spared(seed: int, data: st.
     assert last == sequence or last in tried
     assert contains(last, needed)
     for place in range(len(last)):
-        rest = last[:place] + last[place + 1 :]
-        assert not (rest and within.allow(rest) and contains(rest, needed))
-
-
-def test_a_playbook_says_what_is_done_in_a_line_for_each_step() -> None:
-    stopped = (Step("stop", "B"), Step("wait", amount=3))
-    sequence = (*stopped, Step("cut off", "A"), Step("heal", "A"), Step("heal"))
-    text = playbook(sequence, {"id": "found-1", "expects": ["writes-survive"]}, ["two\nlines"])
-    assert text.startswith("# two\n# lines\n- hosts:")
-    (play,) = yaml.safe_load(text)
-    assert play["drill"] == {"id": "found-1", "expects": ["writes-survive"]}
-    assert play["tasks"][1:] == [
-        {"raft_stop": {"node": "{{ B }}"}},
-        {"pause": {"seconds": 3}},
-        {"raft_wait": {"for": "leader"}},
-        {"raft_partition": {"node": "{{ A }}"}},
-        {"raft_heal": {"node": "{{ A }}"}},
-        {"raft_heal": None},
-    ]
-
-
-def test_after_a_leader_was_struck_the_next_fault_waits_for_another() -> None:
-    """While nobody leads, the quorum guard may not know who votes, and would refuse it."""
-    sequence = (Step("kill", "A"), Step("freeze", "B"), Step("start", "A"), Step("kill", "C"))
-    (play,) = yaml.safe_load(playbook(sequence, {"id": "found-1"}))
-    modules = [next(iter(task)) for task in play["tasks"][1:]]
-    waits = ["raft_kill", "raft_wait", "raft_pause", "raft_start", "raft_wait", "raft_kill"]
-    assert modules == waits
-    (play,) = yaml.safe_load(playbook(sequence, {"id": "found-1", "allow_quorum_loss": True}))
-    assert "raft_wait" not in [next(iter(task)) for task in play["tasks"]]
+        assert not contains(within.allowed(last[:place] + last[place + 1 :]), needed)

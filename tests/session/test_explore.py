@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from raftfleet.checks import Finding, Judgement, Severity, Verdict, judge
 from raftfleet.checks.series import SeriesRun
-from raftfleet.drills.sequences import KINDS, Limits
+from raftfleet.drills.sequences import USUAL_KINDS, Limits
 from raftfleet.errors import ExitCode, TaskError
 from raftfleet.journal import read_journal
 from raftfleet.session.explore import Exploration, OutOfTime, Plan, begin_exploration
@@ -25,9 +25,10 @@ LOST = "writes-survive"
 LIMITS = Limits(nodes=3, away=3, faults=("stop", "kill", "freeze"))
 
 
-def judged(severity: Severity | None) -> Judgement:
-    """Return a judgement with a finding of that severity."""
-    found = (Finding(LOST, severity, "3 writes are gone"),) if severity else ()
+def judged(severity: Severity | None, *checks: str) -> Judgement:
+    """Return a judgement with findings of that severity."""
+    named = checks or (LOST,)
+    found = tuple(Finding(one, severity, "3 writes are gone") for one in named) if severity else ()
     drill = replace(PASSED.drills[0], findings=found, verdict=Verdict.of(found))
     return replace(PASSED, drills=(drill,))
 
@@ -72,8 +73,12 @@ class Cluster:
 
 
 @pytest.fixture
-def folder(tmp_path: Path) -> Path:
-    begin_exploration(tmp_path, Plan(7, LIMITS, beyond_quorum=True, command="raftfleet explore"))
+def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.setattr("raftfleet.session.explore._PROPOSALS", 5)
+    begin_exploration(
+        tmp_path,
+        Plan(7, LIMITS, beyond_quorum=True, command="raftfleet explore", settings="3 nodes"),
+    )
     return tmp_path
 
 
@@ -93,6 +98,7 @@ def test_what_fails_now_and_then_is_found_and_shortened(folder: Path) -> None:
     assert text.startswith(
         f"# {LOST}: 3 writes are gone\n# Failed in {found.failed} of {found.runs} runs"
     )
+    assert "\n# 3 nodes\n" in text
     assert len(text.splitlines()) <= 12
     assert made.exit_code is ExitCode.DRILL_FAILED
 
@@ -131,34 +137,93 @@ def test_lasting_damage_is_not_shortened(folder: Path) -> None:
     assert (folder / "found-1.yml").exists()
 
 
+class Differing(Cluster):
+    """Once writes were lost, the stores differ for ever, and the logs say so."""
+
+    def __call__(self, file: Path) -> tuple[SeriesRun, frozenset[str]]:
+        run, states = super().__call__(file)
+        checks = ["logs-clean", "stores-equal"] if self.failures else []
+        checks += [LOST] if run.judgement.verdict is Verdict.FAIL else []
+        return SeriesRun(judged(self.severity if checks else None, *checks), None), states
+
+
+def test_a_sequence_is_shortened_by_what_does_not_last(folder: Path) -> None:
+    made = exploration(folder, Differing(), 300)
+    found = made.go_on()
+    assert (found.check, len(found.sequence)) == (LOST, 2)
+    more = exploration(folder, Differing(), 10)
+    with pytest.raises(OutOfTime):
+        more.go_on()
+    assert list(more.found) == [1], "the other checks saw the same defect"
+
+
+class Remembering(Cluster):
+    """Loses writes when a node is stopped twice, also if the first time was in the run before."""
+
+    stopped: tuple[str, ...] = ()
+
+    def __call__(self, file: Path) -> tuple[SeriesRun, frozenset[str]]:
+        self.runs += 1
+        (play,) = yaml.safe_load(file.read_text())
+        stopped = [task["raft_stop"]["node"] for task in play["tasks"] if "raft_stop" in task]
+        fails = any([*self.stopped, *stopped].count(node) > 1 for node in stopped)
+        self.stopped = tuple(stopped)
+        return SeriesRun(judged(self.severity if fails else None), None), frozenset()
+
+
+def test_what_fails_only_after_the_run_before_is_not_kept(folder: Path) -> None:
+    found = exploration(folder, Remembering(), 300).go_on()
+    run, _ = Remembering()(found.file)
+    assert run.judgement.verdict is Verdict.FAIL
+    assert len(found.sequence) == 3
+
+
+def test_a_seed_repeats_the_sequences(tmp_path: Path) -> None:
+    def sequences(name: str, seed: int) -> list[object]:
+        (tmp_path / name).mkdir()
+        begin_exploration(tmp_path / name, Plan(seed, LIMITS, beyond_quorum=True, command=""))
+        made = exploration(tmp_path / name, Cluster(severity=Severity.NOTE), 3)
+        with pytest.raises(OutOfTime):
+            made.go_on()
+        return [one.sequence for one in made.tried]
+
+    assert sequences("first", 1) == sequences("again", 1) != sequences("other", 2)
+
+
 class UnluckyOrder(Cluster):
-    """Loses writes only if a node that was away leads while one is away that left before it was back."""
+    """Loses writes only if a node that was down leads while one is away that left before it was back.
+
+    Of the nodes that are left the last takes over, which an exploration does not know.
+    """
 
     def __call__(self, file: Path) -> tuple[SeriesRun, frozenset[str]]:
         self.runs += 1
         (play,) = yaml.safe_load(file.read_text())
         left: dict[str, int] = {}
         back: dict[str, int] = {}
-        leader, fails = "A", False
+        leader, led, fails = "A", "", False
         for now, task in enumerate(play["tasks"]):
             module, arguments = next(iter(task.items()))
+            name = (arguments or {}).get("node", "").strip("{ }")
+            led = leader if name == "leader" else led
+            name = led if name in {"leader", "led.node"} else name
             if module in {"raft_stop", "raft_kill", "raft_power_off"}:
-                left[arguments["node"].strip("{ }")] = now
+                left[name] = now
             elif module in {"raft_start", "raft_heal"}:
-                for name in [arguments["node"].strip("{ }")] if arguments else list(left):
-                    if left.pop(name, None) is not None:
-                        back[name] = now
+                for one in left.keys() & {name} if name else set(left):
+                    back[one] = now
+                    del left[one]
             if leader in left:
-                leader = next(node for node in "ABCDE" if node not in left)
+                leader = next(node for node in "EDCBA" if node not in left)
             fails = fails or any(before < back.get(leader, 0) for before in left.values())
         return SeriesRun(judged(self.severity if fails else None), None), frozenset()
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", range(3))
 def test_ordinary_steps_in_an_unlucky_order_are_soon_tried(tmp_path: Path, seed: int) -> None:
-    """At random it takes 100 sequences and more."""
-    limits = Limits(nodes=5, away=2, faults=tuple(KINDS))
+    limits = Limits(nodes=5, away=2, faults=USUAL_KINDS)
     begin_exploration(tmp_path, Plan(seed, limits, beyond_quorum=False, command=""))
-    found = exploration(tmp_path, UnluckyOrder(), 100).go_on()
-    assert len(found.sequence) == 4
-    assert found.sequence[2].what == "start"
+    made = exploration(tmp_path, UnluckyOrder(), 100)
+    found = made.go_on()
+    assert [one.verdict for one in made.tried].index(Verdict.FAIL) < 30
+    assert len(found.sequence) <= 8

@@ -1,0 +1,85 @@
+"""A sequence of steps as a playbook that people can read and run."""
+
+from __future__ import annotations
+
+from string import ascii_uppercase
+from typing import TYPE_CHECKING, Any
+
+import yaml
+
+from .sequences import BREAKING, KINDS, LEADER, Step, struck_after
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+__all__ = ["playbook"]
+
+
+def playbook(sequence: Sequence[Step], drill: dict[str, Any], comments: Sequence[str] = ()) -> str:
+    """Return the playbook of a drill that does these steps; ``drill`` is what it declares."""
+    beyond_quorum = drill.get("allow_quorum_loss", False)
+    letters = sorted({step.node for step in sequence} - {"", LEADER})
+    lines = [f"# {line}".rstrip() for text in comments for line in text.splitlines()]
+    lines += [
+        "- hosts: \"{{ raft_group | default('raft') }}\"",
+        "  gather_facts: false",
+        f"  drill: {_flow(drill)}",
+        "  tasks:" if sequence else "  tasks: []",
+    ]
+    if letters:
+        named = {
+            letter: f"{{{{ raft.leaders_last[{-1 - ascii_uppercase.index(letter)}] }}}}"
+            for letter in letters
+        }
+        task = _flow({"set_fact": named, "run_once": True})
+        lines.append(f"    - {task}    # A leads as it begins")
+    if not BREAKING.isdisjoint(struck_after(sequence).values()):
+        sequence = (*sequence, Step("heal"))  # the drill itself would restart nobody
+    for number, step in enumerate(sequence):
+        tasks = _tasks(step, struck_after(sequence[:number]), beyond_quorum=beyond_quorum)
+        lines += [f"    - {task}" for task in tasks]
+    return "\n".join(lines) + "\n"
+
+
+def _tasks(step: Step, struck: Mapping[str, str], *, beyond_quorum: bool) -> Iterator[str]:
+    node = _node(step.node)
+    until = {"until": "started"} if beyond_quorum else {}  # without a quorum it could not get ready
+    match step.what:
+        case "start":
+            yield f"raft_start: {_flow(node | until)}"
+        case "heal":
+            yield f"raft_heal: {_flow(node)}" if step.node else "raft_heal:"
+            for name, fault in struck.items():
+                if fault in BREAKING and step.node in {name, ""}:
+                    yield f"raft_kill: {_flow(_node(name))}"
+                    yield f"raft_start: {_flow(_node(name) | until)}"
+        case "failover":
+            yield f"raft_wait: {_flow({'for': 'failover', **node, 'timeout': step.amount})}"
+        case "wait":
+            yield f"pause: {_flow({'seconds': step.amount})}"
+        case "write":
+            yield "raft_wait: {for: leader}"
+            yield f"raft_write: {_flow({'count': step.amount, 'exceed_budget': True})}"
+        case "replace":
+            yield _strike(Step("stop", step.node))
+            yield f"raft_wait: {_flow({'for': 'failover'} | node)}"
+            yield f"raft_member: {_flow(node | KINDS['replace'][1])}"
+            yield f"raft_heal: {_flow(node)}"
+        case _:
+            yield _strike(step)
+
+
+def _strike(step: Step) -> str:
+    module, arguments = KINDS[step.what]
+    if step.node == LEADER:
+        return _flow({module: {"node": "leader"} | arguments, "register": "led"})
+    return f"{module}: {_flow(_node(step.node) | arguments)}"
+
+
+def _node(name: str) -> dict[str, Any]:
+    return {"node": f"{{{{ {'led.node' if name == LEADER else name} }}}}"}
+
+
+def _flow(value: dict[str, Any]) -> str:
+    """Return a mapping as YAML on one line."""
+    return yaml.safe_dump(value, default_flow_style=True, sort_keys=False, width=10**6).strip()
