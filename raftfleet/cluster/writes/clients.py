@@ -56,7 +56,8 @@ class Clients:
             name = prefix.rstrip("-")
             self._jobs += [Lock(requests, f"{name}.lock"), LastingLease(requests, f"{name}.lease")]
         self._period = min(float(len(accesses)), _LONGEST_TURN)
-        self._ending = threading.Event()
+        self._turn = threading.Condition()
+        self._ending = False
         self._threads: list[threading.Thread] = []
         self._defect: Exception | None = None
 
@@ -69,7 +70,7 @@ class Clients:
         """Let them work until `end`."""
         if self._threads or not self._jobs:
             return
-        self._ending.clear()
+        self._ending = False
         for via in self._accesses:
             client = threading.Thread(
                 target=self._work, args=(via,), name=f"client: {via}", daemon=True
@@ -79,7 +80,9 @@ class Clients:
 
     def end(self) -> None:
         """Wait until nothing is under way, and give back what is held; raise a client's error."""
-        self._ending.set()
+        with self._turn:
+            self._ending = True
+            self._turn.notify_all()
         if not self._threads:
             return
         while self._threads:
@@ -90,15 +93,15 @@ class Clients:
             raise self._defect
 
     def _work(self, via: str) -> None:
-        waiting = threading.Condition()
         try:
-            while not self._ending.is_set():
+            while not self._ending:
                 now = self._clock.monotonic()
                 turn = int(now // self._period) + 1
-                with waiting:
-                    self._clock.wait(waiting, turn * self._period - now)
+                with self._turn:
+                    if not self._ending:
+                        self._clock.wait(self._turn, turn * self._period - now)
                 down = self._recorder.picture.node(via).process is Standing.DOWN
-                if not (down or self._ending.is_set()):
+                if not (down or self._ending):
                     job = self._jobs[turn % len(self._jobs)]
                     job.act(via, self._accesses[via], turn // len(self._jobs))
         except Exception as error:  # noqa: BLE001 - kept, and raised by `end`

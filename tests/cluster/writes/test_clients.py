@@ -119,6 +119,25 @@ def test_they_work_at_the_same_moments_and_give_back_what_they_hold(
     assert {one.via for one in scene.used()} == {"n1", "n2", "n3"}
 
 
+def test_they_do_not_wait_for_their_next_turn_to_end(scene: Scene) -> None:
+    notified = []
+    waiting = threading.Semaphore(0)
+
+    class NoTurn(SystemClock):
+        def wait(self, condition: threading.Condition, timeout: float) -> bool:
+            del timeout
+            waiting.release()
+            notified.append(condition.wait(20))
+            return notified[-1]
+
+    client = WriteClient(scene.system, scene.accesses, NoTurn())
+    clients = Clients(scene.system, client, scene.accesses, scene.recorder, NoTurn(), PREFIX)
+    clients.begin()
+    assert all(waiting.acquire(timeout=20) for _ in scene.accesses)
+    clients.end()
+    assert notified == [True] * 3
+
+
 def test_a_system_that_promises_nothing_has_no_clients(scene: Scene) -> None:
     scene.system.swaps = scene.system.locks = None
     clients = scene.clients()
