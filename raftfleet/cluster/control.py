@@ -14,7 +14,7 @@ from raftfleet.transport import Command
 from .host_faults import HostFaults
 from .members import Members
 from .nodes import user_to_become
-from .quorum_guard import check_strike
+from .quorum_guard import check_strike, is_too_soon, may_stop
 from .selection import view_of
 from .triggers import Triggers
 from .upgrades import Upgrades
@@ -247,10 +247,17 @@ class Control:
         return bool(stopped)
 
     def check_quorum(self, nodes: Sequence[str]) -> None:
-        """Raise `TaskError` if a guarded drill would lose its quorum or leader without these nodes."""
+        """Raise `TaskError` if a guarded drill would lose its quorum or leader without these nodes.
+
+        Where enough others are there and only elect or catch up, it waits for them first.
+        """
         self.waits.raise_if_interrupted()
-        if self.guarded:
-            check_strike(self.recorder.picture, nodes)
+        if not self.guarded:
+            return
+        if is_too_soon(self.recorder.picture, nodes):
+            what = f"a quorum without {', '.join(nodes)}"
+            self.waits.until(lambda picture: may_stop(picture, *nodes), what, None)
+        check_strike(self.recorder.picture, nodes)
 
     def check_failover(self) -> None:
         """Raise `TaskError` if the cluster says that nobody would take over from a leader now."""

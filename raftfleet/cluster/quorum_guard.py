@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from raftfleet.journal import Picture
     from raftfleet.journal.values import Votes
 
-__all__ = ["LAG", "check_strike", "lacks_quorum", "may_remove", "may_stop"]
+__all__ = ["LAG", "check_strike", "is_too_soon", "lacks_quorum", "may_remove", "may_stop"]
 
 LAG = 100
 """A node that is more entries behind its leader does not count towards a quorum.
@@ -47,6 +47,13 @@ def check_strike(picture: Picture, nodes: Sequence[str]) -> None:
             f"{who} would not be replaced: {reason}",
             hint="mend that first, or say allow_quorum_loss: true in drill:",
         )
+
+
+def is_too_soon(picture: Picture, nodes: Sequence[str]) -> bool:
+    """Whether these nodes must not be stopped yet, although enough others run and are not cut off."""
+    away = {*nodes, *picture.isolated, *picture.standing_in(Standing.DOWN, Standing.STOPPING)}
+    enough = picture.votes.to_go_on(len(picture.nodes))
+    return len(picture.nodes.keys() - away) >= enough and may_stop(picture, *nodes) is not None
 
 
 def may_stop(picture: Picture, *nodes: str, now: float | None = None) -> str | None:

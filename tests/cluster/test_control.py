@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.cluster.control import Control
-from raftfleet.errors import InterruptedRun
-from raftfleet.journal.events import DrillStarted, StatusMissed, StatusSeen
+from raftfleet.errors import InterruptedRun, TaskError
+from raftfleet.journal.events import DrillStarted, NodeFound, StatusMissed, StatusSeen
 from tests.cluster.test_waits import NAMES, Scene
 
 if TYPE_CHECKING:
@@ -70,6 +70,27 @@ def test_a_node_that_lags_for_good_is_no_agreement(looking: Looking, look: Wait)
     looking.scene.clock.advance(60)
     looking.scene.say("n1", 1, applied=lagging)
     assert "n3 has applied 40 of 100" in (look(looking.control) or "")
+
+
+def test_the_quorum_guard_waits_for_a_node_that_catches_up(looking: Looking) -> None:
+    scene, control = looking.scene, looking.control
+    control.guarded = True
+    scene.say("n1", 1, applied={"n1": 900, "n2": 900})
+    with pytest.raises(TaskError, match="n3 is 890 entries behind"):
+        control.check_quorum(["n2"])
+    scene.after(3, lambda: scene.say("n1", 1, applied=dict.fromkeys(NAMES, 900)))
+    control.check_quorum(["n2"])
+    assert scene.ended.met
+
+
+def test_the_quorum_guard_does_not_wait_for_a_node_that_is_down(looking: Looking) -> None:
+    scene, control = looking.scene, looking.control
+    control.guarded = True
+    scene.recorder.record(NodeFound(node="n3", incarnation=None))
+    began = scene.clock.monotonic()
+    with pytest.raises(TaskError, match="would cost the quorum"):
+        control.check_quorum(["n2"])
+    assert scene.clock.monotonic() == began
 
 
 def test_what_leaders_have_is_read_after_the_call(looking: Looking) -> None:
