@@ -41,6 +41,7 @@ class LinkFault(HostFault):
         self.targets = tuple(targets)
         self.peers = tuple(peers)
         self.addresses: dict[str, list[str]] = {}
+        self._tried = self.peers
         self.before: list[float | None] = []
 
     @classmethod
@@ -51,6 +52,8 @@ class LinkFault(HostFault):
     def inject(self, control: Control) -> bool:
         """Measure the links, inject the fault, and measure them again."""
         self.addresses = _addresses(control, {*self.targets, *self.peers})
+        away = control.recorder.picture.isolated  # connections to these would only be waited for
+        self._tried = tuple(peer for peer in self.peers if peer not in away) or self.peers
         self.before = self.usual(control)
         return super().inject(control)
 
@@ -89,7 +92,7 @@ class LinkFault(HostFault):
 
     def connections(self, control: Control) -> list[float | None]:
         """Connect targets and peers both ways; return the seconds that each took, None without success."""
-        pairs = [(one, other) for one in self.targets for other in self.peers]
+        pairs = [(one, other) for one in self.targets for other in self._tried]
         ways = [*pairs, *((other, one) for one, other in pairs)]
         with ThreadPoolExecutor(len(ways) if self.at_once else 1, "connect") as pool:
             return list(

@@ -83,10 +83,14 @@ class SlowLink(LinkFault):
         return self.delay - self.jitter
 
     def _slower(self, control: Control) -> bool:
-        """Whether every connection takes longer than before, by the delay at least."""
+        """Whether every connection takes longer than before, by the delay at least.
+
+        One that could not be made before, as to a node that is down, says nothing.
+        """
         least = _SEEN * self._least
-        now = self.connections(control)
-        return all(
-            took is not None and before is not None and took - before >= least
-            for took, before in zip(now, self.before, strict=True)
-        )
+        slower = [
+            took is not None and took - before >= least
+            for took, before in zip(self.connections(control), self.before, strict=True)
+            if before is not None
+        ]
+        return bool(slower) and all(slower)

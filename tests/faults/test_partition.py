@@ -18,6 +18,7 @@ class Links:
         self.open, self.cuts = forwards, cuts
         self.system = SimpleNamespace(ports=lambda _: [Port("peer", 7000)])
         self.host_faults = SimpleNamespace(inject=self.inject)
+        self.recorder = SimpleNamespace(picture=SimpleNamespace(isolated={}))
 
     def node(self, name: str) -> Any:
         return SimpleNamespace(identity=SimpleNamespace(address=name, machine=f"{name}:22"))

@@ -30,3 +30,24 @@ def test_a_busy_machine_does_not_hide_the_delay(
 
     assert Link(["n1"], ["n2"], delay=0.02).usual(cast("Any", None)) == [usual]
     assert next(answers, None) is None
+
+
+@pytest.mark.parametrize(
+    ("before", "now", "seen"),
+    [
+        ([0.01, None], [0.11, None], True),
+        ([0.01, None], [0.02, None], False),
+        ([0.01, 0.01], [0.11, None], False),
+        ([None, None], [None, None], False),
+    ],
+)
+def test_a_peer_that_is_down_does_not_hide_the_delay(
+    before: list[float | None], now: list[float | None], *, seen: bool
+) -> None:
+    class Link(SlowLink):
+        def connections(self, control: object) -> list[float | None]:  # noqa: ARG002
+            return now
+
+    link = Link(["n1"], ["n2"])
+    link.before = before
+    assert link._slower(cast("Any", None)) is seen
