@@ -53,7 +53,7 @@ settings:
 # A server that has just started names itself as leader, but no replicas. These are all but the one that is asked, so the leader is
 # not among its own, whatever its `server_name`. Terms are not shown.
 status:
-  ask: {monitoring: /jsz?accounts=1&streams=1}
+  ask: {monitoring: "/jsz?accounts=1&streams=1"}
   values:
     stream: >-
       (json.account_details | map(attribute='stream_detail', default=[]) | sum(start=[])

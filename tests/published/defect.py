@@ -18,7 +18,7 @@ class Defect:
     nodes get it; ``variables`` are the same for all releases. ``before`` is a playbook that is played once the
     nodes run. ``drill`` is what follows `raftfleet drill`. It
     has to fail by the check ``found_by`` with the ``affected`` release, and to pass with the ``fixed`` one,
-    if there is any. ``not_shown`` says instead what was tried in vain.
+    if there is any.
     """
 
     issue: str
@@ -33,13 +33,10 @@ class Defect:
     fixed: str = ""
     variables: Variables = field(default_factory=dict)
     before: str = ""
-    not_shown: str = ""
 
 
 def is_right(defect: Defect, outcomes: Mapping[str, str]) -> bool:
     """Return whether the check that names the defect failed the affected release, and the fixed one passed."""
-    if defect.not_shown:
-        return True
     verdict, _, checks = outcomes[defect.affected].partition(": ")
     found = verdict == "fail" and defect.found_by in checks.split(", ")
     return found and (not defect.fixed or outcomes[defect.fixed] == "pass")

@@ -1,20 +1,18 @@
-# Each node in turn is down for 5 s, while others write.
-- hosts: raft
+# While n1 is down the others restart, which makes them take a snapshot, and the only key is replaced once more.
+# The drill's own writers stay away: any other key in the stream hides the defect.
+- hosts: n2
   gather_facts: false
   drill:
-    id: updated-all-the-time
-    expects: [writes-survive, stores-equal, converges]
-    evidence: {stops: 3, acknowledged_writes: 1000, nodes_read: 3}
+    id: one-key
+    expects: [logs-clean, starts, converges]
+    evidence: {stops: 3, starts: 3}
+    allow_quorum_loss: true
   tasks:
+    - import_tasks: steps/update-key.yml
     - raft_stop: {node: n1}
-    - pause: {seconds: 5}
-    - raft_start:
-    - raft_wait: {for: converged}
-    - raft_stop: {node: n2}
-    - pause: {seconds: 5}
-    - raft_start:
-    - raft_wait: {for: converged}
-    - raft_stop: {node: n3}
-    - pause: {seconds: 5}
-    - raft_start:
+    - import_tasks: steps/update-key.yml
+    - raft_stop: {node: [n2, n3]}
+    - raft_start: {node: [n2, n3]}
+    - import_tasks: steps/update-key.yml
+    - raft_start: {node: n1}
     - raft_wait: {for: converged}

@@ -36,8 +36,6 @@ def row(defect: Defect, outcomes: Mapping[str, str]) -> str:
         f"{version}: {outcomes[version]}" if version else "-"
         for version in (defect.affected, defect.fixed)
     )
-    if defect.not_shown:
-        affected = f"{defect.affected}: not shown. {defect.not_shown}"
     cells = (first_cell(defect), defect.happens, f"`{defect.drill}`", affected, fixed)
     return f"| {' | '.join(cells)} |"
 

@@ -25,7 +25,6 @@ if TYPE_CHECKING:
     from .defect import Defect
 
 ROOT = Path(__file__).parents[2]
-_DISK_MB = 1024
 _DONE = {"up": {0}, "play": {0}, "drill": {0, 3, 6}, "explore": {0, 3, 6}}
 """The exit codes of commands that ran to their end: a drill has a verdict then."""
 
@@ -45,7 +44,9 @@ def outcome(defect: Defect, version: str, folder: Path) -> str:
 
 
 @contextmanager
-def deployed(defect: Defect, version: str, folder: Path) -> Iterator[list[str]]:
+def deployed(
+    defect: Defect, version: str, folder: Path, disk_mb: int = 1024
+) -> Iterator[list[str]]:
     """Run a release on sandbox hosts; yield the words by which commands know its nodes."""
     variables = {**defect.variables, **defect.release(version)}
     folder.mkdir(parents=True)
@@ -53,7 +54,7 @@ def deployed(defect: Defect, version: str, folder: Path) -> Iterator[list[str]]:
     nodes = groups["raft"]
     init = Init.SYSTEMD if "raft_service" in nodes["vars"] else Init.PLAIN
     name = f"published-{os.getpid()}"
-    with sandbox.running(name, len(nodes["hosts"]), disk_mb=_DISK_MB, init=init) as made:
+    with sandbox.running(name, len(nodes["hosts"]), disk_mb=disk_mb, init=init) as made:
         hosts = folder / "hosts.yml"
         hosts.write_text(yaml.safe_dump(_hosts(made, groups)))
         words = ["-i", defect.inventory, "-i", str(hosts), "-e", json.dumps(variables)]
@@ -81,11 +82,12 @@ def _hosts(made: Sandbox, groups: Mapping[str, Any]) -> dict[str, Any]:
     return {"all": {**given, "children": children}}
 
 
-def raftfleet(folder: Path, command: str, *words: str) -> None:
-    """Run a command as users do; raise `RaftfleetError` when it did not run to its end."""
+def raftfleet(folder: Path, command: str, *words: str) -> int:
+    """Run a command as users do and return its exit code; raise `RaftfleetError` when it did not run to its end."""
     argv = [sys.executable, "-m", "raftfleet", command, *words, "--runs", str(folder / command)]
     log = folder / f"{command}.log"
     with log.open("ab") as output:
         ran = subprocess.run(argv, cwd=ROOT, stdout=output, stderr=output, check=False)
     if ran.returncode not in _DONE[command]:
         raise RaftfleetError(f"raftfleet {command} ended with {ran.returncode}: {log}")
+    return ran.returncode
