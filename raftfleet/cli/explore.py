@@ -30,6 +30,8 @@ if TYPE_CHECKING:
     from .options import SharedOptions
     from .output import OutputOptions
 
+_LASTS = "also without any fault now: the damage lasts, or the cluster was so before"
+
 
 def _seconds(_: click.Context, option: click.Parameter, value: str) -> float:
     from raftfleet.drills.time_limits import limit
@@ -213,8 +215,8 @@ class _Progress:
         if self._terminal is not None:
             from raftfleet.drills.sequences import in_words
 
-            text = f"{found.check} fails: {in_words(found.sequence)}"
-            self._terminal.line(f"  {text}", "red")
+            how = _LASTS if found.lasts else in_words(found.sequence)
+            self._terminal.line(f"  {found.check} fails: {how}", "red")
 
 
 def _show_result(exploration: Exploration, folder: Path, output: OutputOptions, again: str) -> None:
@@ -241,6 +243,8 @@ def _show_result(exploration: Exploration, folder: Path, output: OutputOptions, 
     for one in found:
         terminal.line(f"{one.check}: {one.message}", "red")
         terminal.line(f"  {in_words(one.sequence)}: failed in {one.failed} of {one.runs} runs")
+        if one.lasts:
+            terminal.line(f"  {_LASTS}; repeat it on new data")
         terminal.line(f"  again: raftfleet drill {one.file} {again}")
     terminal.line(f"runs      {folder}")
     terminal.line("go on     the same command with --continue")

@@ -81,7 +81,10 @@ class Tried(msgspec.Struct, frozen=True):
 
 
 class Found(Record, frozen=True):
-    """A sequence that violates a check, the file with its playbook, and in how many of its runs it did."""
+    """A sequence that violates a check, the file with its playbook, and in how many of its runs it did.
+
+    If the damage ``lasts``, every run after it violates the check, so no shorter sequence can be told.
+    """
 
     check: str
     message: str
@@ -89,6 +92,7 @@ class Found(Record, frozen=True):
     file: Path
     failed: int
     runs: int
+    lasts: bool = False
 
 
 class OutOfTime(Exception):  # noqa: N818 - it is no error
@@ -224,7 +228,7 @@ class Exploration:
             new = [check for check in tried.violated if check not in self._explained]
             if new:
                 found = self._narrow_down(sorted(new, key=_gravest_first))
-                if self._is_new:
+                if self._is_new and not found.lasts:  # else another check may show a short way
                     return found
 
     def _next(self, number: int, expected: Mapping[str, float]) -> tuple[Step, ...]:
@@ -268,12 +272,12 @@ class Exploration:
         """
         number = len(self.found) + 1
         *before, first = (one.sequence for one in self.tried[-2:])
-        found = self._keep(number, first, checks[0])
+        self._keep(number, first, checks[0])
         lasting = self._try(()).violated
         self._explained.update(checks, lasting)
         check = next((one for one in checks if one not in lasting), None)
         if check is None:
-            return self._not_shortened(found)
+            return self._lasts(number)
         self._keep(number, first, check)
         try:
             if not self._violates(first, check) and any(before):
@@ -281,7 +285,7 @@ class Exploration:
                 first = both if self._violates_alone(both, check) else first
             self._shorten(number, first, check)
         except _LastingError:
-            return self._not_shortened(self.found[number])
+            return self._lasts(number)
         return self._repeat(number, self.found[number], _LAST_RUNS)
 
     def _shorten(self, number: int, whole: tuple[Step, ...], check: str) -> None:
@@ -305,15 +309,12 @@ class Exploration:
             raise _LastingError
         return self._violates(sequence, check)
 
-    def _not_shortened(self, found: Found) -> Found:
-        """Raise `TaskError` for damage that lasts; an exploration that is continued goes on instead."""
-        if not self._is_new:
-            return found
-        raise TaskError(
-            f"{found.check} is violated without any fault, too, so no shorter sequence can be told: the "
-            "damage lasts, or the cluster was so before",
-            hint=f"{found.file} repeats it on a cluster with new data",
-        )
+    def _lasts(self, number: int) -> Found:
+        """Take note that what was found is there without any fault, too."""
+        found = self.found[number] = msgspec.structs.replace(self.found[number], lasts=True)
+        if self._is_new:
+            self._watcher.found(found)
+        return found
 
     def _repeat(self, number: int, found: Found, runs: int) -> Found:
         while found.runs < runs:

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from raftfleet.checks import Finding, Judgement, Severity, Verdict, judge
 from raftfleet.checks.series import SeriesRun
 from raftfleet.drills.sequences import USUAL_KINDS, Limits
-from raftfleet.errors import ExitCode, TaskError
+from raftfleet.errors import ExitCode
 from raftfleet.journal import read_journal
 from raftfleet.session.explore import Exploration, OutOfTime, Plan, begin_exploration
 
@@ -130,10 +130,12 @@ def test_what_told_nothing_is_never_found(folder: Path) -> None:
 
 def test_lasting_damage_is_not_shortened(folder: Path) -> None:
     cluster = Cluster(lasting=True)
-    made = exploration(folder, cluster, 500)
-    with pytest.raises(TaskError, match="without any fault"):
+    made = exploration(folder, cluster, 60)
+    with pytest.raises(OutOfTime):
         made.go_on()
-    assert cluster.failures == 2
+    (found,) = made.found.values()
+    assert (found.lasts, found.runs) == (True, 1)
+    assert made.exit_code is ExitCode.DRILL_FAILED
     assert (folder / "found-1.yml").exists()
 
 
