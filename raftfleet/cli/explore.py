@@ -24,8 +24,10 @@ if TYPE_CHECKING:
 
     from raftfleet.report import Terminal
     from raftfleet.session import RunOptions, RunResult
-    from raftfleet.session.explore import Exploration, Found, Tried
+    from raftfleet.session.explore import Exploration
+    from raftfleet.session.narrowing import Found
     from raftfleet.session.series import Request
+    from raftfleet.session.trials import Tried
 
     from .options import SharedOptions
     from .output import OutputOptions
@@ -126,10 +128,10 @@ def command(
 def _begin(options: RunOptions, request: Request, seed: int | None) -> Path:
     from raftfleet.session import Session
     from raftfleet.session.explorable import possible, settings_in_words
-    from raftfleet.session.explore import Plan, begin_exploration
     from raftfleet.session.messages import warn
     from raftfleet.session.series import begin_series
     from raftfleet.session.session import without_secrets
+    from raftfleet.session.trials import Plan, begin_exploration
 
     beyond_quorum = bool(request.words["--allow-quorum-loss"])
     kinds = request.words["--kinds"].split(",")
@@ -152,10 +154,11 @@ def _explore(
 ) -> int:
     """Explore for so long, and show the result; ``again`` are the words that a drill needs there."""
     from raftfleet.session.ctrl_c import signals_as_ctrl_c
-    from raftfleet.session.explore import Exploration, OutOfTime, Runs, read_plan
+    from raftfleet.session.explore import Exploration
     from raftfleet.session.exports import write_series_junit
     from raftfleet.session.messages import warn
     from raftfleet.session.shipped_drills import Step
+    from raftfleet.session.trials import OutOfTime, Runs, Trials, read_plan
 
     from .run_and_show import run_live, show_notices
 
@@ -172,7 +175,9 @@ def _explore(
 
     progress = _Progress(None if output.lines or output.quiet else output.terminal(), left)
     runs = Runs(folder, run, read_plan(folder).limits.writes)
-    exploration = Exploration(folder, runs, progress, lambda: left() <= 0)
+    exploration = Exploration(
+        Trials(folder, runs, progress.tried, lambda: left() <= 0), progress.found
+    )
     code = ExitCode.PASSED
     try:
         with signals_as_ctrl_c():
@@ -223,21 +228,21 @@ def _show_result(exploration: Exploration, folder: Path, output: OutputOptions, 
     """Show what was found so far, and how to repeat it."""
     from raftfleet.drills.sequences import in_words
 
-    found = list(exploration.found.values())
+    found, trials = exploration.found, exploration.trials
     if output.lines is not None:
         shown = [
             {"check": one.check, "file": str(one.file), "failed": one.failed, "runs": one.runs}
             for one in found
         ]
-        output.lines.more("exploration.ended", tried=len(exploration.tried), found=shown)
+        output.lines.more("exploration.ended", tried=len(trials.tried), found=shown)
         return
     terminal = output.terminal()
     terminal.line()
     told = exploration.told
-    untold = len(exploration.tried) - told
+    untold = len(trials.tried) - told
     more = f", {untold} more told nothing" if untold else ""
     terminal.line(
-        f"{len(found) or 'nothing'} found in {told} runs{more}; {len(exploration.states)} states seen",
+        f"{len(found) or 'nothing'} found in {told} runs{more}; {len(trials.states)} states seen",
         "bold red" if found else "bold",
     )
     for one in found:

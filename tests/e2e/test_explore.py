@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 import pytest
 import yaml
 
-from raftfleet.drills.sequences import KINDS
 from raftfleet.simulator.defects import DEFECTS
 
 from .conftest import only_in_soak, sandbox_fleet
@@ -35,7 +34,7 @@ def faulty(fleet: Fleet) -> Iterator[Fleet]:
 
 
 def test_what_fails_is_written_as_a_drill_that_fails_too(faulty: Fleet) -> None:
-    """The first sequence of this seed begins by cutting the leader off for 8 s; there is no time for another."""
+    """The first sequence of this seed begins by cutting off two leaders until others lead; there is no time for another."""
     words = ("--kinds", "cut off", "--seed", "3", "--for", "1s")
     output = faulty.run("explore", *words, "-i", faulty.inventory, *PLANTED)
     assert output.code == 3, output.text
@@ -54,10 +53,9 @@ def test_a_planted_defect_is_found_and_narrowed_down_in_ten_minutes(
 ) -> None:
     """Hosts of their own: nodes that forget what they agreed on may never agree again."""
     words = ("-e", f"robustmq_simulator_defects={defect}")
-    kinds = ",".join(kind for kind in KINDS if kind != "busy host")  # hosts share their processors
     with sandbox_fleet(tmp_path, f"explored-{os.getpid()}") as made:
         restarted(made, *words)
-        explored = ("--for", "10m", "--kinds", kinds, "--seed", "1")
+        explored = ("--for", "10m", "--seed", "1")
         output = made.run("explore", *explored, "-i", made.inventory, *words, timeout=900)
         assert output.code == 3, output.text
         found = max(made.runs.glob("*-explore-series-*/found-1.yml"))

@@ -14,10 +14,12 @@ from raftfleet.checks.series import SeriesRun
 from raftfleet.drills.sequences import USUAL_KINDS, Limits
 from raftfleet.errors import ExitCode
 from raftfleet.journal import read_journal
-from raftfleet.session.explore import Exploration, OutOfTime, Plan, begin_exploration
+from raftfleet.session.explore import Exploration
+from raftfleet.session.trials import OutOfTime, Plan, Trials, begin_exploration
 
 if TYPE_CHECKING:
-    from raftfleet.session.explore import Found, Tried
+    from raftfleet.session.narrowing import Found
+    from raftfleet.session.trials import Tried
 
 JOURNAL = read_journal(Path(__file__).parents[1] / "compatibility/run")
 PASSED = judge(JOURNAL)
@@ -85,7 +87,9 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 def exploration(folder: Path, cluster: Cluster, runs: int) -> Exploration:
     """Return an exploration that has time for so many runs."""
     until = cluster.runs + runs
-    return Exploration(folder, cluster, cluster, lambda: cluster.runs >= until)
+    return Exploration(
+        Trials(folder, cluster, cluster.tried, lambda: cluster.runs >= until), cluster.found
+    )
 
 
 def test_what_fails_now_and_then_is_found_and_shortened(folder: Path) -> None:
@@ -123,8 +127,8 @@ def test_what_told_nothing_is_never_found(folder: Path) -> None:
     made = exploration(folder, Cluster(severity=Severity.GAP), 60)
     with pytest.raises(OutOfTime):
         made.go_on()
-    assert made.found == {}
-    assert made.told < len(made.tried) == 60
+    assert made.found == []
+    assert made.told < len(made.trials.tried) == 60
     assert made.exit_code is ExitCode.PASSED
 
 
@@ -133,7 +137,7 @@ def test_lasting_damage_is_not_shortened(folder: Path) -> None:
     made = exploration(folder, cluster, 60)
     with pytest.raises(OutOfTime):
         made.go_on()
-    (found,) = made.found.values()
+    (found,) = made.found
     assert (found.lasts, found.runs) == (True, 1)
     assert made.exit_code is ExitCode.DRILL_FAILED
     assert (folder / "found-1.yml").exists()
@@ -156,7 +160,7 @@ def test_a_sequence_is_shortened_by_what_does_not_last(folder: Path) -> None:
     more = exploration(folder, Differing(), 10)
     with pytest.raises(OutOfTime):
         more.go_on()
-    assert list(more.found) == [1], "the other checks saw the same defect"
+    assert len(more.found) == 1, "the other checks saw the same defect"
 
 
 class Remembering(Cluster):
@@ -187,7 +191,7 @@ def test_a_seed_repeats_the_sequences(tmp_path: Path) -> None:
         made = exploration(tmp_path / name, Cluster(severity=Severity.NOTE), 3)
         with pytest.raises(OutOfTime):
             made.go_on()
-        return [one.sequence for one in made.tried]
+        return [one.sequence for one in made.trials.tried]
 
     assert sequences("first", 1) == sequences("again", 1) != sequences("other", 2)
 
@@ -227,5 +231,5 @@ def test_ordinary_steps_in_an_unlucky_order_are_soon_tried(tmp_path: Path, seed:
     begin_exploration(tmp_path, Plan(seed, limits, beyond_quorum=False, command=""))
     made = exploration(tmp_path, UnluckyOrder(), 100)
     found = made.go_on()
-    assert [one.verdict for one in made.tried].index(Verdict.FAIL) < 30
+    assert [one.verdict for one in made.trials.tried].index(Verdict.FAIL) < 30
     assert len(found.sequence) <= 8
