@@ -209,7 +209,8 @@ class _Progress:
 
         if self._terminal is None:
             return
-        parts = [str(number), str(tried.verdict), in_words(tried.sequence)]
+        verdict = ": ".join(filter(None, (tried.verdict, ", ".join(sorted(tried.violated)))))
+        parts = [str(number), verdict, in_words(tried.sequence)]
         parts += [f"{new_states} new state{'s' * (new_states > 1)}"] if new_states else []
         parts.append(f"{max(math.ceil(self._left() / 60), 0)} min left")
         self._terminal.line(

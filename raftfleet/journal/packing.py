@@ -15,8 +15,9 @@ __all__ = ["pack"]
 
 
 def pack(folder: Path) -> None:
-    """Compress the journal, the logs and `metrics.om` of a run that has ended; the journal is read as before."""
-    for file in (folder / JOURNAL, folder / "metrics.om", *(folder / "logs").rglob("*")):
+    """Compress the journal, the logs and the metrics of a run that has ended; the journal is read as before."""
+    metrics = (folder / "metrics.om", folder / "raftfleet.prom")
+    for file in (folder / JOURNAL, *metrics, *(folder / "logs").rglob("*")):
         if file.is_file() and file.suffix != ".gz":
             write_file(file.with_name(f"{file.name}.gz"), gzip.compress(file.read_bytes()))
             file.unlink()

@@ -74,14 +74,11 @@ class Narrowing:
         """Take steps away while the rest still fails, and see how often that does."""
         try:
             self._begin()
-            tries = 0
-            # The more runs there are, the better it is known how many tries tell a sound sequence.
-            while (needed := _tries_needed(self.found.failed / self.found.runs)) > tries:
+            self._shorten(1)  # what goes at the first try makes all later runs shorter
+            tries = 1
+            while (needed := _tries_needed(self._rate())) > tries:
                 tries = needed
                 self._shorten(tries)
-                while self.found.runs < _RUNS:
-                    self._trials.run(self.found.sequence)
-                    self._keep(self.found.sequence)
         except _LastingError:
             self.found = replace(self.found, lasts=True)
             self._on_found(self.found)
@@ -104,10 +101,17 @@ class Narrowing:
         def fails(sequence: tuple[Step, ...]) -> bool:
             left = tries - len(self._trials.of(sequence))
             seen = any(self._fails(sequence) for _ in range(left))
-            return seen and any(self._fails_alone(sequence) for _ in range(tries))
+            return seen and any(self._fails_alone(sequence) for _ in range(tries + 1))
 
         for sequence in shorter(self.found.sequence, self._trials.plan.limits, fails):
             self._keep(sequence)
+
+    def _rate(self) -> float:
+        """Return how often the shortest sequence so far fails."""
+        while self.found.runs < _RUNS:
+            self._trials.run(self.found.sequence)
+            self._keep(self.found.sequence)
+        return self.found.failed / self.found.runs
 
     def _fails(self, sequence: tuple[Step, ...]) -> bool:
         return self._check in self._trials.run(sequence).violated

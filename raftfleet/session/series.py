@@ -57,6 +57,8 @@ __all__ = [
     "read_series",
 ]
 
+_UNPACKED = 20
+
 
 class Request(msgspec.Struct, frozen=True, kw_only=True):
     """What was asked for: these drills ``times`` times.
@@ -152,14 +154,20 @@ def _write(series: Series, folder: Path) -> None:
 
 
 def _pack_the_one_before(series: Series, folder: Path) -> None:
-    """Keep a long series small; the latest run stays as it is, and each that did not pass."""
-    if len(series.runs) > 1 and series.runs[-2].judgement.verdict is Verdict.PASS:
-        pack(folder / series.runs[-2].judgement.run)
+    """Keep a long series small; the latest run stays as it is, and the first that did not pass."""
+    earlier = [run.judgement for run in series.runs[:-1]]
+    not_passed = sum(one.verdict is not Verdict.PASS for one in earlier)
+    if earlier and (earlier[-1].verdict is Verdict.PASS or not_passed > _UNPACKED):
+        pack(folder / earlier[-1].run)
 
 
 def _with(series: Series, run: SeriesRun | str) -> Series:
     if isinstance(run, str):
         return replace(series, stopped=run)
+    before = series.runs[-1].cluster if series.runs else None
+    if before and run.cluster and before.log_rules == run.cluster.log_rules:
+        # They are half of what is kept of a run.
+        run = replace(run, cluster=replace(run.cluster, log_rules=before.log_rules))
     return replace(series, runs=(*series.runs, run), stopped="")
 
 

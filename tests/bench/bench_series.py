@@ -1,8 +1,8 @@
-"""What a long series takes: time and memory for each run more, room on the disk, and how soon its page is there.
+"""What a night of exploring takes: time and memory for each run more, room on the disk, and how soon its page is there.
 
-    python -m tests.bench.bench_series [--runs 1000]
+    python -m tests.bench.bench_series [--runs 1000] [--run FOLDER]
 
-The runs are copies of a recorded one, so nothing is waited for but raftfleet itself.
+The runs are copies of a recorded one, or of one of your own, so nothing is waited for but raftfleet itself.
 """
 
 # ruff: noqa: T201
@@ -13,16 +13,21 @@ import resource
 import shutil
 import tempfile
 import time
+from contextlib import suppress
 from pathlib import Path
 
 from raftfleet.checks import judge
 from raftfleet.clock import SystemClock
+from raftfleet.drills.sequences import USUAL_KINDS, Limits
 from raftfleet.errors import ExitCode
 from raftfleet.journal import read_journal
 from raftfleet.journal.reader import JOURNAL
 from raftfleet.journal.run_folder import REPORT
 from raftfleet.session import RunResult
-from raftfleet.session.series import Request, begin_series, make_runs, read_series
+from raftfleet.session.explore import Exploration
+from raftfleet.session.exports import write_index
+from raftfleet.session.series import Request, begin_series
+from raftfleet.session.trials import OutOfTime, Plan, Runs, Trials, begin_exploration
 from tests.report.page.browser import offline_browser
 
 RECORDED = Path(__file__).parents[1] / "compatibility/run"
@@ -38,28 +43,36 @@ def main() -> int:
     """Make the series and print what it took; 1 when its folder or its page is too slow or large."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else None)
     parser.add_argument("--runs", type=int, default=1000)
-    count = parser.parse_args().runs
-    recorded = read_journal(RECORDED).run
+    parser.add_argument("--run", type=Path, default=RECORDED)
+    asked = parser.parse_args()
+    count, recorded = asked.runs, read_journal(asked.run).run
     with tempfile.TemporaryDirectory() as made:
-        request = Request(drills="crash", times=count, words={})
+        request = Request(drills="explore", times=0, words={})
         folder = begin_series(Path(made), request, SystemClock())
 
         def run(_: object) -> RunResult:
             number = len(list(folder.iterdir()))
-            one = folder / f"20261222T{number:06}Z-crash-{number:04x}"
-            shutil.copytree(RECORDED, one)
+            one = folder / time.strftime("20261222T%H%M%SZ-explore-0000", time.gmtime(number))
+            shutil.copytree(asked.run, one)
             text = (one / JOURNAL).read_text().replace(recorded, one.name)
             (one / JOURNAL).write_text(text)
             journal = read_journal(one)
+            write_index(folder)
             return RunResult(
                 exit_code=ExitCode.PASSED, judgement=judge(journal), journal=journal, folder=one
             )
 
-        began = time.process_time()
-        for series in make_runs(folder, read_series(folder), run):
-            if len(series.runs) in {count // 10, count // 2, count}:
+        def tried(number: int, *_: object) -> None:
+            if number in {count // 10, count // 2, count}:
                 took = time.process_time() - began
-                print(f"{len(series.runs)} runs: {took:.1f} s, {megabytes():.0f} MB of memory")
+                print(f"{number} runs: {took:.1f} s, {megabytes():.0f} MB of memory", flush=True)
+
+        limits = Limits(3, 1, USUAL_KINDS)
+        begin_exploration(folder, Plan(1, limits, beyond_quorum=False, command=""))
+        began = time.process_time()
+        trials = Trials(folder, Runs(folder, run, 0), tried, lambda: len(trials.tried) == count)
+        with suppress(OutOfTime):
+            Exploration(trials, print).go_on()
         size = sum(one.stat().st_size for one in folder.rglob("*") if one.is_file()) / 1e6
         with offline_browser() as browser:
             tab = browser.new_page(viewport={"width": 1440, "height": 900})

@@ -7,9 +7,10 @@ import shutil
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+import msgspec
 import pytest
 
-from raftfleet.checks import judge
+from raftfleet.checks import Finding, Severity, judge
 from raftfleet.checks.series import PercentileLimit
 from raftfleet.cli import run as command
 from raftfleet.clock import SystemClock
@@ -87,6 +88,24 @@ def test_earlier_runs_are_compressed_and_read_all_the_same(runs: Runs) -> None:
     assert journals == ["journal.jsonl", "journal.jsonl.gz", "journal.jsonl.gz"]
     assert (runs.folder / last.runs[-1].judgement.run / "journal.jsonl").exists()
     assert read_series(runs.folder) == last
+
+
+def test_only_the_first_runs_that_did_not_pass_stay_as_they_are(
+    runs: Runs, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def inconclusive(series: Series) -> RunResult:
+        made = runs(series)
+        assert made.judgement is not None
+        gap = Finding("evidence", Severity.GAP, "too little")
+        judgement = msgspec.structs.replace(made.judgement, findings=(gap,))
+        return RunResult(
+            exit_code=made.exit_code, judgement=judgement, journal=made.journal, folder=made.folder
+        )
+
+    monkeypatch.setattr("raftfleet.session.series._UNPACKED", 1)
+    list(make_runs(runs.folder, read_series(runs.folder), inconclusive))
+    files = [one.name for one in sorted(runs.folder.glob("2*/raftfleet.prom*"))]
+    assert files == ["raftfleet.prom", "raftfleet.prom.gz", "raftfleet.prom"]
 
 
 @pytest.mark.parametrize("end", ["killed", "interrupted", "did not begin"])
