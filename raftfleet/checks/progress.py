@@ -3,7 +3,7 @@
 The budget is `budget: {outage: SECONDS}`, or what people promise elsewhere; it holds whether the
 drill expects progress or not. Without one, the limit is the longest time that the elections which
 were held may take, plus the exit before them and the writers' slots around them; a leader that nobody replaces in
-time has no exit to wait for. Where the timing is not known either, only an outage that never ended is too
+time has no exit to wait for. Faults in a row add up. Where the timing is not known either, only an outage that never ended is too
 long.
 """
 
@@ -34,6 +34,9 @@ _NAME = "progress"
 _HINT_WRITE = "let writers run through the whole drill"
 _HINT_OFTEN = "write more often: write_rate; a greater write_budget lets writers go on as fast"
 _SLOTS = 4
+_MOST_ROUNDS = 3
+_JUST_BEFORE = 1.0
+"""Seconds for which writes may still be acknowledged once a node is being struck."""
 _LAG = 0.1
 """Share of the watch, or as many seconds, by which writers may end early."""
 
@@ -50,7 +53,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     everywhere = [outage for outage in found if not outage.via]
     for outage in found:
         if not outage.via or not any(outage.overlaps(whole) for whole in everywhere):
-            yield _finding(window, outage, budget)
+            yield _finding(window, outage, budget + _for_faults_in_a_row(window, outage))
     seen = seen_throughout(window)
     if "outage" in window.drill.stated and seen > budget:
         text = (
@@ -157,6 +160,38 @@ def _budget(window: DrillFacts) -> float:
     slots = _SLOTS * max((span.period for span in writing(window)), default=0.0)
     exit_bound = window.cluster.exit_bound if window.cluster else 0.0
     return max(elections) + exit_bound + slots
+
+
+def _for_faults_in_a_row(window: DrillFacts, outage: Outage) -> float:
+    """Return how many seconds longer an outage may be because a fault met an election.
+
+    The next leader may be struck before it took a write. Or nobody led when a node was struck, so that no failover
+    counts the rounds of the election.
+    """
+    timing = _timing(window)
+    if timing is None or "outage" in window.drill.budget:
+        return 0.0
+    struck: dict[str, list[float]] = {}
+    for failover in window.leadership_changes.failovers:
+        if outage.start - _JUST_BEFORE <= failover.counted_from.hi < outage.end:
+            struck.setdefault(failover.group, []).append(failover.counted_from.hi)
+    longer = [max(times) - min(times) for times in struck.values()]
+    if any(outage.start - _JUST_BEFORE <= one.lo < outage.end for one in window.absences):
+        for group in window.after.groups:
+            if group not in struck and (rounds := _terms_passed(window, outage, group)):
+                elections = timing.elections(min(rounds, _MOST_ROUNDS))
+                slowest = timing.predict(elections, survivors_behind=True, silent=True)
+                longer.append(slowest.hi - timing.reaction)
+    return max(longer, default=0.0)
+
+
+def _terms_passed(window: DrillFacts, outage: Outage, group: str) -> int:
+    views = [view for view in (*window.opening, *window.turns) if view.group == group]
+    before, after = (
+        max((view.status.term or 0 for view in views if view.t <= t), default=0)
+        for t in (outage.start, outage.end)
+    )
+    return after - before
 
 
 def _missing_writes(window: DrillFacts) -> Iterator[Finding]:

@@ -171,6 +171,33 @@ def test_nobody_taking_over_in_time_fails_unless_the_budget_allows_it(ask: Ask) 
     assert ask("progress", nobody_took_over(budget={"outage": 9.0})) == []
 
 
+def test_a_new_leader_that_is_struck_before_it_took_a_write_has_a_budget_of_its_own() -> None:
+    def violated(seconds: float) -> list[Finding]:
+        cluster = Story(nodes=("n1", "n2", "n3", "n4", "n5")).running().drill("progress")
+        cluster.writer("n3").writes(1, via="n3").stop("n1").writes(6, "unknown", via="n3")
+        cluster.elect("n2", term=2).stop("n2").writes(seconds, "unknown", via="n3")
+        cluster.elect("n3", term=3).writes(8, via="n3")
+        return list(judge(cluster.end().journal()).drills[0].of(Severity.VIOLATION))
+
+    assert violated(6) == []
+    assert [finding.check for finding in violated(20)] == ["progress"]
+
+
+def test_an_election_that_a_fault_meets_may_take_its_rounds() -> None:
+    """Nobody leads when n3 is cut off, so there is no failover."""
+
+    def violated(seconds: float, *, struck: bool) -> bool:
+        cluster = story().say("n1", role=Role.FOLLOWER, leader=None)
+        if struck:
+            cluster.fault("partition", "n3", peers=("n1", "n2"))
+        cluster.writes(seconds, "unknown", via="n2").elect("n2", term=3).writes(8, via="n2")
+        return bool(judge(cluster.end().journal()).drills[0].of(Severity.VIOLATION))
+
+    assert not violated(12, struck=True)
+    assert violated(25, struck=True)
+    assert violated(12, struck=False)
+
+
 def test_beyond_the_budget_is_a_violation_that_names_the_cause(ask: Ask) -> None:
     (finding,) = ask("progress", failed_over(4, budget={"outage": 3.0}))
     assert finding.severity is Severity.VIOLATION
