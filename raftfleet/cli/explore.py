@@ -19,7 +19,7 @@ from .options import shared_options
 from .output import output_options
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Collection
     from pathlib import Path
 
     from raftfleet.report import Terminal
@@ -44,17 +44,26 @@ def _seconds(_: click.Context, option: click.Parameter, value: str) -> float:
 def _kinds(_: click.Context, option: click.Parameter, value: str | None) -> tuple[str, ...]:
     from raftfleet.drills.sequences import KINDS, USUAL_KINDS
 
-    if value in {None, "", "all"}:
-        return tuple(KINDS) if value else USUAL_KINDS
-    kinds = tuple(dict.fromkeys(kind.strip() for kind in str(value).split(",")))
-    for kind in kinds:
-        if kind not in KINDS:
-            close = nearest(kind, KINDS)
-            hint = f"did you mean {close}?" if close else f"there are {', '.join(KINDS)}"
-            raise UsageError(
-                f"{option.opts[0]}: there are no faults of the kind {kind!r}", hint=hint
-            )
-    return kinds
+    if value == "all":
+        return tuple(KINDS)
+    return _named(value, KINDS, f"{option.opts[0]}: there are no faults of the kind") or USUAL_KINDS
+
+
+def _checks(_: click.Context, option: click.Parameter, value: str | None) -> tuple[str, ...]:
+    from raftfleet.checks.all_checks import CHECKS
+
+    return _named(value, CHECKS, f"{option.opts[0]}: there is no check")
+
+
+def _named(text: str | None, known: Collection[str], refusal: str) -> tuple[str, ...]:
+    """Return the names between commas; raise `UsageError` for one that is not known."""
+    names = tuple(dict.fromkeys(name.strip() for name in text.split(","))) if text else ()
+    for name in names:
+        if name not in known:
+            close = nearest(name, known)
+            hint = f"did you mean {close}?" if close else f"there are {', '.join(known)}"
+            raise UsageError(f"{refusal} {name!r}", hint=hint)
+    return names
 
 
 @click.command("explore")
@@ -77,6 +86,13 @@ def _kinds(_: click.Context, option: click.Parameter, value: str | None) -> tupl
     callback=_kinds,
     help="Only these faults, with commas between, such as stop,kill,freeze; or all, also those that put data at stake.",
 )
+@click.option(
+    "--forbid",
+    "forbids",
+    metavar="CHECKS",
+    callback=_checks,
+    help="Also look for what these checks only warn of, such as cache-agrees.",
+)
 @click.option("--seed", type=click.IntRange(min=0), help="Try the same again.")
 @click.option(
     "--continue",
@@ -92,6 +108,7 @@ def command(
     kinds: tuple[str, ...],
     seed: int | None,
     *,
+    forbids: tuple[str, ...],
     beyond_quorum: bool,
     go_on: bool,
 ) -> int:
@@ -112,6 +129,7 @@ def command(
         **said(options),
         "--allow-quorum-loss": "yes" if beyond_quorum else "",
         "--kinds": ",".join(kinds),
+        "--forbid": ",".join(forbids),
     }
     request = Request(drills="explore", times=0, words=words)
     if not go_on:
@@ -145,7 +163,9 @@ def _begin(options: RunOptions, request: Request, seed: int | None) -> Path:
         seed = random.randrange(10**6)  # noqa: S311 - no secret
         words += ["--seed", str(seed)]
     folder = begin_series(options.runs, request, SystemClock())
-    begin_exploration(folder, Plan(seed, limits, beyond_quorum, shlex.join(words), settings))
+    forbids = tuple(filter(None, request.words["--forbid"].split(",")))
+    plan = Plan(seed, limits, beyond_quorum, shlex.join(words), settings, forbids)
+    begin_exploration(folder, plan)
     return folder
 
 

@@ -98,10 +98,18 @@ class Narrowing:
                 self._keep(both)
 
     def _shorten(self, tries: int) -> None:
+        """Keep a part that fails within so many tries, and then once more by itself."""
+
         def fails(sequence: tuple[Step, ...]) -> bool:
-            left = tries - len(self._trials.of(sequence))
-            seen = any(self._fails(sequence) for _ in range(left))
-            return seen and any(self._fails_alone(sequence) for _ in range(tries + 1))
+            while len(runs := self._trials.of(sequence)) <= 2 * tries:
+                if any(self._check in run.violated for run in runs):
+                    if self._fails_alone(sequence):
+                        return True
+                elif len(runs) < tries:
+                    self._trials.run(sequence)
+                else:
+                    break
+            return False
 
         for sequence in shorter(self.found.sequence, self._trials.plan.limits, fails):
             self._keep(sequence)

@@ -46,6 +46,7 @@ class Plan(msgspec.Struct, frozen=True):
     beyond_quorum: bool
     command: str
     settings: str = ""
+    forbids: tuple[str, ...] = ()
 
 
 class Tried(msgspec.Struct, frozen=True):
@@ -133,6 +134,8 @@ class Trials:
         self.drill = _drill_of_mix()
         if self.plan.beyond_quorum:
             self.drill["allow_quorum_loss"] = True
+        if self.plan.forbids:
+            self.drill["forbids"] = list(self.plan.forbids)
         self.tried: list[Tried] = []
         self.states: set[str] = set()
         self._run = run

@@ -72,10 +72,18 @@ def test_it_is_interrupted_and_goes_on(
     assert len(list_runs(Path("runs"))) == 1
 
 
+def test_its_drills_forbid_what_is_asked(words: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("raftfleet.cli.run_and_show.run_live", Runs(interrupted=1))
+    assert run([*words, "--forbid", "cache-agrees"]) == ExitCode.INTERRUPTED
+    (file,) = Path("runs").glob("2*/sequence.yml")
+    assert "forbids: [cache-agrees]" in file.read_text()
+
+
 @pytest.mark.parametrize(
     ("wrong", "said"),
     [
         (["--kinds", "stop,freez"], "did you mean freeze?"),
+        (["--forbid", "cache-agree"], "did you mean cache-agrees?"),
         (["--for", "soon"], "no duration"),
         (["--limit", "n1"], "--limit cannot be used"),
         (["--continue"], "there is no series of explore"),
