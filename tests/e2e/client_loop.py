@@ -140,10 +140,14 @@ class ClientLoop:
     """Polls while the block lasts.
 
     ``led`` maps a term to when its leader was first known to lead: between the answer before and the
-    one that said so, on our monotonic clock.
+    one that said so, on our monotonic clock. ``last_led`` is when it last said so.
     """
 
-    def __init__(self, addresses: Mapping[str, str], member: Callable[[str], Member]) -> None:
+    def __init__(
+        self, addresses: Mapping[str, str], member: Callable[[str], Member], period: float = PERIOD
+    ) -> None:
+        self._period = period
+        self.last_led: dict[int, float] = {}
         self.led: dict[int, tuple[float, float]] = {}
         self._ending = threading.Event()
         self._threads = [
@@ -163,7 +167,7 @@ class ClientLoop:
 
     def _poll(self, member: Member) -> None:
         before = time.monotonic()
-        while not self._ending.wait(PERIOD):
+        while not self._ending.wait(self._period):
             asked = time.monotonic()
             try:
                 term = member.led()
@@ -173,6 +177,7 @@ class ClientLoop:
                 continue
             if term is not None:
                 self.led.setdefault(term, (before, time.monotonic()))
+                self.last_led[term] = asked
             before = asked
         with suppress(OSError):
             member.close()
