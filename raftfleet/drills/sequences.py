@@ -65,6 +65,8 @@ MOST_NODES = len(ascii_uppercase)
 _LONGEST = 16
 _SHORTEST = 4
 _MOST_KINDS = 2
+_ROLLING = 0.1
+_PLAINER: Final = {"power": "kill", "deaf": "cut off", "mute": "cut off"}
 _WAITS = (1, 2, 3, 5, 8)
 _DRILL_SECONDS = 20
 _WRITES_A_SECOND = 150
@@ -160,12 +162,22 @@ def proposed(chance: Random, limits: Limits, beginning: Sequence[Step] = ()) -> 
     length = chance.randint(max(_SHORTEST, len(beginning)), _LONGEST)
     sequence = list(beginning)
     for _ in range(length * 10):
-        if len(sequence) == length:
+        if len(sequence) >= length:
             break
-        step = _step(chance, few, sequence)
-        if few.allow(sequence, step):
-            sequence.append(step)
-    return tuple(sequence)
+        is_rolling = chance.random() < _ROLLING and not DOWN.isdisjoint(kinds)
+        for step in _rolling(few, sequence) if is_rolling else [_step(chance, few, sequence)]:
+            if few.allow(sequence, step):
+                sequence.append(step)
+    return tuple(sequence[:_LONGEST])
+
+
+def _rolling(limits: Limits, before: Sequence[Step]) -> Iterator[Step]:
+    """Restart all but A in turn that have no fault: then whoever takes over has been through that."""
+    kind = next(fault for fault in limits.faults if fault in DOWN)
+    struck = struck_after(before)
+    for node in ascii_uppercase[1 : limits.nodes]:
+        if node not in struck:
+            yield from (Step(kind, node), Step("start", node))
 
 
 def _step(chance: Random, limits: Limits, before: Sequence[Step]) -> Step:
@@ -203,24 +215,41 @@ def shorter(
     limits: Limits,
     fails: Callable[[tuple[Step, ...]], bool],
 ) -> Iterator[tuple[Step, ...]]:
-    """Yield shorter and shorter parts of a sequence that fails, each of which was seen to fail.
+    """Yield plainer and shorter sequences than one that fails, each of which was seen to fail.
 
-    First large parts are taken away, then single steps, until none can be spared. With a fault goes the step
-    that ended it.
+    It ends when no step can be spared. With a fault goes the step that ended it.
     """
-    kept, size = tuple(sequence), max(len(sequence) // 2, 1)
-    while True:
-        at, before = 0, kept
-        while at < len(kept):
-            rest = limits.allowed(kept[:at] + kept[at + size :])
-            if rest and fails(rest):
+    kept = tuple(sequence)
+    for candidates in (_plainer, _halves, _without_a_node, _without_a_step):
+        refused = {kept, ()}
+        while rest := next(
+            (one for one in map(limits.allowed, candidates(kept, limits)) if one not in refused), ()
+        ):
+            refused.add(rest)
+            if fails(rest):
                 kept = rest
                 yield kept
-            else:
-                at += size
-        if size == 1 and kept == before:
-            return
-        size = max(size // 2, 1)
+
+
+def _plainer(sequence: Sequence[Step], limits: Limits) -> Iterator[Sequence[Step]]:
+    """Such faults are quicker, and whoever reads the report can have them."""
+    plain = {kind: other for kind, other in _PLAINER.items() if other in limits.faults}
+    yield [replace(step, what=plain.get(step.what, step.what)) for step in sequence]
+
+
+def _halves(sequence: Sequence[Step], _: Limits) -> Iterator[Sequence[Step]]:
+    if len(sequence) > 2 * _SHORTEST:
+        yield from (sequence[len(sequence) // 2 :], sequence[: len(sequence) // 2])
+
+
+def _without_a_node(sequence: Sequence[Step], _: Limits) -> Iterator[Sequence[Step]]:
+    for node in dict.fromkeys(step.node for step in sequence):
+        yield [step for step in sequence if step.node != node]
+
+
+def _without_a_step(sequence: Sequence[Step], _: Limits) -> Iterator[Sequence[Step]]:
+    for at in range(len(sequence)):
+        yield [*sequence[:at], *sequence[at + 1 :]]
 
 
 def in_words(sequence: Sequence[Step]) -> str:

@@ -64,6 +64,18 @@ def test_steps_that_would_do_nothing_or_wait_in_vain_are_left_out() -> None:
         assert within.allowed([*alone, step]) == alone
 
 
+def test_some_restart_all_followers_in_turn() -> None:
+    rolling = ", ".join(f"kill {node}, start {node}" for node in "BCDE")
+    assert any(rolling in in_words(one) for one in made(1, Limits(5, 2, ("kill",)), 20))
+
+
+def test_plainer_faults_take_the_place_of_others_where_they_do() -> None:
+    sequence = (Step("power", "A"), Step("start", "A"), Step("deaf", "B"))
+    (last,) = shorter(sequence, limits(3, 1), lambda part: len(part) == 3)
+    assert in_words(last) == "kill A, start A, cut off B"
+    assert list(shorter(sequence, limits(3, 1), lambda part: part == sequence)) == []
+
+
 def test_a_beginning_is_kept() -> None:
     beginning = (Step("stop", "A"), Step("failover", "A", 5))
     ends = {proposed(Random(seed), limits(3, 1), beginning) for seed in range(10)}
