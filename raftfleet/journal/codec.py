@@ -26,7 +26,7 @@ _ENCODER = msgspec.json.Encoder()
 _STAMPS = ("seq", "t", "u", "wall")
 
 
-class Stamps(msgspec.Struct, frozen=True):
+class Stamps(msgspec.Struct, frozen=True, gc=False):
     """An event's number and time, without the rest of its line."""
 
     seq: int = 0

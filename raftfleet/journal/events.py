@@ -49,8 +49,13 @@ __all__ = [
 # fmt: on
 
 
-class Event(msgspec.Struct, frozen=True, kw_only=True, tag_field="event", omit_defaults=True):
-    """What every event carries. The writer fills ``seq``; ``t`` is filled when left at 0."""
+class Event(
+    msgspec.Struct, frozen=True, kw_only=True, tag_field="event", omit_defaults=True, gc=False
+):
+    """What every event carries. The writer fills ``seq``; ``t`` is filled when left at 0.
+
+    There are millions, and none refers to another: the garbage collector need not know of them.
+    """
 
     seq: int = 0
     t: float = 0.0

@@ -276,7 +276,7 @@ def _sight(before: Sight | None, status: GroupStatus, event: ev.StatusSeen) -> S
     rests = status.last_applied == status.last_log
     if rests or (before and before.status.last_applied != status.last_applied):
         moved = event.t
-    if before is not None and without_indices(before.status) == without_indices(status):
+    if before is not None and _BUT_INDICES(before.status) == _BUT_INDICES(status):
         return Sight(status, before.since, before.t, event.t, moved)
     return Sight(status, event.since, event.t, event.t, moved)
 

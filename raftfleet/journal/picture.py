@@ -48,7 +48,7 @@ class Standing(enum.StrEnum):
     UNKNOWN = "unknown"
 
 
-class Mark(msgspec.Struct, frozen=True):
+class Mark(msgspec.Struct, frozen=True, gc=False):
     """An index that somebody had applied at ``t``.
 
     Minus infinity: it was there at the first look at a node, so nobody knows for how long.
@@ -58,7 +58,7 @@ class Mark(msgspec.Struct, frozen=True):
     t: float
 
 
-class Sight(msgspec.Struct, frozen=True):
+class Sight(msgspec.Struct, frozen=True, gc=False):
     """A node's own view of one group.
 
     Its term, role, leader or voters last changed somewhere in ``(since, t]``; ``seen`` is when

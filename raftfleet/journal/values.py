@@ -148,7 +148,7 @@ class Votes(msgspec.Struct, frozen=True, omit_defaults=True):
         return max(self.to_lead(size), self.to_write(size))
 
 
-class GroupStatus(msgspec.Struct, frozen=True, omit_defaults=True):
+class GroupStatus(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """One node's own view of one Raft group; anything it does not say is None."""
 
     term: int | None = None

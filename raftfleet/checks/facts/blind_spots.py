@@ -113,7 +113,7 @@ class BlindSpots:
         if via:
             return self._unsent(via)
         whole = [(self._window.start, self._window.end)]
-        vias = {write.via for write in self._window.of(ev.WriteEnded)}
+        vias = self._window.writes_via
         there = {name: without(whole, self._away.get(name, ())) for name in vias}
         tried = {name: without(there[name], self._unsent(name)) for name in vias}
         size, votes = len(self._window.after.nodes), self._window.after.votes

@@ -42,6 +42,8 @@ def emptied(window: Window) -> Iterator[Emptied]:
     held = {view.node: view.t for view in window.opening if holds_something(view.status)}
     for event, _, after, _ in window.steps:
         match event:
+            case ev.StatusSeen() if any(map(holds_something, event.groups.values())):
+                held[event.node] = event.t
             case ev.NodeWiped():
                 wiped.add(event.node)
                 held.pop(event.node, None)
@@ -54,8 +56,6 @@ def emptied(window: Window) -> Iterator[Emptied]:
                 wiped.discard(event.node)
             case ev.NodeExited():
                 started.pop(event.node, None)  # something else may start it next
-            case ev.StatusSeen() if any(map(holds_something, event.groups.values())):
-                held[event.node] = event.t
             case ev.StatusSeen() if event.node in held and event.groups.keys() >= {*after.groups}:
                 last = held.pop(event.node)
                 known = event.node in started and started[event.node].empty is not None

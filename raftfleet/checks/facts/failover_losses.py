@@ -40,6 +40,8 @@ def failover_losses(
     window: Window, history: WriteHistory, losses: AllowedLosses, gone: Collection[ev.WriteEnded]
 ) -> Iterator[FailoverLoss]:
     """Yield what each takeover lost; ``gone`` are the writes that all stores lack."""
+    if not (losses.power_cuts or losses.takeovers):
+        return
     last = {write.key: write for write in window.of(ev.WriteEnded) if write.outcome == "ok"}
     missing = {(write.key, write.value) for write in gone}
     for one in losses.power_cuts:

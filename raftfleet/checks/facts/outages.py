@@ -11,8 +11,8 @@ import math
 import statistics
 from bisect import bisect_left, bisect_right
 from functools import cached_property
-from itertools import accumulate, chain, pairwise
-from operator import attrgetter
+from itertools import accumulate, chain
+from operator import attrgetter, sub
 from typing import TYPE_CHECKING, NamedTuple, Self
 
 from raftfleet.journal import events as ev
@@ -109,16 +109,9 @@ def outages(window: Window, blind_spots: BlindSpots) -> list[Outage]:
     """Return the outages of a drill, those through each node first."""
     vias = {event.via for event in window.of(ev.WriteSkipped)}
     writers = {event.via for event in window.run.journal.of(ev.WriterStarted)}
-    writes: dict[str, list[ev.WriteEnded]] = {}
-    for write in window.of(ev.WriteEnded):
-        writes.setdefault(write.via, []).append(write)
+    writes = window.writes_via
     unsent = {name: blind_spots.unsent(name) for name in {"", *vias, *writes, *writers}}
-    nodes = {
-        via: _ThroughNode.of(
-            [one for one in own if one.outcome == "ok" or not _within(unsent[via], one.sent)]
-        )
-        for via, own in writes.items()
-    }
+    nodes = {via: _ThroughNode.of(_arrived(own, unsent[via])) for via, own in writes.items()}
     found: list[Outage] = []
     for via in sorted({*vias, *writes}):
         own = {via: nodes[via]} if via in nodes else {}
@@ -188,12 +181,11 @@ def _through(
             for times in tried.taken
         ]
         acks = sorted(chain.from_iterable(acked))
-        points = [max(span.lo, window.start), *(t for t in acks if t > window.start), span.hi]
+        points = [max(span.lo, window.start), *acks[bisect_right(acks, window.start) :], span.hi]
         usual = max(span.period, _usual(acked))
         shortest = _SHORTEST if via else max(SHORTEST_SEEN, PERIODS_SEEN * usual)
-        for position, (start, end) in enumerate(pairwise(points)):
-            if end - start <= shortest:
-                continue
+        for position in [at for at, gap in enumerate(_gaps(points)) if gap > shortest]:
+            start, end = points[position : position + 2]
             failed = tried.failures(start, end)
             failed += sum(e.count for e in skipped if start < e.until and e.intended < end)
             if via:
@@ -237,8 +229,13 @@ def _arriving(spans: Sequence[Writing], unsent: Sequence[TimeSpan]) -> list[Writ
     ]
 
 
-def _within(spans: Sequence[TimeSpan], t: float) -> bool:
-    return any(lo <= t <= hi for lo, hi in spans)
+def _arrived(
+    writes: Sequence[ev.WriteEnded], unsent: Sequence[TimeSpan]
+) -> Sequence[ev.WriteEnded]:
+    """Return the writes but those that failed because of us."""
+    for lo, hi in unsent:
+        writes = [write for write in writes if write.outcome == "ok" or not lo <= write.sent <= hi]
+    return writes
 
 
 class _ThroughNode(NamedTuple):
@@ -304,10 +301,11 @@ class _Tried:
 
 def _usual(acked: Sequence[Sequence[float]]) -> float:
     """Return the usual time from one acknowledged write to the next through the slowest node."""
-    medians = [
-        statistics.median(b - a for a, b in pairwise(times)) for times in acked if len(times) > 1
-    ]
-    return max(medians, default=0.0)
+    return max((statistics.median(_gaps(times)) for times in acked if len(times) > 1), default=0.0)
+
+
+def _gaps(times: Sequence[float]) -> Iterator[float]:
+    return map(sub, times[1:], times)
 
 
 def _cause(window: Window, start: float, end: float) -> str:

@@ -51,7 +51,9 @@ def rounds(window: Window) -> list[ReadRound]:
     """Return the rounds of reads of a drill, in order."""
     found: dict[int, ReadRound] = {}
     steps = window.steps
-    for index, (event, *_) in enumerate(steps):
+    for index, (event, _, _, _) in enumerate(steps):
+        if isinstance(event, ev.StatusSeen):
+            continue
         if isinstance(event, ev.StoreDigested) and event.round in found:
             found[event.round].digests[event.node] = event
         if not isinstance(event, ev.StoreRead | ev.ListingRead | ev.ReadMissed) or not event.round:
@@ -67,7 +69,9 @@ def rounds(window: Window) -> list[ReadRound]:
                 one.stores[event.node] = event
             else:
                 one.listings[event.node] = event
-    writes = [event for event in window.recorded if found and isinstance(event, ev.WriteEnded)]
+    writes = [
+        event for event in (window.recorded if found else ()) if isinstance(event, ev.WriteEnded)
+    ]
     for one in found.values():
         under_way = sum(write.sent < one.ended and write.t > one.begun for write in writes)
         if under_way and not one.writes_under_way:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
+from collections import defaultdict
 from functools import cached_property
 from itertools import accumulate, islice, pairwise
 from operator import itemgetter
@@ -148,7 +149,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
         """Fold its events; writes and reads change only a picture's time, so they are no steps."""
         steps, picture, now = [], self.before, self.before.t
         for event in self.events:
-            now = max(now, event.t)
+            now = event.t if event.t > now else now  # noqa: FURB136 - `max` takes four times as long
             if type(event) in _OF_CLIENTS:
                 continue
             if now > event.t and now > picture.t:
@@ -191,15 +192,23 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def _kinds(self) -> Mapping[type[ev.Event], Sequence[ev.Event]]:
-        kinds: dict[type[ev.Event], list[ev.Event]] = {}
+        kinds: dict[type[ev.Event], list[ev.Event]] = defaultdict(list)
         for event in self.events:
-            kinds.setdefault(type(event), []).append(event)
+            kinds[type(event)].append(event)
         return kinds
+
+    @cached_property
+    def writes_via(self) -> Mapping[str, Sequence[ev.WriteEnded]]:
+        """Its writes, by the node that they were sent to."""
+        writes = defaultdict(list)
+        for write in self.of(ev.WriteEnded):
+            writes[write.via].append(write)
+        return dict(writes)
 
     @cached_property
     def acknowledged(self) -> Sequence[float]:
         """When writes were acknowledged, in order."""
-        return sorted(write.t for write in self.of(ev.WriteEnded) if write.outcome == "ok")
+        return sorted([write.t for write in self.of(ev.WriteEnded) if write.outcome == "ok"])
 
     @cached_property
     def last_written(self) -> Mapping[str, float]:
