@@ -71,9 +71,12 @@ class StatusRecorder:
         t = self._clock.monotonic() if t is None else t
         with self._lock:
             polled_node = self._nodes.setdefault(node, _PolledNode())
+            is_due = polled_node.missing or t - polled_node.renewed >= _RENEWED_AFTER
+            if not (is_due or polled_node.held) and groups == polled_node.last:
+                return
             gone = {name: GroupStatus() for name in polled_node.last if name not in groups}
             polled = {**groups, **gone}
-            if polled_node.missing or t - polled_node.renewed >= _RENEWED_AFTER:
+            if is_due:
                 self._write_all(node, polled_node, polled, since, t)
             else:
                 self._write_changes(node, polled_node, polled, since, t)

@@ -30,7 +30,7 @@ from tests.published.page import defects
 from tests.published.trial import deployed, raftfleet
 
 CLUSTER = replace(defects()["patroni_2787"], release=lambda _: {}, variables={}, before="")
-LOOPS = {"etcd": (EtcdMember, 0.01), "patroni": (PatroniMember, 0.1)}
+LOOPS = {"etcd": (EtcdMember, 0.01), "patroni": (PatroniMember, 0.25)}
 ELECTION_MS = 500
 LIMIT = f"p50 {2 * ELECTION_MS}ms"
 SLACK = 0.05

@@ -162,6 +162,8 @@ class _Connection:
         self._port = port
         self._tunnel: Tunnel | None = None
         self._sent = False
+        self._asked: tuple[object, ...] = ()
+        self._request = b""
 
     def failure(self, reason: str) -> AccessError:
         """Return the error to raise for a request that got no answer."""
@@ -172,12 +174,14 @@ class _Connection:
     ) -> Answer:
         """Send a request and read the answer, both before ``until``."""
         self._sent = False
-        name, number = self._route.authority(self._port)
-        host = f"[{name}]:{number}" if ":" in name else f"{name}:{number}"
-        asked = request(host, method, path, headers, body)
+        if (method, path, headers, body) != self._asked:  # a poll is the same each time
+            name, number = self._route.authority(self._port)
+            host = f"[{name}]:{number}" if ":" in name else f"{name}:{number}"
+            self._request = request(host, method, path, headers, body)
+            self._asked = (method, path, dict(headers), body)
         tunnel = self._ready(until)
         self._sent = True
-        answer, is_kept = exchange(tunnel, asked, until)
+        answer, is_kept = exchange(tunnel, self._request, until)
         if not is_kept:
             self.close()
         return answer

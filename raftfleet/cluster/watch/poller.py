@@ -122,6 +122,8 @@ class Poller:
         self._process = recorder.picture.node(self.name).incarnation
         self._renewed = 0.0
         self._settled = True
+        self._said: Mapping[str, GroupStatus] = {}
+        self._named: Mapping[str, GroupStatus] = {}
 
     @property
     def missing(self) -> bool:
@@ -188,8 +190,14 @@ class Poller:
         return SeenStatus(groups, began, self._clock.monotonic())
 
     def _record_answer(self, seen: SeenStatus) -> None:
-        groups = {name: with_node_names(one, self._names) for name, one in seen.groups.items()}
-        self._status_recorder.saw(self.name, groups, self._since(seen.asked), seen.answered)
+        self._named = {
+            name: self._named[name]
+            if one == self._said.get(name)
+            else with_node_names(one, self._names)
+            for name, one in seen.groups.items()
+        }
+        self._said = dict(seen.groups)
+        self._status_recorder.saw(self.name, self._named, self._since(seen.asked), seen.answered)
         self._last_request, self._last_answer = seen.asked, seen.answered
         self._missing_since = None
         self._settled = self._settled or any(one.role for one in seen.groups.values())

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import re
 import time
+from functools import lru_cache
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -20,6 +21,8 @@ from raftfleet.systems.protocol import AccessError
 from .grpcweb import HEADERS, SERVICE, NotGrpcError, frame, messages, string_field
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from raftfleet.systems.protocol import Access, Answer
 
     from .admin import Admin
@@ -44,7 +47,7 @@ class _LogId(msgspec.Struct, frozen=True):
 
 
 class _Membership(msgspec.Struct, frozen=True):
-    configs: list[list[int]]
+    configs: tuple[tuple[int, ...], ...]
     nodes: dict[str, msgspec.Raw] = {}
 
 
@@ -126,11 +129,15 @@ def cluster_status(at: Access, *, timeout: float) -> dict[str, GroupStatus]:
     found = messages(answer)
     if len(found) != 1:
         raise AccessError(f"ClusterStatus returns one message, but there were {len(found)}")
-    text = string_field(found[0], 1)
-    groups = _decoded(text)
+    return dict(_status_in(found[0], at.node.identity.id))
+
+
+@lru_cache(maxsize=32)  # most answers are as the one before
+def _status_in(message: bytes, node_id: str) -> Mapping[str, GroupStatus]:
+    groups = _decoded(string_field(message, 1))
     if not groups:
         raise AccessError("ClusterStatus names no Raft group")
-    return _status_of_node(groups, at.node.identity.id)
+    return _status_of_node(groups, node_id)
 
 
 def _decoded(text: str) -> dict[str, _RaftMetrics]:
@@ -155,8 +162,8 @@ def _status(one: _RaftMetrics) -> GroupStatus:
         raise AccessError(f"{one.state!r} is no state of a Raft node")
     if "Err" in one.running_state:
         role = Role.STOPPED
-    configs = one.membership_config.membership.configs
-    voters = {str(voter) for config in configs for voter in config}
+    membership = one.membership_config.membership
+    voters, learners = _members(membership.configs, tuple(membership.nodes))
     ack = one.millis_since_quorum_ack
     return GroupStatus(
         term=one.current_term,
@@ -164,14 +171,20 @@ def _status(one: _RaftMetrics) -> GroupStatus:
         leader=None if one.current_leader is None else str(one.current_leader),
         last_log=one.last_log_index,
         last_applied=one.last_applied.index if one.last_applied else None,
-        voters=tuple(tuple(map(str, sorted(config))) for config in configs),
-        learners=_sorted(set(one.membership_config.membership.nodes) - voters),
+        voters=voters,
+        learners=learners,
         quorum_ack_age=None if ack is None else ack / 1000,
     )
 
 
-def _sorted(ids: set[str]) -> tuple[str, ...]:
-    return tuple(sorted(ids, key=lambda one: (len(one), one)))
+@lru_cache(maxsize=32)
+def _members(
+    configs: tuple[tuple[int, ...], ...], nodes: tuple[str, ...]
+) -> tuple[tuple[tuple[str, ...], ...], tuple[str, ...]]:
+    """Return the sets of voters, and the learners."""
+    voters = tuple(tuple(map(str, sorted(config))) for config in configs)
+    learners = set(nodes).difference(*voters)
+    return voters, tuple(sorted(learners, key=lambda one: (len(one), one)))
 
 
 def info_view(answer: Answer, node_id: str) -> dict[str, GroupStatus] | None:
