@@ -67,7 +67,8 @@ def _is_bystander(window: DrillFacts, process: NodeProcess) -> bool:
 def _ended_under_strain(window: DrillFacts, process: NodeProcess) -> bool:
     """Whether it ended by itself after, for instance, its disk had been filled."""
     if process.exited is not None:
-        return window.strained(process.exited.at.lo, process.node)
+        at = process.exited.at
+        return window.strained(at.lo, process.node) or window.without_power(process.node, at.hi)
     return process.vanished is not None and window.strained(process.last_seen, process.node)
 
 

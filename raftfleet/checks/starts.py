@@ -53,8 +53,12 @@ def _process(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
             text = "was gone after it said it was ready"
             yield _ended(window, process, text, process.vanished)
     elif process.exited is not None and not stop_wanted and window.inside(process.exited_index):
-        text = f"died after it said it was ready (status {process.exited.status})"
-        yield _ended(window, process, text, process.exited.at.hi)
+        text, at = (
+            f"died after it said it was ready (status {process.exited.status})",
+            process.exited.at.hi,
+        )
+        if not window.without_power(process.node, at):
+            yield _ended(window, process, text, at)
 
 
 def _never_ready(

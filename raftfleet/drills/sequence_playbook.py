@@ -33,11 +33,18 @@ def playbook(sequence: Sequence[Step], drill: dict[str, Any], comments: Sequence
         }
         task = _flow({"set_fact": named, "run_once": True})
         lines.append(f"    - {task}    # A leads as it begins")
-    if not BREAKING.isdisjoint(struck_after(sequence).values()):
-        sequence = (*sequence, Step("heal"))  # the drill itself would restart nobody
+    left = struck_after(sequence).values()
+    # The drill itself would restart nobody, and not wait for those that were started meanwhile.
+    unready = beyond_quorum and any(
+        step.what == "start" or step.what in BREAKING for step in sequence
+    )
+    if not BREAKING.isdisjoint(left) or (unready and left):
+        sequence = (*sequence, Step("heal"))
     for number, step in enumerate(sequence):
         tasks = _tasks(step, struck_after(sequence[:number]), beyond_quorum=beyond_quorum)
         lines += [f"    - {task}" for task in tasks]
+    if unready:
+        lines.append("    - raft_wait: {for: ready}")
     return "\n".join(lines) + "\n"
 
 

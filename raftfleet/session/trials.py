@@ -14,7 +14,7 @@ import yaml
 
 from raftfleet.checks import Severity, Verdict
 from raftfleet.drills.sequence_playbook import playbook
-from raftfleet.drills.sequences import Limits, Step
+from raftfleet.drills.sequences import BREAKING, DOWN, Limits, Step
 from raftfleet.drills.states_seen import states_seen
 from raftfleet.errors import TaskError, UsageError
 from raftfleet.journal import write_file
@@ -109,14 +109,21 @@ class Runs:
             self.series = make_one_more(self._folder, self.series, run)
             if self.series.stopped == "interrupted":
                 raise KeyboardInterrupt
-            if not self.series.stopped:
+            if not (why := self.series.stopped or _nodes_missing(self.series.runs[-1])):
                 break
         else:
             raise TaskError(
-                f"the cluster is not whole: {self.series.stopped}",
+                f"the cluster is not whole: {why}",
                 hint="raftfleet status shows how it is; mend it, then go on: --continue",
             )
         return self.series.runs[-1], states_seen(results[-1].journal, self._snapshot_after)
+
+
+def _nodes_missing(run: SeriesRun) -> str:
+    """Say so if some nodes were down throughout: a drill goes on without them, and would tell nothing."""
+    nodes = len(run.cluster.nodes) if run.cluster else 0
+    seen = min((drill.evidence["nodes_seen"] for drill in run.judgement.drills), default=nodes)
+    return f"only {seen} of its {nodes} nodes answer" if seen < nodes else ""
 
 
 class Trials:
@@ -175,6 +182,10 @@ class Trials:
             raise OutOfTime
         file = self.folder / "sequence.yml"
         drill = self.drill if sequence else self.drill | {"evidence": {}}  # that is about faults
+        kinds = {step.what for step in sequence}
+        # Broken disks may end a node that has just started, and without a quorum none gets ready.
+        if kinds & DOWN and not (kinds & BREAKING or self.plan.beyond_quorum):
+            drill = drill | {"expects": [*drill["expects"], "starts"]}
         write_file(file, playbook(sequence, drill).encode())
         return _what_came_of(sequence, *self._run(file))
 

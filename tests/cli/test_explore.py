@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.checks import judge
+from raftfleet.checks.evidence import EVIDENCE
 from raftfleet.cli import run
 from raftfleet.drills.sequences import Limits
 from raftfleet.errors import ExitCode
@@ -70,6 +71,17 @@ def test_it_is_interrupted_and_goes_on(
     assert said.startswith("4  pass  ")
     assert "nothing found in 4 runs" in said
     assert len(list_runs(Path("runs"))) == 1
+
+
+def test_it_ends_when_a_node_stays_down(
+    words: list[str], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    runs = Runs(interrupted=9)
+    monkeypatch.setattr("raftfleet.cli.run_and_show.run_live", runs)
+    monkeypatch.setitem(EVIDENCE, "nodes_seen", lambda _: 2)
+    assert run(words) not in {ExitCode.PASSED, ExitCode.INTERRUPTED}
+    assert "not whole: only 2 of its 3 nodes answer" in capsys.readouterr().err
+    assert runs.made == 2
 
 
 def test_its_drills_forbid_what_is_asked(words: list[str], monkeypatch: pytest.MonkeyPatch) -> None:

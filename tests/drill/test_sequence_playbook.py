@@ -44,9 +44,9 @@ def test_who_led_is_remembered() -> None:
     ]
 
 
-def test_beyond_the_quorum_no_start_waits_for_one() -> None:
+def test_beyond_the_quorum_nodes_are_waited_for_only_at_the_end() -> None:
     found = tasks(Step("kill", "A"), Step("start", "A"), allow_quorum_loss=True)
-    assert found[-1] == {"raft_start": {**A, "until": "started"}}
+    assert found[1:] == [{"raft_start": {**A, "until": "started"}}, {"raft_wait": {"for": "ready"}}]
 
 
 def test_a_node_whose_disk_failed_is_restarted_also_at_the_end() -> None:

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from raftfleet.checks import Finding, Judgement, Severity, Verdict, judge
 from raftfleet.checks.series import SeriesRun
-from raftfleet.drills.sequences import USUAL_KINDS, Limits
+from raftfleet.drills.sequences import USUAL_KINDS, Limits, Step
 from raftfleet.errors import ExitCode
 from raftfleet.journal import read_journal
 from raftfleet.session.explore import Exploration
@@ -182,6 +182,15 @@ def test_what_fails_only_after_the_run_before_is_not_kept(folder: Path) -> None:
     run, _ = Remembering()(found.file)
     assert run.judgement.verdict is Verdict.FAIL
     assert len(found.sequence) == 3
+
+
+def test_nodes_that_were_down_are_expected_to_start(folder: Path) -> None:
+    begin_exploration(folder, Plan(7, LIMITS, beyond_quorum=False, command=""))
+    trials = exploration(folder, Cluster(), 3).trials
+    for kinds, expected in ((["kill"], True), (["freeze"], False), (["kill", "full disk"], False)):
+        trials.run(tuple(Step(kind, node) for kind, node in zip(kinds, "AB", strict=False)))
+        (play,) = yaml.safe_load((folder / "sequence.yml").read_text())
+        assert ("starts" in play["drill"]["expects"]) is expected
 
 
 def test_a_seed_repeats_the_sequences(tmp_path: Path) -> None:

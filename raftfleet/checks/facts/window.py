@@ -334,6 +334,13 @@ class Window(Record, frozen=True, eq=False, dict=True):
             for one in self.strains
         )
 
+    def without_power(self, node: str, t: float) -> bool:
+        """Whether a node's power was being cut, or was off: its process may notice that before it is ended."""
+        return any(
+            one.kind == "power-off" and node in one.targets and one.intended <= t <= one.hi
+            for one in self.faults
+        )
+
     @cached_property
     def returns(self) -> tuple[Absence, ...]:
         """The absences that ended in the drill, in the order in which they ended."""
