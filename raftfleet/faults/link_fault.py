@@ -52,7 +52,7 @@ class LinkFault(HostFault):
     def inject(self, control: Control) -> bool:
         """Measure the links, inject the fault, and measure them again."""
         self.addresses = _addresses(control, {*self.targets, *self.peers})
-        away = control.recorder.picture.isolated  # connections to these would only be waited for
+        away = control.host_faults.nodes_with("partition")  # connections would only be waited for
         self._tried = tuple(peer for peer in self.peers if peer not in away) or self.peers
         self.before = self.usual(control)
         return super().inject(control)

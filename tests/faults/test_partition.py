@@ -17,8 +17,7 @@ class Links:
     def __init__(self, *, forwards: bool, cuts: bool) -> None:
         self.open, self.cuts = forwards, cuts
         self.system = SimpleNamespace(ports=lambda _: [Port("peer", 7000)])
-        self.host_faults = SimpleNamespace(inject=self.inject)
-        self.recorder = SimpleNamespace(picture=SimpleNamespace(isolated={}))
+        self.host_faults = SimpleNamespace(inject=self.inject, nodes_with=lambda _: ())
 
     def node(self, name: str) -> Any:
         return SimpleNamespace(identity=SimpleNamespace(address=name, machine=f"{name}:22"))
