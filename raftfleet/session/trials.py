@@ -178,7 +178,7 @@ class Trials:
         return tried
 
     def _run_now(self, sequence: tuple[Step, ...]) -> Tried:
-        if self._time_is_up():
+        if self.is_new and self._time_is_up():  # one is run, however short the time
             raise OutOfTime
         file = self.folder / "sequence.yml"
         drill = self.drill if sequence else self.drill | {"evidence": {}}  # that is about faults

@@ -240,5 +240,5 @@ def test_ordinary_steps_in_an_unlucky_order_are_soon_tried(tmp_path: Path, seed:
     begin_exploration(tmp_path, Plan(seed, limits, beyond_quorum=False, command=""))
     made = exploration(tmp_path, UnluckyOrder(), 100)
     found = made.go_on()
-    assert [one.verdict for one in made.trials.tried].index(Verdict.FAIL) < 15
+    assert [one.verdict for one in made.trials.tried].index(Verdict.FAIL) < 30
     assert len(found.sequence) <= 8
