@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.questions import Question, Said
     from raftfleet.transport.protocol import Tunnel
 
+    from .exchange import Exchanged
     from .host_questions import HostQuestions
     from .routes import Route
 
@@ -164,6 +165,7 @@ class _Connection:
         self._sent = False
         self._asked: tuple[object, ...] = ()
         self._request = b""
+        self._last: Exchanged | None = None
 
     def failure(self, reason: str) -> AccessError:
         """Return the error to raise for a request that got no answer."""
@@ -181,10 +183,10 @@ class _Connection:
             self._asked = (method, path, dict(headers), body)
         tunnel = self._ready(until)
         self._sent = True
-        answer, is_kept = exchange(tunnel, self._request, until)
-        if not is_kept:
+        self._last = exchange(tunnel, self._request, until, self._last)
+        if not self._last.is_kept:
             self.close()
-        return answer
+        return self._last.answer
 
     def _ready(self, until: float) -> Tunnel:
         if self._tunnel is not None and not self._tunnel.pending:

@@ -1,13 +1,13 @@
 """One HTTP request and its answer, over a connection that may be kept, before a deadline.
 
 Nodes are polled 50 times a second, and `httptools` takes their answers apart in a twentieth of the time that
-`http.client` needs.
+`http.client` needs. Most answers are the one before, byte for byte, and are not taken apart again.
 """
 
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import httptools
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from raftfleet.transport.protocol import Tunnel
 
-__all__ = ["AnswerError", "exchange", "request"]
+__all__ = ["AnswerError", "Exchanged", "exchange", "request"]
 
 _LARGEST = 64 * 1024 * 1024
 _PART = 64 * 1024
@@ -45,18 +45,23 @@ def request(host: str, method: str, path: str, headers: Mapping[str, str], body:
     return "\r\n".join([f"{method} {path} HTTP/1.1", *lines, "", ""]).encode() + body
 
 
-def exchange(tunnel: Tunnel, sent: bytes, until: float) -> tuple[Answer, bool]:
-    """Send a request and return the answer, and whether the connection can be used again."""
+class Exchanged(NamedTuple):
+    """An answer, whether its connection can be used again, and its bytes if they came at once."""
+
+    answer: Answer
+    is_kept: bool
+    whole: bytes | None
+
+
+def exchange(tunnel: Tunnel, sent: bytes, until: float, before: Exchanged | None) -> Exchanged:
+    """Send a request and return the answer, which is the one ``before`` if it has the same bytes."""
     tunnel.sendall(sent, timeout=left(until))
+    data = first = tunnel.recv(_PART, timeout=left(until))
+    if before and first == before.whole:
+        return before
     heard = _Heard()
     parser = httptools.HttpResponseParser(heard)
-    first = b""
-    while not heard.complete:
-        data = tunnel.recv(_PART, timeout=left(until))
-        first = first or data
-        if not data:
-            heard.ends()
-            break
+    while data:
         try:
             parser.feed_data(data)
         except (httptools.HttpParserError, httptools.HttpParserUpgrade):
@@ -64,9 +69,15 @@ def exchange(tunnel: Tunnel, sent: bytes, until: float) -> tuple[Answer, bool]:
             raise AnswerError(f"bad answer: {line.decode(errors='replace')}") from None
         if max(heard.size, heard.length or 0) > _LARGEST:
             raise AnswerError(f"bad answer: larger than {_LARGEST} bytes")
+        if heard.complete:
+            break
+        data = tunnel.recv(_PART, timeout=left(until))
+    else:
+        heard.ends()
     closes = not heard.complete or heard.headers.get("connection", "").lower() == "close"
     answer = Answer(parser.get_status_code(), heard.headers, b"".join(heard.body))
-    return answer, parser.get_http_version() == "1.1" and not closes
+    is_kept = parser.get_http_version() == "1.1" and not closes
+    return Exchanged(answer, is_kept, first if data is first else None)
 
 
 class _Heard:

@@ -190,13 +190,11 @@ class Poller:
         return SeenStatus(groups, began, self._clock.monotonic())
 
     def _record_answer(self, seen: SeenStatus) -> None:
-        self._named = {
-            name: self._named[name]
-            if one == self._said.get(name)
-            else with_node_names(one, self._names)
-            for name, one in seen.groups.items()
-        }
-        self._said = dict(seen.groups)
+        if seen.groups != self._said:
+            self._said = dict(seen.groups)
+            self._named = {
+                name: with_node_names(one, self._names) for name, one in seen.groups.items()
+            }
         self._status_recorder.saw(self.name, self._named, self._since(seen.asked), seen.answered)
         self._last_request, self._last_answer = seen.asked, seen.answered
         self._missing_since = None

@@ -9,6 +9,7 @@ project; observed on the real broker).
 from __future__ import annotations
 
 import struct
+from functools import lru_cache
 from typing import TYPE_CHECKING
 from urllib.parse import unquote
 
@@ -68,17 +69,22 @@ def messages(answer: Answer) -> list[bytes]:
             f"HTTP status {answer.status}, content type {kind or 'missing'!r}, "
             f"body {_shown(answer.body)}, which is no gRPC-web answer"
         )
+    return list(_messages_in(answer.body, has_status="grpc-status" in answer.headers))
+
+
+@lru_cache(maxsize=32)  # most answers to polls are as the one before
+def _messages_in(body: bytes, *, has_status: bool) -> tuple[bytes, ...]:
     found, trailers = [], None
-    for flag, payload in _frames(answer.body):
+    for flag, payload in _frames(body):
         if flag & _TRAILER:
             trailers = _header_block(payload)
         else:
             found.append(payload)
-    if trailers is None and "grpc-status" not in answer.headers:
-        raise AccessError(f"the gRPC-web answer ends without trailers: {_shown(answer.body)}")
+    if trailers is None and not has_status:
+        raise AccessError(f"the gRPC-web answer ends without trailers: {_shown(body)}")
     if trailers is not None:
         _raise_for(trailers.get("grpc-status"), trailers.get("grpc-message", ""))
-    return found
+    return tuple(found)
 
 
 def _frames(body: bytes) -> Iterator[tuple[int, bytes]]:

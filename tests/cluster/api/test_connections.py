@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import contextlib
+import math
 import socket
 import threading
 import time
 from pathlib import PurePosixPath
+from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
 import pytest
 
 from raftfleet.cluster.api.connections import NodeAccess
+from raftfleet.cluster.api.exchange import exchange
 from raftfleet.cluster.api.routes import DirectRoute
 from raftfleet.journal.values import Port
 from raftfleet.systems.protocol import AccessError
@@ -113,6 +116,26 @@ def test_a_connection_is_kept(serve: Serve) -> None:
     assert answers[0].headers["x-name"] == "Value"
     assert peer.accepted == 1
     assert len(peer.requests) == 5
+
+
+def test_what_was_said_before_does_not_stand_in_for_what_is_said_now(serve: Serve) -> None:
+    def echo(peer: Peer, connection: socket.socket) -> None:
+        while request := peer.read(connection):
+            connection.sendall(OK.removesuffix(b"ok") + request.split()[1])
+
+    _, access = serve(echo)
+    paths = ["/a", "/a", "/b", "/a"]
+    answers = [access.request("status", "GET", path, timeout=TIMEOUT) for path in paths]
+    assert [answer.body.decode() for answer in answers] == paths
+    assert answers[1] is answers[0]
+
+
+def test_an_answer_in_parts_is_read_to_its_end_though_it_begins_as_the_one_before() -> None:
+    head = OK.removesuffix(b"ok")
+    parts = iter([head, b"ok", head, b"no"])
+    tunnel = SimpleNamespace(sendall=lambda *_, **__: None, recv=lambda *_, **__: next(parts))
+    first = exchange(tunnel, b"", math.inf, None)
+    assert exchange(tunnel, b"", math.inf, first).answer.body == b"no"
 
 
 def test_threads_do_not_share_a_connection(serve: Serve) -> None:
