@@ -9,6 +9,8 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
@@ -53,11 +55,27 @@ class SeriesRun(Record, frozen=True):
         found = [one for drill in self.judgement.drills if (one := drill.longest.get(what))]
         return Interval(max(o.lo for o in found), max(o.hi for o in found)) if found else None
 
+    def in_brief(self) -> SeriesRun:
+        """Return it with its verdict, evidence and longest times, but without notes and single measurements."""
+        drills = tuple(
+            replace(
+                drill,
+                findings=tuple(one for one in drill.findings if one.severity is not Severity.NOTE),
+                failovers=(),
+                exits=(),
+                outages=(),
+                timelines=(),
+                rejoins=(),
+            )
+            for drill in self.judgement.drills
+        )
+        return replace(self, judgement=replace(self.judgement, drills=drills, exits=()))
+
 
 class Series(Record, frozen=True):
     """The runs of a drill that is to be repeated ``wanted`` times.
 
-    ``stopped`` says why the last run that was begun is none of them.
+    ``stopped`` says why the last run that was begun is none of them. If it is ``brief``, so are its runs.
     """
 
     name: str
@@ -65,6 +83,7 @@ class Series(Record, frozen=True):
     limits: tuple[PercentileLimit, ...]
     runs: tuple[SeriesRun, ...]
     stopped: str = ""
+    brief: bool = False
 
     def durations(self, what: str) -> list[Interval]:
         """Return the slowest ``failover`` or longest ``outage`` of each run that has one."""

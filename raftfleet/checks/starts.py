@@ -53,11 +53,9 @@ def _process(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
             text = "was gone after it said it was ready"
             yield _ended(window, process, text, process.vanished)
     elif process.exited is not None and not stop_wanted and window.inside(process.exited_index):
-        text, at = (
-            f"died after it said it was ready (status {process.exited.status})",
-            process.exited.at.hi,
-        )
+        at = process.exited.at.hi
         if not window.without_power(process.node, at):
+            text = f"died after it said it was ready (status {process.exited.status})"
             yield _ended(window, process, text, at)
 
 

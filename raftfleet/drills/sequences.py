@@ -87,7 +87,8 @@ class Step(Record, frozen=True, omit_defaults=True):
 class Limits(Record, frozen=True):
     """What the sequences of an exploration may do.
 
-    ``away`` is how many nodes may be missing at once, ``writes`` how many writes make the log forget what a node
+    ``away`` is how many nodes may be missing at once: all, or as many as the cluster can spare.
+    ``writes`` is how many writes make the log forget what a node
     that is down has missed; 0 if that is not known, or takes too many. ``failover`` is for how many seconds one is
     waited for: some leaders are never replaced, as when only their disk hangs.
     """
@@ -110,9 +111,9 @@ class Limits(Record, frozen=True):
         """Whether a step makes sense after these: one fault at a time for a node, and never too many away."""
         struck = struck_after(before)
         missing = sum(fault not in HARMLESS for fault in struck.values())
-        has_majority = missing <= (self.nodes - 1) // 2
+        goes_on = missing <= (self.away if self.away < self.nodes else (self.nodes - 1) // 2)
         # A node that is only cut off or frozen may still seem to lead, and writes through it take long.
-        is_led = has_majority and DOWN.issuperset(struck.values())
+        is_led = goes_on and DOWN.issuperset(struck.values())
         match step.what:
             case "start":
                 allowed = struck.get(step.node) in DOWN
@@ -122,7 +123,7 @@ class Limits(Record, frozen=True):
                 allowed = bool(before) and before[-1].what != "wait"
             case "failover":
                 is_away = step.node in struck and struck[step.node] not in {*HARMLESS, *BREAKING}
-                allowed = is_away and has_majority and before[-1].what == struck[step.node]
+                allowed = is_away and goes_on and before[-1].what == struck[step.node]
                 allowed = allowed and before[-1].node == step.node
             case "write":
                 allowed = is_led and bool(struck) and before[-1].what != "write"

@@ -6,6 +6,7 @@ looked at as each task begins, which is when a fault strikes them.
 
 from __future__ import annotations
 
+import sys
 from typing import TYPE_CHECKING
 
 from raftfleet.cluster.quorum_guard import LAG
@@ -35,7 +36,7 @@ def states_seen(journal: Journal, snapshot_after: int) -> frozenset[str]:
                 if status.last_applied is not None:
                     applied.setdefault(group, {})[event.node] = status.last_applied
         elif isinstance(event, TaskStarted | DrillEnded) and picture.cluster:
-            found.add(_state(picture, applied, snapshot_after))
+            found.add(sys.intern(_state(picture, applied, snapshot_after)))  # most come again
     return frozenset(found)
 
 

@@ -35,17 +35,20 @@ def possible(
     nodes = len(view.nodes)
     if nodes > MOST_NODES:
         raise UsageError(f"{nodes} nodes are too many to explore", hint=f"{MOST_NODES} at most")
-    away = nodes if beyond_quorum else (nodes - 1) // 2
-    if not away:
+    votes = control.system.votes(control.nodes[0])
+    # No more than a minority, also where others choose the leader: they may live on the same hosts.
+    spare = min(nodes - votes.to_go_on(nodes), max((nodes - 1) // 2, 1))
+    away = nodes if beyond_quorum else spare
+    if away < 1:
         raise UsageError(
-            f"with {'one node' if nodes == 1 else 'two nodes'}, any fault costs the majority",
+            f"with {nodes} node{'s' * (nodes > 1)}, this cluster can spare none",
             hint="say --allow-quorum-loss",
         )
     lacks = {kind: why for kind in kinds if (why := _lacking(control, kind))}
     faults = tuple(kind for kind in kinds if kind not in lacks)
     if not faults:
         raise UsageError("this cluster can have none of the faults", hint="\n".join(lacks.values()))
-    if not control.system.votes(control.nodes[0]).elsewhere:
+    if not votes.elsewhere:
         lacks.pop("lose store", None)  # nobody misses it where there is no store
     writes = view.log_keeps * 13 // 10
     control.cluster.settings.compare()
@@ -79,6 +82,7 @@ def _is_this_machine(control: Control, node: str) -> bool:
 
 def settings_in_words(control: Control) -> str:
     """Return how many nodes there are, and what the inventory and the first of them say of the product's settings."""
+    control.cluster.settings.compare()
     variables = control.cluster.settings.nodes[0].variables
     names = [name for name in sorted(variables) if name.startswith(f"{control.system.name}_")]
     said = [

@@ -9,15 +9,15 @@ from msgspec.structs import replace
 
 from raftfleet import __version__
 from raftfleet.drills.sequence_playbook import playbook
-from raftfleet.drills.sequences import Step, shorter
+from raftfleet.drills.sequences import KINDS, Step, shorter
 from raftfleet.journal import write_file
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection
+    from collections.abc import Callable, Collection, Sequence
     from pathlib import Path
 
-    from .trials import Trials
+    from .trials import Trials, Tried
 
 __all__ = ["Found", "Narrowing"]
 
@@ -146,11 +146,21 @@ class Narrowing:
             plan.settings,
             f"Found by raftfleet {__version__}: {plan.command}",
         )
-        evidence = {"strikes": 1, "acknowledged_writes": 10}  # it has to write, whatever it expects
-        own = {"id": self._file.stem, "expects": [check], "evidence": evidence}
+        own = {"id": self._file.stem, "expects": [check], "evidence": _evidence(sequence, failed)}
         text = playbook(sequence, self._trials.drill | own, comments)
         write_file(self._file, text.encode(), mode=0o644)
         return Found(check, last.violated[check], sequence, self._file, len(failed), len(runs))
+
+
+def _evidence(sequence: Sequence[Step], failed: Sequence[Tried]) -> dict[str, int]:
+    """Return what has to happen for a pass to mean something: writes, and what did whenever it failed."""
+    waited_for = sum(step.what == "failover" for step in sequence)
+    counts = {
+        "acknowledged_writes": 10,
+        "strikes": sum(step.what in KINDS for step in sequence),
+        "failovers": min(waited_for, *(one.failovers for one in failed)),
+    }
+    return {name: count for name, count in counts.items() if count}
 
 
 def _gravest_first(check: str) -> tuple[bool, bool]:

@@ -109,12 +109,12 @@ def _request(folder: Path) -> Request:
     return msgspec.json.decode((folder / SERIES).read_bytes(), type=Request)
 
 
-def read_series(folder: Path) -> Series:
-    """Judge the runs of a series by their journals."""
+def read_series(folder: Path, *, brief: bool = False) -> Series:
+    """Judge the runs of a series by their journals; ``brief`` keeps little of each, also of later ones."""
     request = _request(folder)
     runs = list_runs(folder)
     judged = side_by_side(runs, _read_run) if can_fork() else map(_read_run, runs)
-    series = Series(folder.resolve().name, request.times, request.limits, ())
+    series = Series(folder.resolve().name, request.times, request.limits, (), brief=brief)
     for run in judged:
         series = _with(series, run)
     return series
@@ -165,10 +165,14 @@ def _with(series: Series, run: SeriesRun | str) -> Series:
     if isinstance(run, str):
         return replace(series, stopped=run)
     before = series.runs[-1].cluster if series.runs else None
-    if before and run.cluster and before.log_rules == run.cluster.log_rules:
-        # They are half of what is kept of a run.
-        run = replace(run, cluster=replace(run.cluster, log_rules=before.log_rules))
-    return replace(series, runs=(*series.runs, run), stopped="")
+    if before and run.cluster and _unstamped(before) == _unstamped(run.cluster):
+        run = replace(run, cluster=before)  # it is much of what is kept of a run
+    kept = run.in_brief() if series.brief else run
+    return replace(series, runs=(*series.runs, kept), stopped="")
+
+
+def _unstamped(event: ClusterDescribed) -> ClusterDescribed:
+    return replace(event, seq=0, t=0.0, u=0.0, wall=0.0)
 
 
 def _read_run(folder: Path) -> SeriesRun | str:

@@ -58,6 +58,7 @@ class Tried(msgspec.Struct, frozen=True):
     violated: dict[str, str]
     states: frozenset[str]
     cluster: str
+    failovers: int = 0
 
 
 class OutOfTime(Exception):  # noqa: N818 - it is no error
@@ -89,7 +90,7 @@ class Runs:
     """Runs playbooks as a series in the folder of an exploration."""
 
     def __init__(self, folder: Path, run: Callable[[Path], RunResult], snapshot_after: int) -> None:
-        self.series = read_series(folder)
+        self.series = read_series(folder, brief=True)  # a night has a thousand runs
         self._folder = folder
         self._run = run
         self._snapshot_after = snapshot_after
@@ -202,4 +203,5 @@ def _what_came_of(sequence: tuple[Step, ...], run: SeriesRun, states: frozenset[
         for finding in reversed(drill.of(Severity.VIOLATION))
     }
     on = cluster.product if cluster else ""
-    return Tried(sequence, judged.run, judged.verdict, violated, states, on)
+    failovers = sum(drill.evidence["failovers"] for drill in judged.drills)
+    return Tried(sequence, judged.run, judged.verdict, violated, states, on, failovers)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shutil
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -15,6 +16,7 @@ from raftfleet.drills.sequences import Limits
 from raftfleet.errors import ExitCode
 from raftfleet.journal import list_runs, read_journal
 from raftfleet.session import RunResult
+from raftfleet.session.series import read_series
 
 if TYPE_CHECKING:
     from raftfleet.session import RunOptions
@@ -71,6 +73,18 @@ def test_it_is_interrupted_and_goes_on(
     assert said.startswith("4  pass  ")
     assert "nothing found in 4 runs" in said
     assert len(list_runs(Path("runs"))) == 1
+
+
+def test_measurements_stay_with_their_runs(
+    words: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("raftfleet.cli.run_and_show.run_live", Runs(interrupted=3))
+    assert run(words) == ExitCode.INTERRUPTED
+    (folder,) = list_runs(Path("runs"))
+    summary = json.loads((folder / "summary.json").read_text())
+    assert [bool(one["failover"]) for one in summary["series"]["runs"]] == [True, True]
+    assert summary["failovers"] == summary["timelines"] == []
+    assert read_series(folder).judgement().failovers
 
 
 def test_it_ends_when_a_node_stays_down(

@@ -8,8 +8,9 @@ from typing import Any
 import pytest
 
 from raftfleet.clock import boot_id
+from raftfleet.drills.sequences import Step
 from raftfleet.errors import UsageError
-from raftfleet.journal.values import Votes
+from raftfleet.journal.values import Chooser, Votes
 from raftfleet.session.explorable import possible, settings_in_words
 
 
@@ -25,7 +26,7 @@ def control(nodes: int = 3, *, boot: str = "another", **variables: object) -> An
         transport=lambda _: host,
         host_faults=SimpleNamespace(lacking=lambda _: ""),
         system=SimpleNamespace(name="toy", membership=None, votes=lambda _: Votes()),
-        cluster=SimpleNamespace(settings=SimpleNamespace(compare=lambda: (), nodes=made)),
+        cluster=SimpleNamespace(settings=SimpleNamespace(compare=tuple, nodes=made)),
     )
 
 
@@ -45,9 +46,20 @@ def test_hosts_on_this_machine_are_not_kept_busy() -> None:
 
 @pytest.mark.parametrize("nodes", [1, 2])
 def test_a_cluster_that_can_spare_no_node_is_explored_only_beyond_its_quorum(nodes: int) -> None:
-    with pytest.raises(UsageError, match="any fault costs the majority"):
+    with pytest.raises(UsageError, match="can spare none"):
         possible(control(nodes), ["kill"], beyond_quorum=False)
     assert possible(control(nodes), ["kill"], beyond_quorum=True)[0].away == nodes
+
+
+@pytest.mark.parametrize(("nodes", "replicas", "away"), [(2, 0, 1), (3, 0, 1), (5, 3, 1)])
+def test_where_a_store_chooses_the_leader_writes_decide_how_many_can_be_spared(
+    nodes: int, replicas: int, away: int
+) -> None:
+    cluster = control(nodes)
+    cluster.system.votes = lambda _: Votes(Chooser.STORE, replicas)
+    limits, _ = possible(cluster, ["kill"], beyond_quorum=False)
+    assert limits.away == away
+    assert limits.allow([Step("kill", "A")], Step("failover", "A"))
 
 
 def test_settings_are_those_of_the_product_without_secrets() -> None:

@@ -15,11 +15,11 @@ from raftfleet.drills.sequences import USUAL_KINDS, Limits, Step
 from raftfleet.errors import ExitCode
 from raftfleet.journal import read_journal
 from raftfleet.session.explore import Exploration
-from raftfleet.session.trials import OutOfTime, Plan, Trials, begin_exploration
+from raftfleet.session.narrowing import _evidence
+from raftfleet.session.trials import OutOfTime, Plan, Trials, Tried, begin_exploration
 
 if TYPE_CHECKING:
     from raftfleet.session.narrowing import Found
-    from raftfleet.session.trials import Tried
 
 JOURNAL = read_journal(Path(__file__).parents[1] / "compatibility/run")
 PASSED = judge(JOURNAL)
@@ -103,8 +103,18 @@ def test_what_fails_now_and_then_is_found_and_shortened(folder: Path) -> None:
         f"# {LOST}: 3 writes are gone\n# Failed in {found.failed} of {found.runs} runs"
     )
     assert "\n# 3 nodes\n" in text
+    assert "evidence: {acknowledged_writes: 10, strikes: 2}" in text
     assert len(text.splitlines()) <= 12
     assert made.exit_code is ExitCode.DRILL_FAILED
+
+
+@pytest.mark.parametrize(("seen", "needed"), [((2, 3), 1), ((1, 0), None)])
+def test_a_found_drill_needs_the_failovers_that_it_waits_for_and_that_every_failure_had(
+    seen: tuple[int, ...], needed: int | None
+) -> None:
+    sequence = (Step("kill", "A"), Step("failover", "A", 5))
+    failed = [Tried(sequence, "", Verdict.FAIL, {}, frozenset(), "", count) for count in seen]
+    assert _evidence(sequence, failed).get("failovers") == needed
 
 
 def test_it_goes_on_as_if_it_had_never_ended(folder: Path) -> None:
