@@ -7,6 +7,7 @@ so a series whose controller died goes on with the next run.
 
 from __future__ import annotations
 
+import gc
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -134,6 +135,7 @@ def make_runs(folder: Path, series: Series, run: Callable[[Series], RunResult]) 
         _write(series, folder)
         call_latest(folder)
         _pack_the_one_before(series, folder)
+        gc.collect()  # all that a run was made with is garbage in cycles, which Python rarely looks for
         yield series
         if series.stopped:
             return
