@@ -8,6 +8,7 @@ from __future__ import annotations
 import enum
 import gc
 from contextlib import contextmanager
+from itertools import chain, islice
 from typing import TYPE_CHECKING
 
 from msgspec import field
@@ -36,6 +37,7 @@ from .failover_in_interval import slowest_failover
 from .finding import Finding, Severity
 from .log_hints import log_hints
 from .progress import longest_outage
+from .side_by_side import can_fork, side_by_side
 from .struck_in_time import struck_in_time
 
 if TYPE_CHECKING:
@@ -54,6 +56,9 @@ if TYPE_CHECKING:
     from .finding import Check
 
 __all__ = ["DrillJudgement", "Judgement", "Verdict", "judge"]
+
+_LONG = 100_000
+"""Events that take a second to judge."""
 
 
 class Verdict(enum.StrEnum):
@@ -152,8 +157,21 @@ def judge(journal: Journal) -> Judgement:
     """Judge a journal; the same journal always gives the same judgement."""
     with _without_garbage_collection():
         run = Run(journal)
-        drills = tuple(map(_drill, drills_of(run)))
+        drills = _drills(run)
     return Judgement(journal.run, drills, tuple(damage(journal)), tuple(run.exits))
+
+
+def _drills(run: Run) -> tuple[DrillJudgement, ...]:
+    """Judge the drills; those of a long run in two processes."""
+
+    def judged(part: slice) -> tuple[DrillJudgement, ...]:
+        return tuple(map(_drill, islice(drills_of(run), part.start, part.stop)))
+
+    # The second has to fold what the first judges, which takes half as long as that.
+    first = len(run.journal.spans) * 2 // 3
+    if len(run.journal.events) < _LONG or not first or not can_fork():
+        return judged(slice(None))
+    return tuple(chain.from_iterable(side_by_side([slice(first), slice(first, None)], judged)))
 
 
 @contextmanager

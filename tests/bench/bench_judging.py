@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 NODES = ("n1", "n2", "n3")
 GROUPS = ("data", "meta", "offset")
-WANTED_SECONDS = 25.0  # for a million events
+WANTED_SECONDS = 10.0  # for a million events
 WANTED_MB = 500.0
 
 READ = """
@@ -48,10 +48,11 @@ print(judgement.verdict, len(judgement.drills), len(judgement.failovers), file=s
 """
 MEASURED = """
 import resource, sys, time
-began = time.process_time()
+began = time.monotonic()
 exec(sys.argv.pop(1))
-peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
-print(time.process_time() - began, peak)
+own, others = map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
+busy = own.ru_utime + own.ru_stime + others.ru_utime + others.ru_stime
+print(time.monotonic() - began, busy, max(own.ru_maxrss, others.ru_maxrss) / 1024)
 """
 
 
@@ -182,12 +183,11 @@ def write(path: Path, events: int, drills: int) -> int:
     return count
 
 
-def measured(code: str, path: Path) -> tuple[float, float]:
-    """Run a program over a journal; return its seconds of processor time and peak MB of memory."""
+def measured(code: str, path: Path) -> tuple[float, ...]:
+    """Run a program over a journal; return its seconds, those of processors, and the most MB of a process."""
     words = [sys.executable, "-c", MEASURED, code, str(path)]
     done = subprocess.run(words, check=True, stdout=subprocess.PIPE, text=True)
-    seconds, peak = done.stdout.split()[-2:]
-    return float(seconds), float(peak)
+    return tuple(map(float, done.stdout.split()[-3:]))
 
 
 def main() -> int:
@@ -201,12 +201,13 @@ def main() -> int:
         half = Path(folder) / "half"
         count = write(path, options.events, options.drills)
         write(half, options.events // 2, options.drills // 2)
-        read, read_peak = measured(READ, path)
-        judged, peak = measured(JUDGE, path)
-        halved, _ = measured(JUDGE, half)
+        read, _, read_peak = measured(READ, path)
+        judged, busy, peak = measured(JUDGE, path)
+        halved, _, _ = measured(JUDGE, half)
     print(f"{count} events in {options.drills} drills")
     print(f"  read line by line with json: {read:.1f} s, {read_peak:.0f} MB")
     print(f"  read and judged: {judged:.1f} s, {peak:.0f} MB, {judged / read:.1f} times as long")
+    print(f"  processors worked for {busy:.1f} s meanwhile")
     print(f"  twice the run takes {judged / halved:.1f} times as long as half of it")
     scale = max(1.0, count / 1_000_000)
     print(f"  wanted: {WANTED_SECONDS:g} s and {WANTED_MB:g} MB for a million events")

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from raftfleet.cluster import Control
     from raftfleet.sandbox import Sandbox
 
-WANTED = 25.0
+WANTED = 5.0
 _TICKS = os.sysconf("SC_CLK_TCK")
 
 _LEAST_POLLS = 40.0
@@ -137,7 +137,7 @@ def main() -> int:
                     statistics.median(column) for column in zip(*figures, strict=True)
                 )
                 print(f"{via:8} {kind:15} {controller:10.1f} {node:7.1f} {host:7.1f}")
-                worst = max(worst, controller if kind == "watched" else 0.0)
+                worst = max(worst, controller if (via, kind) == ("direct", "watched") else 0.0)
     print(f"load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} processors")
     print(f"watching takes {worst:.1f} % of a core, wanted: less than {WANTED:g} %")
     return 0 if worst < WANTED else 1

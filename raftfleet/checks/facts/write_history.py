@@ -34,17 +34,16 @@ class WriteHistory:
         """Take the next events of the run."""
         for event in events:
             if isinstance(event, ev.WriteEnded):
-                self._add(event)
+                if event.outcome == "unknown":
+                    self._unknown.append(event)
+                if event.key in self._read:
+                    self._add(event)
             elif isinstance(event, ev.WritesRemoved):
                 self._forget(event.prefix)
             elif isinstance(event, ev.ClusterGeneration):
                 self._forget("")
 
     def _add(self, write: ev.WriteEnded) -> None:
-        if write.outcome == "unknown":
-            self._unknown.append(write)
-        if write.key not in self._read:
-            return
         writes, places = (
             self._writes.setdefault(write.key, []),
             self._places.setdefault(write.key, {}),
