@@ -28,6 +28,7 @@ __all__ = [
     "Limits",
     "Step",
     "in_words",
+    "parts",
     "proposed",
     "shorter",
     "struck_after",
@@ -221,7 +222,7 @@ def shorter(
     It ends when no step can be spared. With a fault goes the step that ended it.
     """
     kept = tuple(sequence)
-    for candidates in (_plainer, _halves, _without_a_node, _without_a_step):
+    for candidates in (_plainer, parts, _without_a_node, _without_a_step):
         refused = {kept, ()}
         while rest := next(
             (one for one in map(limits.allowed, candidates(kept, limits)) if one not in refused), ()
@@ -238,9 +239,12 @@ def _plainer(sequence: Sequence[Step], limits: Limits) -> Iterator[Sequence[Step
     yield [replace(step, what=plain.get(step.what, step.what)) for step in sequence]
 
 
-def _halves(sequence: Sequence[Step], _: Limits) -> Iterator[Sequence[Step]]:
-    if len(sequence) > 2 * _SHORTEST:
-        yield from (sequence[len(sequence) // 2 :], sequence[: len(sequence) // 2])
+def parts(sequence: Sequence[Step], _: Limits) -> Iterator[Sequence[Step]]:
+    """Yield a sequence without its first or last half, or quarter; faults that last beyond the cut stay."""
+    for cut in (len(sequence) // 2, len(sequence) // 4):
+        if cut > 1:
+            lasting = [Step(fault, node) for node, fault in struck_after(sequence[:cut]).items()]
+            yield from ([*lasting, *sequence[cut:]], sequence[:-cut])
 
 
 def _without_a_node(sequence: Sequence[Step], _: Limits) -> Iterator[Sequence[Step]]:

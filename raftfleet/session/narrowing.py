@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import math
+from functools import partial
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from raftfleet import __version__
 from raftfleet.drills.sequence_playbook import playbook
-from raftfleet.drills.sequences import KINDS, Step, shorter
+from raftfleet.drills.sequences import KINDS, Step, parts, shorter
 from raftfleet.journal import write_file
 from raftfleet.record import Record
 
@@ -76,7 +78,7 @@ class Narrowing:
             self._begin()
             self._shorten(1)  # what goes at the first try makes all later runs shorter
             tries = 1
-            while (needed := _tries_needed(self._rate())) > tries:
+            while (needed := _tries_needed(self._repeated())) > tries:
                 tries = needed
                 self._shorten(tries)
         except _LastingError:
@@ -90,45 +92,39 @@ class Narrowing:
         if not (passing := [check for check in self._checks if check not in self.lasting]):
             raise _LastingError
         self._check = passing[0]
-        is_enough = self._fails(first)
         self._keep(first)
-        if any(before) and not is_enough:
-            both = self._trials.plan.limits.allowed((*before[0], Step("heal"), *first))
-            if self._fails_alone(both):
+        limits = self._trials.plan.limits
+        enough = filter(None, (*map(limits.allowed, parts(first, limits)), first))
+        if any(before) and not any(map(self._fails_within, enough)):
+            both = limits.allowed((*before[0], Step("heal"), *first))
+            if self._fails(both):
                 self._keep(both)
 
     def _shorten(self, tries: int) -> None:
-        """Keep a part that fails within so many tries, and then once more by itself."""
-
-        def fails(sequence: tuple[Step, ...]) -> bool:
-            while len(runs := self._trials.of(sequence)) <= 2 * tries:
-                if any(self._check in run.violated for run in runs):
-                    if self._fails_alone(sequence):
-                        return True
-                elif len(runs) < tries:
-                    self._trials.run(sequence)
-                else:
-                    break
-            return False
-
+        fails = partial(self._fails_within, tries=tries)
         for sequence in shorter(self.found.sequence, self._trials.plan.limits, fails):
             self._keep(sequence)
 
-    def _rate(self) -> float:
-        """Return how often the shortest sequence so far fails."""
+    def _repeated(self) -> Found:
+        """See how often the shortest sequence so far fails."""
+        self._keep(self.found.sequence)
         while self.found.runs < _RUNS:
-            self._trials.run(self.found.sequence)
+            self._fails(self.found.sequence)
             self._keep(self.found.sequence)
-        return self.found.failed / self.found.runs
+        return self.found
+
+    def _fails_within(self, sequence: tuple[Step, ...], tries: int = 1) -> bool:
+        """Whether a sequence fails in so many runs, of which some may have been made."""
+        in_turn = pairwise(self._trials.tried)
+        runs = [run for before, run in in_turn if run.sequence == sequence and not before.sequence]
+        has_failed = any(self._check in run.violated for run in runs)
+        return has_failed or any(self._fails(sequence) for _ in range(tries - len(runs)))
 
     def _fails(self, sequence: tuple[Step, ...]) -> bool:
-        return self._check in self._trials.run(sequence).violated
-
-    def _fails_alone(self, sequence: tuple[Step, ...]) -> bool:
         """Whether it does after a run without faults, and so not by what another sequence left."""
-        if self._fails(()):
+        if self._trials.tried[-1].sequence and self._check in self._trials.run(()).violated:
             raise _LastingError
-        return self._fails(sequence)
+        return self._check in self._trials.run(sequence).violated
 
     def _keep(self, sequence: tuple[Step, ...]) -> None:
         before, self.found = self.found, self._written(sequence)
@@ -168,8 +164,9 @@ def _gravest_first(check: str) -> tuple[bool, bool]:
     return check != "writes-survive", check == "logs-clean"
 
 
-def _tries_needed(rate: float) -> int:
-    """Return how often to run a sequence that may fail at this rate before it is taken for sound."""
-    if rate >= 1:
+def _tries_needed(found: Found) -> int:
+    """Return how often to run a part of what was found before it is taken for sound."""
+    if found.failed == found.runs:
         return 1
+    rate = found.failed / (found.runs + 1)  # few runs, and it was kept because one of them failed
     return min(math.ceil(math.log(_MISSED) / math.log(1 - rate)), _MOST_TRIES)

@@ -114,3 +114,10 @@ def test_what_is_left_fails_and_no_step_of_it_can_be_spared(seed: int, data: st.
     assert contains(last, needed)
     for place in range(len(last)):
         assert not contains(within.allowed(last[:place] + last[place + 1 :]), needed)
+
+
+def test_a_fault_that_lasts_beyond_what_is_cut_away_stays() -> None:
+    restarts = [Step(what, node) for node in "CDE" for what in ("stop", "start")]
+    sequence = [Step("stop", "B"), *restarts, Step("stop", "A")]
+    first = next(shorter(sequence, limits(5, 2), lambda _: True))
+    assert in_words(first) == "stop B, stop D, start D, stop E, start E, stop A"
