@@ -46,8 +46,10 @@ def beside_loop(system: str, runs: int, folder: Path) -> bool:
         addresses = {name: host["ansible_host"] for name, host in hosts["hosts"].items()}
         with ClientLoop(addresses, member, period) as loop:
             code = raftfleet(folder, "drill", "crash", "--repeat", str(runs), *words)
+    took = [loop.led[new][1] - loop.last_led[old] for old, new in pairwise(sorted(loop.led))]
+    (folder / "loop.txt").write_text("".join(f"{seconds:.3f}\n" for seconds in took))
+    took.sort()
     series = read_series(max(filter(is_series, list_runs(folder / "drill"))))
-    took = sorted(loop.led[new][1] - loop.last_led[old] for old, new in pairwise(sorted(loop.led)))
     print(f"exit code {code}; failovers: {len(series.durations('failover'))}, loop {len(took)}")
     agree = code == ExitCode.PASSED
     for found in series.percentiles("failover"):
