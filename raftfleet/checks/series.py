@@ -7,7 +7,7 @@ each other.
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
@@ -24,6 +24,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from raftfleet.journal.events import ClusterDescribed
+
+    from .verdict import DrillJudgement
 
 __all__ = ["PercentileLimit", "Series", "SeriesRun"]
 
@@ -56,19 +58,8 @@ class SeriesRun(Record, frozen=True):
         return Interval(max(o.lo for o in found), max(o.hi for o in found)) if found else None
 
     def in_brief(self) -> SeriesRun:
-        """Return it with its verdict, evidence and longest times, but without notes and single measurements."""
-        drills = tuple(
-            replace(
-                drill,
-                findings=tuple(one for one in drill.findings if one.severity is not Severity.NOTE),
-                failovers=(),
-                exits=(),
-                outages=(),
-                timelines=(),
-                rejoins=(),
-            )
-            for drill in self.judgement.drills
-        )
+        """Return it with its verdict and longest times, and the first of what each check has against it."""
+        drills = tuple(map(_in_brief, self.judgement.drills))
         return replace(self, judgement=replace(self.judgement, drills=drills, exits=()))
 
 
@@ -151,6 +142,17 @@ class Series(Record, frozen=True):
     def _more(self, runs: int) -> str:
         """Say how to have so many runs, if not all that were wanted are enough."""
         return f"go on: {f'--repeat {runs} ' if runs > self.wanted else ''}--continue"
+
+
+def _in_brief(drill: DrillJudgement) -> DrillJudgement:
+    first: dict[tuple[Severity, str], Finding] = {}
+    for one in drill.findings:
+        if one.severity is not Severity.NOTE:
+            first.setdefault((one.severity, one.check), one)
+    measured: dict[str, Any] = dict.fromkeys(
+        ("failovers", "exits", "outages", "timelines", "rejoins"), ()
+    )
+    return replace(drill, findings=tuple(first.values()), evidence={}, needed={}, **measured)
 
 
 def _in_words(between: Interval) -> str:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 import yaml
+from msgspec.structs import replace
 
 from raftfleet.checks import Severity, Verdict
 from raftfleet.drills.sequence_playbook import playbook
@@ -106,18 +107,22 @@ class Runs:
             results.append(self._run(playbook))
             return results[-1]
 
+        def latest() -> SeriesRun:
+            """The series has it in brief."""
+            return replace(self.series.runs[-1], judgement=results[-1].judgement)
+
         for _ in range(_ATTEMPTS):
             self.series = make_one_more(self._folder, self.series, run)
             if self.series.stopped == "interrupted":
                 raise KeyboardInterrupt
-            if not (why := self.series.stopped or _nodes_missing(self.series.runs[-1])):
+            if not (why := self.series.stopped or _nodes_missing(latest())):
                 break
         else:
             raise TaskError(
                 f"the cluster is not whole: {why}",
                 hint="raftfleet status shows how it is; mend it, then go on: --continue",
             )
-        return self.series.runs[-1], states_seen(results[-1].journal, self._snapshot_after)
+        return latest(), states_seen(results[-1].journal, self._snapshot_after)
 
 
 def _nodes_missing(run: SeriesRun) -> str:
