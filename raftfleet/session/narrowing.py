@@ -94,8 +94,10 @@ class Narrowing:
         self._check = passing[0]
         self._keep(first)
         limits = self._trials.plan.limits
-        enough = filter(None, (*map(limits.allowed, parts(first, limits)), first))
-        if any(before) and not any(map(self._fails_within, enough)):
+        alone = filter(None, (*map(limits.allowed, parts(first, limits)), first))
+        if enough := next(filter(self._fails_within, alone), None):
+            self._keep(enough)
+        elif any(before):
             both = limits.allowed((*before[0], Step("heal"), *first))
             if self._fails(both):
                 self._keep(both)
