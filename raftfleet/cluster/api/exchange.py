@@ -61,6 +61,7 @@ def exchange(tunnel: Tunnel, sent: bytes, until: float, before: Exchanged | None
         return before
     heard = _Heard()
     parser = httptools.HttpResponseParser(heard)
+    whole: bytes | None = first
     while data:
         try:
             parser.feed_data(data)
@@ -71,13 +72,13 @@ def exchange(tunnel: Tunnel, sent: bytes, until: float, before: Exchanged | None
             raise AnswerError(f"bad answer: larger than {_LARGEST} bytes")
         if heard.complete:
             break
-        data = tunnel.recv(_PART, timeout=left(until))
+        data, whole = tunnel.recv(_PART, timeout=left(until)), None
     else:
         heard.ends()
     closes = not heard.complete or heard.headers.get("connection", "").lower() == "close"
     answer = Answer(parser.get_status_code(), heard.headers, b"".join(heard.body))
     is_kept = parser.get_http_version() == "1.1" and not closes
-    return Exchanged(answer, is_kept, first if data is first else None)
+    return Exchanged(answer, is_kept, whole)
 
 
 class _Heard:

@@ -130,9 +130,11 @@ def test_what_was_said_before_does_not_stand_in_for_what_is_said_now(serve: Serv
     assert answers[1] is answers[0]
 
 
-def test_an_answer_in_parts_is_read_to_its_end_though_it_begins_as_the_one_before() -> None:
+@pytest.mark.parametrize("at", [1, len(OK) - 2])
+def test_an_answer_in_parts_is_read_to_its_end_though_it_begins_as_the_one_before(at: int) -> None:
     head = OK.removesuffix(b"ok")
-    parts = iter([head, b"ok", head, b"no"])
+    begins, rest = head[:at], head[at:]
+    parts = iter([begins, rest + b"o", head[:1], begins, rest + b"no"])
     tunnel = SimpleNamespace(sendall=lambda *_, **__: None, recv=lambda *_, **__: next(parts))
     first = exchange(tunnel, b"", math.inf, None)
     assert exchange(tunnel, b"", math.inf, first).answer.body == b"no"
