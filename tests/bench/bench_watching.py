@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from raftfleet.cluster import Control
     from raftfleet.sandbox import Sandbox
 
-WANTED = 5.0
+WANTED = {"direct": 5.0, "ssh": 25.0}
 _TICKS = os.sysconf("SC_CLK_TCK")
 
 _LEAST_POLLS = 40.0
@@ -126,7 +126,7 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, default=10)
     parser.add_argument("--rounds", type=int, default=3)
     arguments = parser.parse_args()
-    worst = 0.0
+    watched: dict[str, float] = {}
     print(f"{'api_via':8} {'':15} {'controller':>10} {'node':>7} {'host':>7}   % of one core")
     for via in ("direct", "ssh"):
         with tempfile.TemporaryDirectory() as folder, ExitStack() as stack:
@@ -137,10 +137,12 @@ def main() -> int:
                     statistics.median(column) for column in zip(*figures, strict=True)
                 )
                 print(f"{via:8} {kind:15} {controller:10.1f} {node:7.1f} {host:7.1f}")
-                worst = max(worst, controller if (via, kind) == ("direct", "watched") else 0.0)
+                if kind == "watched":
+                    watched[via] = controller
     print(f"load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} processors")
-    print(f"watching takes {worst:.1f} % of a core, wanted: less than {WANTED:g} %")
-    return 0 if worst < WANTED else 1
+    for via, used_here in watched.items():
+        print(f"watching takes {used_here:.1f} % ({via}), wanted: less than {WANTED[via]:g} %")
+    return 0 if all(watched[via] < WANTED[via] for via in watched) else 1
 
 
 if __name__ == "__main__":
