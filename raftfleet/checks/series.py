@@ -7,7 +7,7 @@ each other.
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -149,10 +149,17 @@ def _in_brief(drill: DrillJudgement) -> DrillJudgement:
     for one in drill.findings:
         if one.severity is not Severity.NOTE:
             first.setdefault((one.severity, one.check), one)
-    measured: dict[str, Any] = dict.fromkeys(
-        ("failovers", "exits", "outages", "timelines", "rejoins"), ()
+    return replace(
+        drill,
+        findings=tuple(first.values()),
+        evidence={},
+        needed={},
+        failovers=(),
+        exits=(),
+        outages=(),
+        timelines=(),
+        rejoins=(),
     )
-    return replace(drill, findings=tuple(first.values()), evidence={}, needed={}, **measured)
 
 
 def _in_words(between: Interval) -> str:

@@ -89,9 +89,9 @@ class Limits(Record, frozen=True):
     """What the sequences of an exploration may do.
 
     ``away`` is how many nodes may be missing at once: all, or as many as the cluster can spare.
-    ``writes`` is how many writes make the log forget what a node
-    that is down has missed; 0 if that is not known, or takes too many. ``failover`` is for how many seconds one is
-    waited for: some leaders are never replaced, as when only their disk hangs.
+    ``writes`` is how many writes make the log forget what a node that is down has missed; 0 if that is not known, or
+    takes too many. ``failover`` is for how many seconds one is waited for: some leaders are never replaced, as when
+    only their disk hangs.
     """
 
     nodes: int

@@ -81,8 +81,10 @@ def _is_this_machine(control: Control, node: str) -> bool:
 
 
 def settings_in_words(control: Control) -> str:
-    """Return how many nodes there are, and what the inventory and the first of them say of the product's settings."""
-    control.cluster.settings.compare()
+    """Return how many nodes there are, and what the inventory and the first of them say of the product's settings.
+
+    The nodes were asked for them by `possible`.
+    """
     variables = control.cluster.settings.nodes[0].variables
     names = [name for name in sorted(variables) if name.startswith(f"{control.system.name}_")]
     said = [
