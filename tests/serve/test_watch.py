@@ -142,10 +142,12 @@ def test_an_unreachable_host_is_reported_and_noticed_when_it_is_back(
     assert watch.unsteady() is None  # its API answers all the same
     with pytest.raises(UnreachableError, match="n2"):
         watch.locked()
+    until(lambda: "host cannot be asked" in lines.getvalue(), "its line, which follows")
     assert error.message in lines.getvalue()
     assert lines.getvalue().count("host cannot be asked") == 1
     gates["n2"].shut = None
     until(lambda: not watch.trouble, "its return")
+    until(lambda: "host is back" in lines.getvalue(), "its line, which follows")
     assert 'msg="host is back" node=n2' in lines.getvalue()
 
 
