@@ -125,15 +125,16 @@ class FakeClock:
 
 
 class Deadline(Record, frozen=True):
-    """A point on a clock by which something must have happened."""
+    """A point on a clock by which something must have happened; it was set ``seconds`` ahead."""
 
     clock: Clock
     at: float
+    seconds: float
 
     @classmethod
     def after(cls, seconds: float, clock: Clock) -> Deadline:
         """Return the deadline that lies this many seconds ahead."""
-        return cls(clock, clock.monotonic() + seconds)
+        return cls(clock, clock.monotonic() + seconds, seconds)
 
     @property
     def left(self) -> float:

@@ -35,24 +35,19 @@ _gates: dict[_Target, threading.BoundedSemaphore] = {}
 _gates_lock = threading.Lock()
 
 
-def connect(host: str, options: SshOptions, *, timeout: float) -> SshConnection:
-    """Open a connection to a host; ``timeout`` (seconds) bounds everything, retries included.
+def connect(host: str, options: SshOptions, deadline: Deadline, jumps: Jumps = ()) -> SshConnection:
+    """Open a connection to a host; the deadline bounds everything, retries included.
 
     Raises `AuthenticationError`, `HostKeyError` or `UnreachableError`, and `UsageError` when
     ssh_config cannot be followed. Only network failures are retried: a refused key would be refused
     again.
     """
-    return _connect(host, options, Deadline.after(timeout, SystemClock()), ())
-
-
-def _connect(host: str, options: SshOptions, deadline: Deadline, jumps: Jumps) -> SshConnection:
-    seconds = deadline.left
     options = resolve(host, options, deadline)
-    seconds = min(seconds, options.connect_timeout)
-    deadline = Deadline.after(min(deadline.left, seconds), SystemClock())
+    if options.connect_timeout < deadline.left:
+        deadline = Deadline.after(options.connect_timeout, SystemClock())
     try:
         with Keyring(host, options, deadline) as keyring:
-            return _try(host, options, keyring, deadline, seconds, jumps)
+            return _try(host, options, keyring, deadline, jumps)
     except UnreachableError as error:
         if options.jump is None or error.message.startswith((f"{host} ", f"{host}:")):
             raise
@@ -72,12 +67,7 @@ def _jump_failed(host: str, name: str, error: UnreachableError) -> UnreachableEr
 
 
 def _try(
-    host: str,
-    options: SshOptions,
-    keyring: Keyring,
-    deadline: Deadline,
-    seconds: float,
-    jumps: Jumps,
+    host: str, options: SshOptions, keyring: Keyring, deadline: Deadline, jumps: Jumps
 ) -> SshConnection:
     for attempt in range(1, ATTEMPTS + 1):
         try:
@@ -88,7 +78,7 @@ def _try(
             pause = random.uniform(0.1, 0.3) * attempt  # noqa: S311 - not a secret
             if attempt == ATTEMPTS or deadline.left <= pause:
                 late = deadline.passed or isinstance(error, TimeoutError)
-                reason = f"no answer within {seconds:.3g} s" if late else None
+                reason = f"no answer within {deadline.seconds:.3g} s" if late else None
                 if late and options.jump is not None and isinstance(error, TimeoutError):
                     reason = f"{reason}: {error}"
                 raise _unreachable(host, options, error, reason) from error
@@ -117,7 +107,7 @@ def _gate(host: str, options: SshOptions, deadline: Deadline) -> Iterator[None]:
 def _attempt(
     host: str, options: SshOptions, keyring: Keyring, deadline: Deadline, jumps: Jumps
 ) -> SshConnection:
-    wire = open_wire(host, options, deadline, _connect, jumps)
+    wire = open_wire(host, options, deadline, connect, jumps)
     policy = _policy(host, options)
     try:
         return SshConnection.open(options, wire, policy, keyring, deadline)

@@ -75,7 +75,7 @@ class SshTransport(CommandTransport):
                 return self._link
             self._drop("it stopped answering")
             closings = self._closings
-            link = connect(self._host, self._options, timeout=deadline.left)
+            link = connect(self._host, self._options, deadline)
             if closings != self._closings:
                 link.close("closed while it was being made")
                 raise UnreachableError(f"{self._host}: closed while the connection was being made")

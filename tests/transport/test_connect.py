@@ -19,6 +19,7 @@ from raftfleet.errors import (
     UnreachableError,
 )
 from raftfleet.transport import Command
+from raftfleet.transport.connect import connect
 from raftfleet.transport.ssh import SshTransport
 from tests.transport.lab import at_once
 from tests.transport.sshd import Sshd, free_port, new_key
@@ -248,7 +249,14 @@ def test_a_name_nobody_knows_is_said_to_be_one(ssh: MakeTransport) -> None:
         ssh(address="no-such-host.invalid").run(TRUE, timeout=TIMEOUT)
 
 
-def test_a_server_that_says_nothing_costs_only_the_deadline(ssh: MakeTransport) -> None:
+def test_a_server_that_says_nothing_costs_only_the_deadline(
+    ssh: MakeTransport, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def as_on_a_busy_machine(*words: object) -> object:
+        time.sleep(0.05)
+        return connect(*words)
+
+    monkeypatch.setattr("raftfleet.transport.ssh.connect", as_on_a_busy_machine)
     with socket.create_server(("127.0.0.1", 0)) as mute:
         began = time.monotonic()
         with pytest.raises(UnreachableError, match="no answer within 1 s"):
