@@ -20,6 +20,7 @@ from raftfleet.clock import Deadline, SystemClock
 from raftfleet.transport import shell
 from raftfleet.transport.capture import Capture, Framed
 from raftfleet.transport.commands import CommandTransport
+from raftfleet.transport.deadline_socket import left
 from raftfleet.transport.protocol import Command, Endpoint, Exited, Lost, Outcome, Signalled
 from raftfleet.transport.running_command import SILENCE, BytesFeed
 
@@ -245,30 +246,43 @@ class _Process:
 
 
 class SocketTunnel:
-    """A socket as a `raftfleet.transport.protocol.Tunnel`."""
+    """A socket as a `raftfleet.transport.protocol.Tunnel`.
+
+    It waits by itself: a socket's own timeout takes two more system calls for each request.
+    """
 
     def __init__(self, host: str, port: int, *, timeout: float) -> None:
         self._socket = socket.create_connection((host, port), timeout=timeout)
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self._socket.settimeout(0)
 
     def sendall(self, data: bytes, *, timeout: float) -> None:
         """Send everything."""
-        self._socket.settimeout(timeout)
-        self._socket.sendall(data)
+        until, rest = time.monotonic() + timeout, memoryview(data)
+        while rest:
+            try:
+                rest = rest[self._socket.send(rest) :]
+            except BlockingIOError:
+                self._is_ready(select.POLLOUT, left(until))
 
     def recv(self, size: int, *, timeout: float) -> bytes:
         """Return what has arrived, nothing at the end."""
-        self._socket.settimeout(timeout)
+        if not self._is_ready(select.POLLIN, timeout):
+            raise TimeoutError
         return self._socket.recv(size)
 
     @property
     def pending(self) -> bool:
         """Whether something waits to be received, the end among it."""
-        with contextlib.suppress(ValueError):  # we have closed it
-            poller = select.poll()
-            poller.register(self._socket, select.POLLIN)
-            return bool(poller.poll(0))
-        return True
+        return self._is_ready(select.POLLIN, 0)
+
+    def _is_ready(self, event: int, seconds: float) -> bool:
+        poller = select.poll()
+        try:
+            poller.register(self._socket, event)
+        except ValueError:  # we have closed it, which the next call on it says
+            return True
+        return bool(poller.poll(1000 * seconds))
 
     def close(self) -> None:
         """Close, and wake a thread that waits for data."""

@@ -87,6 +87,16 @@ def test_another_look_shows_what_was_there_when_it_began(pair: Cluster) -> None:
             assert pair.recorder.picture.terms.get("main") == term
 
 
+def test_pollers_share_one_processor_and_leave_all_to_the_rest(pair: Cluster) -> None:
+    allowed = os.sched_getaffinity(0)
+    with pair.observing():
+        until(lambda: pair.recorder.picture.live() == ("n1", "n2"), "both answer")
+        pollers = [one for one in threading.enumerate() if one.name.startswith("observe: poll")]
+        used = set().union(*(os.sched_getaffinity(one.native_id) for one in pollers))
+        assert (len(pollers), len(used)) == (2, 1)
+        assert os.sched_getaffinity(0) == allowed
+
+
 def test_nothing_is_written_while_nothing_changes(bench: Bench, pair: Cluster) -> None:
     with pair.observing():
         until(lambda: pair.recorder.picture.live() == ("n1", "n2"), "both answer")
