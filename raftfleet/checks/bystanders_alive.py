@@ -31,17 +31,14 @@ _SOON = 60.0
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     action = _last_action(window)
-    for processes in window.processes.values():
-        for process in processes:
-            if not _is_bystander(window, process):
-                continue
-            yield from _end(window, process)
-            if not process.over and not _looked_at(window, process, action):
-                text = (
-                    f"the process of {process.node} was not looked at again after the last action"
-                )
-                hint = "is the host reachable over SSH?"
-                yield Finding(_NAME, Severity.GAP, text, process.node, hint=hint)
+    for process in window.present:
+        if not _is_bystander(window, process):
+            continue
+        yield from _end(window, process)
+        if not process.over and not _looked_at(window, process, action):
+            text = f"the process of {process.node} was not looked at again after the last action"
+            hint = "is the host reachable over SSH?"
+            yield Finding(_NAME, Severity.GAP, text, process.node, hint=hint)
     yield from _unexplained_starts(window)
     if not window.processes:
         yield Finding(_NAME, Severity.GAP, "no node's process was ever looked at")
@@ -49,7 +46,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 def _is_bystander(window: DrillFacts, process: NodeProcess) -> bool:
     """Whether a process was running when the drill began, and the drill did nothing to it."""
-    if process.index > window.last or (process.started and window.inside(process.index)):
+    if process.started and window.inside(process.index):
         return False
     if process.exited is not None and process.exited_index < window.span.start:
         return False

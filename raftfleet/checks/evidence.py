@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.events import ClusterDescribed
     from raftfleet.journal.reader import Journal
 
+    from .facts.absences import Absence
     from .facts.drill import DrillFacts
     from .facts.failovers import Departure
     from .facts.processes import NodeProcess
@@ -419,6 +420,7 @@ def coverage_gaps(window: DrillFacts) -> Iterator[Finding]:
         name: [process for process in processes if process.index <= window.last]
         for name, processes in window.processes.items()
     }
+    standstills = [one for one in window.absences if one.kind in STANDSTILLS]
     for event, _, after, _ in window.notable_steps:
         if not isinstance(event, ev.CoverageSampled):
             continue
@@ -429,7 +431,7 @@ def coverage_gaps(window: DrillFacts) -> Iterator[Finding]:
             if name not in event.polls:
                 silent = event.t - (window.start if node.heard is None else node.heard)
             accountable = _accountable(processes.get(name, []), event.t - silent, event.t)
-            accountable -= _paused(window, name, event.t - silent, event.t)
+            accountable -= _paused(standstills, name, event.t - silent, event.t)
             if accountable > max(limit, worst.get(name, (0.0, 0.0))[0]):
                 worst[name] = (accountable, event.t)
     for name, (seconds, t) in sorted(worst.items()):
@@ -466,13 +468,9 @@ def _accountable(processes: list[NodeProcess], since: float, until: float) -> fl
     return longest
 
 
-def _paused(window: DrillFacts, node: str, since: float, until: float) -> float:
+def _paused(standstills: list[Absence], node: str, since: float, until: float) -> float:
     """Return how much of a stretch the node was paused by a fault, and a moment afterwards."""
-    paused = [
-        absence
-        for absence in window.absences
-        if absence.node == node and absence.kind in STANDSTILLS
-    ]
+    paused = [absence for absence in standstills if absence.node == node]
     return sum(
         max(0.0, min(until, absence.hi + _WAKES) - max(since, absence.lo)) for absence in paused
     )

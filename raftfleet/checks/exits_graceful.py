@@ -26,8 +26,7 @@ _TEXTS = {
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     unseen = [
         process
-        for processes in window.processes.values()
-        for process in processes
+        for process in window.present
         if process.stop_intent is not None and window.inside(process.vanished_index)
     ]
     for process in unseen:

@@ -32,7 +32,11 @@ _FOR = 5.0
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     rest: dict[str, list[ev.NodeBusy]] = {}
-    absences = [one for one in window.absences if one.hi + _SETTLES > window.start - _SETTLES]
+    absences = [
+        one
+        for one in window.absences
+        if one.hi + _SETTLES > window.start - _SETTLES and one.lo <= window.end
+    ]
     for sample in window.of(ev.NodeBusy):
         if _at_rest(absences, sample.since) and _at_rest(absences, sample.t):
             rest.setdefault(sample.node, []).append(sample)

@@ -8,7 +8,7 @@ from __future__ import annotations
 import enum
 import gc
 from contextlib import contextmanager
-from itertools import chain, islice
+from itertools import chain
 from typing import TYPE_CHECKING
 
 from msgspec import field
@@ -164,14 +164,14 @@ def judge(journal: Journal) -> Judgement:
 def _drills(run: Run) -> tuple[DrillJudgement, ...]:
     """Judge the drills; those of a long run in two processes."""
 
-    def judged(part: slice) -> tuple[DrillJudgement, ...]:
-        return tuple(map(_drill, islice(drills_of(run), part.start, part.stop)))
+    def judged(part: range) -> tuple[DrillJudgement, ...]:
+        return tuple(map(_drill, drills_of(run, part.start, part.stop)))
 
-    # The second has to fold what the first judges, which takes half as long as that.
-    first = len(run.journal.spans) * 2 // 3
+    count = len(run.journal.spans)
+    first = count * 4 // 7  # the second has to fold these as well
     if len(run.journal.events) < _LONG or not first or not can_fork():
-        return judged(slice(None))
-    return tuple(chain.from_iterable(side_by_side([slice(first), slice(first, None)], judged)))
+        return judged(range(count))
+    return tuple(chain.from_iterable(side_by_side([range(first), range(first, count)], judged)))
 
 
 @contextmanager

@@ -6,7 +6,7 @@ the node's API has answered. So times decide, not order, to which process a view
 
 from __future__ import annotations
 
-from operator import attrgetter
+import math
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
@@ -20,30 +20,20 @@ if TYPE_CHECKING:
 
     from .values import Incarnation
 
-__all__ = ["advance", "fold", "same_process", "without_indices", "without_old_terms"]
+__all__ = ["advance", "fold", "same_but_for_indices", "same_process", "without_old_terms"]
 
 _MARKED_EVERY = 0.1
-_BUT_INDICES: Callable[[GroupStatus], tuple[object, ...]] = attrgetter(
-    *(
-        "term",
-        "role",
-        "leader",
-        "voters",
-        "learners",
-        "alarms",
-        "sees",
-        "no_failover",
-        "cannot_lead",
-    )
-)
 
 
 def fold(events: Iterable[ev.Event], picture: Picture | None = None) -> Picture:
     """Return the picture after all of these events."""
     picture = picture or Picture()
+    now = picture.t
     for event in events:
-        picture = advance(picture, event)
-    return picture
+        now = event.t if event.t > now else now  # noqa: FURB136 - `max` takes four times as long
+        if step := _STEPS.get(type(event)):
+            picture = step(picture, event)
+    return replace(picture, t=now)
 
 
 def advance(picture: Picture, event: ev.Event) -> Picture:
@@ -61,11 +51,19 @@ def same_process(one: Incarnation | None, other: Incarnation | None) -> bool:
     return (one.pid, one.start_time) == (other.pid, other.start_time)
 
 
-def without_indices(status: GroupStatus | None) -> tuple[object, ...] | None:
-    """Return the part of a view whose every change counts: all but indices and ages."""
-    if status is None:
-        return None
-    return _BUT_INDICES(status)
+def same_but_for_indices(one: GroupStatus, other: GroupStatus) -> bool:
+    """Whether two views agree in the part whose every change counts: all but indices and ages."""
+    return (
+        one.term == other.term
+        and one.role == other.role
+        and one.leader == other.leader
+        and one.voters == other.voters
+        and one.learners == other.learners
+        and one.alarms == other.alarms
+        and one.sees == other.sees
+        and one.no_failover == other.no_failover
+        and one.cannot_lead == other.cannot_lead
+    )
 
 
 def without_old_terms(picture: Picture, keep: int) -> Picture:
@@ -272,11 +270,11 @@ def _seen(picture: Picture, event: ev.StatusSeen) -> Picture:
 
 
 def _sight(before: Sight | None, status: GroupStatus, event: ev.StatusSeen) -> Sight:
-    moved = before.moved if before else float("-inf")
+    moved = before.moved if before else -math.inf
     rests = status.last_applied == status.last_log
     if rests or (before and before.status.last_applied != status.last_applied):
         moved = event.t
-    if before is not None and _BUT_INDICES(before.status) == _BUT_INDICES(status):
+    if before is not None and same_but_for_indices(before.status, status):
         return Sight(status, before.since, before.t, event.t, moved)
     return Sight(status, event.since, event.t, event.t, moved)
 
@@ -296,7 +294,7 @@ def _marked(
         if status.history is not None and status.role is not Role.LEADER:
             continue  # it may still count in the history of an earlier leader, and be ahead there
         if group not in known:
-            marks = {**marks, group: (Mark(index, float("-inf")),)}
+            marks = {**marks, group: (Mark(index, -math.inf),)}
             continue
         oldest = event.t - SETTLES - _MARKED_EVERY
         old = 0

@@ -9,7 +9,7 @@ from array import array
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from functools import cached_property
-from itertools import islice, pairwise
+from itertools import chain, islice, pairwise
 from operator import itemgetter
 from typing import TYPE_CHECKING, BinaryIO, NamedTuple, TypeVar, cast, overload
 
@@ -177,22 +177,21 @@ class _OnDisk(Sequence[Event]):
         self._blocks: list[_Block] = []
         self._latest: tuple[int, Sequence[Event]] = (-1, ())  # drills follow each other in a block
         start = 0
-        while block := file.readlines(_BLOCK):
-            size = sum(map(len, block))
-            self._blocks.append(self._added(block, start, size, lines))
-            start += size
+        while data := file.read(_BLOCK) + file.readline():
+            self._blocks.append(self._added(data, start, lines))
+            start += len(data)
         self._file = os.dup(file.fileno())
 
     def __del__(self) -> None:
         if hasattr(self, "_file"):
             os.close(self._file)
 
-    def _added(self, block: list[bytes], start: int, size: int, lines: _Lines) -> _Block:
+    def _added(self, data: bytes, start: int, lines: _Lines) -> _Block:
         """Take the next lines of the file."""
-        first = len(self)
+        first, block = len(self), data.removesuffix(b"\n").split(b"\n")
         kept: Sequence[Event] = ()
         try:
-            stamps: Sequence[Event | Stamps] = decode_stamps(b"".join(block))
+            stamps: Sequence[Event | Stamps] = decode_stamps(data)
             notable = {
                 index: decode(line)
                 for index, line in enumerate(block, first)
@@ -207,7 +206,7 @@ class _OnDisk(Sequence[Event]):
         self.notable |= notable
         self.seqs.extend([one.seq for one in stamps])
         self.times.extend([one.t for one in stamps])
-        return _Block(first, start, size, kept)
+        return _Block(first, start, len(data), kept)
 
     def __len__(self) -> int:
         return len(self.seqs)
@@ -218,14 +217,15 @@ class _OnDisk(Sequence[Event]):
     def __getitem__(self, index: slice) -> Sequence[Event]: ...
     def __getitem__(self, index: int | slice) -> Event | Sequence[Event]:
         if isinstance(index, slice):
-            return tuple(self._read(*index.indices(len(self))[:2]))
+            return tuple(chain.from_iterable(self._parts(*index.indices(len(self))[:2])))
         position = range(len(self))[index]
-        return self.notable.get(position) or next(self._read(position, position + 1))
+        return self.notable.get(position) or next(self._parts(position, position + 1))[0]
 
     def __iter__(self) -> Iterator[Event]:
-        return self._read(0, len(self))
+        return chain.from_iterable(self._parts(0, len(self)))
 
-    def _read(self, begin: int, end: int) -> Iterator[Event]:
+    def _parts(self, begin: int, end: int) -> Iterator[Sequence[Event]]:
+        """Yield the events from one index to another, block by block."""
         if begin >= end:
             return
         at = bisect_right(self._blocks, begin, key=itemgetter(0)) - 1
@@ -233,7 +233,7 @@ class _OnDisk(Sequence[Event]):
             if block.first >= end:
                 return
             events = block.events or self._events_of(block)
-            yield from events[max(begin - block.first, 0) : end - block.first]
+            yield events[max(begin - block.first, 0) : end - block.first]
 
     def _events_of(self, block: _Block) -> Sequence[Event]:
         first, events = self._latest

@@ -8,6 +8,7 @@ whatever is read from the journal later finds them in their place.
 from __future__ import annotations
 
 import threading
+from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from msgspec import field
@@ -15,7 +16,7 @@ from msgspec import field
 from raftfleet.record import Record
 
 from .events import Event, StatusMissed, StatusSeen
-from .fold import without_indices
+from .fold import same_but_for_indices
 from .values import GroupStatus
 
 if TYPE_CHECKING:
@@ -59,7 +60,7 @@ class StatusRecorder:
         self._record = record
         self._clock = clock
         self._lock = lock or threading.RLock()
-        self._nodes: dict[str, _PolledNode] = {}
+        self._nodes: dict[str, _PolledNode] = defaultdict(_PolledNode)
 
     def saw(
         self, node: str, groups: Mapping[str, GroupStatus], since: float, t: float | None = None
@@ -70,7 +71,7 @@ class StatusRecorder:
         """
         t = self._clock.monotonic() if t is None else t
         with self._lock:
-            polled_node = self._nodes.setdefault(node, _PolledNode())
+            polled_node = self._nodes[node]
             is_due = polled_node.missing or t - polled_node.renewed >= _RENEWED_AFTER
             if not (is_due or polled_node.held) and groups == polled_node.last:
                 return
@@ -89,7 +90,7 @@ class StatusRecorder:
         """
         t = self._clock.monotonic() if t is None else t
         with self._lock:
-            polled_node = self._nodes.setdefault(node, _PolledNode())
+            polled_node = self._nodes[node]
             if not polled_node.missing:
                 self._write_held(node, polled_node)
                 self._record(StatusMissed(node=node, since=since, t=t, reason=reason))
@@ -124,9 +125,13 @@ class StatusRecorder:
         urgent, advanced = {}, {}
         for name, status in groups.items():
             before = polled_node.last.get(name)
-            if without_indices(before) != without_indices(status) or _went_back(before, status):
+            if (
+                before is None
+                or not same_but_for_indices(before, status)
+                or _went_back(before, status)
+            ):
                 urgent[name] = status
-            elif before is not None and _indices(before) != _indices(status):
+            elif _indices(before) != _indices(status):
                 advanced[name] = status
         if urgent:
             self._write_held(node, polled_node)
@@ -160,10 +165,8 @@ def _indices(status: GroupStatus) -> tuple[int | None, int | None]:
     return status.last_log, status.last_applied
 
 
-def _went_back(before: GroupStatus | None, now: GroupStatus) -> bool:
+def _went_back(before: GroupStatus, now: GroupStatus) -> bool:
     """Whether an index went back, or was known on only one side."""
-    if before is None:
-        return True
     return any(
         (old is None) != (new is None) or (old is not None and new is not None and new < old)
         for old, new in zip(_indices(before), _indices(now), strict=True)

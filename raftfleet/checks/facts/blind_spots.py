@@ -22,7 +22,7 @@ from .spans import TimeSpan, longer, overlapping, without
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from raftfleet.journal.picture import Picture
+    from raftfleet.journal.picture import NodePicture
 
     from .window import Window
 
@@ -45,7 +45,7 @@ class BlindSpots:
         self._away: _Spans = {name: [] for name in window.after.nodes}
         first = min([window.start, *(lo for spans in self._silent.values() for lo, _ in spans)])
         for one in window.absences:
-            if one.hi > first:
+            if one.hi > first and one.lo <= window.end:
                 self._away.setdefault(one.node, []).append((one.lo, one.hi))
 
     @cached_property
@@ -92,7 +92,7 @@ class BlindSpots:
     def at_end(self, node: str) -> bool:
         """Whether nobody knew what a node said when the drill ended, away or not."""
         picture = self._window.after
-        if _silent_since(picture, node) is not None:
+        if _silent_since(picture.node(node)) is not None:
             return True
         if not picture.node(node).groups and self.lost(node, self._window.start):
             return True
@@ -158,8 +158,8 @@ def _silences(window: Window) -> _Spans:
                 for spans in found.values():
                     spans.append((ticked, event.t))
             ticked = event.t
-        for name in after.nodes if after.nodes is not before.nodes else ():
-            began = _silent_since(after, name)
+        for name, node in after.nodes.items() if after.nodes is not before.nodes else ():
+            began = _silent_since(node)
             if began is not None:
                 since.setdefault(name, began)
             elif name in since:
@@ -169,8 +169,7 @@ def _silences(window: Window) -> _Spans:
     return {name: longer(window.after.silence, spans) for name, spans in found.items()}
 
 
-def _silent_since(picture: Picture, name: str) -> float | None:
-    node = picture.node(name)
-    if node.process is Standing.DOWN or node.silent_since is None:
+def _silent_since(node: NodePicture) -> float | None:
+    if node.silent_since is None or node.process is Standing.DOWN:
         return None
     return node.silent_since if node.started is None else max(node.silent_since, node.started)

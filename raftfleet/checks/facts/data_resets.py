@@ -37,6 +37,8 @@ class Emptied(NamedTuple):
 
 def emptied(window: Window) -> Iterator[Emptied]:
     """Yield every node of a drill that began with empty data."""
+    if not _any_sign(window):
+        return  # and the drill need not be folded for it
     wiped: set[str] = set()
     started: dict[str, ev.NodeStarted] = {}
     held = {view.node: view.t for view in window.opening if holds_something(view.status)}
@@ -61,6 +63,16 @@ def emptied(window: Window) -> Iterator[Emptied]:
                 known = event.node in started and started[event.node].empty is not None
                 if not known and not window.run.logs.recovered(event.node, last, event.t):
                     yield Emptied(event.node, event.since, by_raftfleet=False)
+
+
+def _any_sign(window: Window) -> bool:
+    """Whether a node was wiped, found empty, or showed nothing."""
+    shown = (event.groups.values() for event in window.of(ev.StatusSeen))
+    return (
+        bool(window.of(ev.NodeWiped))
+        or any(event.empty for event in window.of(ev.NodeStarted))
+        or not all(any(map(holds_something, groups)) for groups in shown)
+    )
 
 
 def holds_something(status: GroupStatus) -> bool:

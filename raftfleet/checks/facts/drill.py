@@ -25,6 +25,7 @@ from .window import Window
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
+    from raftfleet.journal.reader import Span
     from raftfleet.journal.values import Interval
 
     from .failovers import LeadershipChanges
@@ -100,23 +101,30 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
         return check_stores(self, self.read_rounds, self.run.writes, self.allowed_losses)
 
 
-def drills_of(run: Run) -> Iterator[DrillFacts]:
-    """Yield the drills of a run in order, each event folded once.
+def drills_of(run: Run, first: int = 0, until: int | None = None) -> Iterator[DrillFacts]:
+    """Yield the drills of a run in order, or those from one number to another, each event folded once.
 
     Judge one before the next: `Run.writes` grows over the run and stands as
     it was at the drill's end only until then.
     """
     events, picture, position = run.journal.events, Picture(), 0
-    for span in run.journal.spans:
+    for number, span in enumerate(run.journal.spans[:until]):
         between = events[position : span.start]
-        recorded = events[span.start : span.until]
-        picture = fold(between, picture)
-        facts = DrillFacts(run, span, recorded, picture)
-        generations = unrecorded_generations(facts, facts.emptied)
-        if generations:
-            facts = DrillFacts(run, span, recorded, picture, generations)
         run.writes.add(between)
+        facts = _facts(run, span, fold(between, picture))
         run.writes.add(facts.events)
-        yield facts
+        if number < first:
+            picture = fold(facts.events, facts.before)
+        else:
+            yield facts
+            picture = facts.after
         run.writes.add(facts.afterwards)
-        picture, position = fold(facts.afterwards, facts.after), span.until
+        picture, position = fold(facts.afterwards, picture), span.until
+        del facts  # the next drill gets its memory, which the processor still has at hand
+
+
+def _facts(run: Run, span: Span, before: Picture) -> DrillFacts:
+    recorded = run.journal.events[span.start : span.until]
+    facts = DrillFacts(run, span, recorded, before)
+    generations = unrecorded_generations(facts, facts.emptied)
+    return DrillFacts(run, span, recorded, before, generations) if generations else facts

@@ -8,6 +8,7 @@ by one. `leadership_changes` finds them in a journal.
 from __future__ import annotations
 
 import enum
+from itertools import dropwhile
 from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec import field
@@ -213,21 +214,23 @@ class Departure(Record):
 def departures(window: Window) -> Iterator[Departure]:
     """Yield every node that left in the drill, in the order in which that began."""
     found = [
-        _ended(process, processes[position + 1 :])
-        for processes in window.processes.values()
-        for position, process in enumerate(processes)
+        _ended(process, _following(window, process))
+        for process in window.present
         if process.exited is not None and window.inside(process.exited_index)
     ]
     found += [
-        _vanished(process, process.vanished, processes[position + 1 :])
-        for processes in window.processes.values()
-        for position, process in enumerate(processes)
+        _vanished(process, process.vanished, _following(window, process))
+        for process in window.present
         if process.vanished is not None and window.inside(process.vanished_index)
     ]
     found += [
         _cut(fault, target) for fault in window.faults if fault.isolates for target in fault.targets
     ]
     yield from sorted(found, key=lambda departure: departure.opens)
+
+
+def _following(window: Window, process: NodeProcess) -> list[NodeProcess]:
+    return list(dropwhile(lambda one: one is not process, window.processes[process.node]))[1:]
 
 
 def _ended(process: NodeProcess, following: list[NodeProcess]) -> Departure:

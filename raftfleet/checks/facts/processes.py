@@ -154,6 +154,8 @@ class _Collector:
 
     def take(self, index: int, event: ev.Event) -> None:
         match event:
+            case ev.NodeBusy() | ev.CoverageSampled():
+                pass  # most events, so they are not tried with every case
             case ev.NodeWiped():
                 self._wiped(event)
             case ev.NodeFound():

@@ -94,8 +94,7 @@ def catch_ups(window: Window) -> dict[int, Interval]:
     """Return when each process was ready and had applied what every leader had by then, by its index."""
     waiting = [
         _Pending(process, ready)
-        for processes in window.processes.values()
-        for process in processes
+        for process in window.present
         if process.exited is None or process.exited_index > window.span.start
         for ready in [ready_at(process)]
         if ready is not None and ready.hi <= window.end

@@ -131,6 +131,8 @@ def _versions(window: Window, processes: Sequence[NodeProcess]) -> list[tuple[fl
     found = []
     for process in processes:
         end = process.exited.at.hi if process.exited else process.vanished or math.inf
+        if end < window.start or process.began > window.end:
+            continue
         version = next((one.version for one in said if process.began <= one.t <= end), "")
         if version:
             found.append((process.began, end, version))

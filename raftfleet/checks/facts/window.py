@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from functools import cached_property
@@ -49,7 +50,7 @@ class Step(NamedTuple):
     event: ev.Event
     before: Picture
     after: Picture
-    news: tuple[str, ...] = ()
+    news: Sequence[str] = ()
 
 
 class View(NamedTuple):
@@ -98,7 +99,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
         """Whether it did not run to its end, so that what is missing proves nothing."""
         return self.ended is None or bool(self.ended.aborted)
 
-    @property
+    @cached_property
     def last(self) -> int:
         """The index of its last event."""
         return self.span.until - 1 if self.span.end is None else self.span.end
@@ -216,7 +217,8 @@ class Window(Record, frozen=True, eq=False, dict=True):
         last: dict[str, float] = {}
         for write in self.of(ev.WriteEnded):
             at = write.t if write.outcome == "ok" else write.intended or write.sent
-            last[write.writer] = max(at, last.get(write.writer, at))
+            if at > last.get(write.writer, -math.inf):
+                last[write.writer] = at
         for skipped in self.of(ev.WriteSkipped):
             last[skipped.writer] = max(skipped.until, last.get(skipped.writer, skipped.until))
         return last
@@ -255,17 +257,16 @@ class Window(Record, frozen=True, eq=False, dict=True):
         """
         said = [(one.event, one.news) for one in self.steps if isinstance(one.event, ev.StatusSeen)]
         kept: set[tuple[int, str]] = set()
-        last: dict[tuple[str, int, str], int] = {}
+        rows: dict[tuple[str, int], dict[str, int]] = defaultdict(dict)
         for place, (event, news) in enumerate(said):
-            process = self._process_at(event.node, event.t)
+            last = rows[event.node, self._process_at(event.node, event.t)]
             for group in event.groups:
-                row = event.node, process, group
-                if row not in last:
+                if group not in last:
                     kept.add((place, group))
                 elif group in news:
-                    kept |= {(last[row], group), (place, group)}
-                last[row] = place
-        kept |= {(place, group) for (_, _, group), place in last.items()}
+                    kept |= {(last[group], group), (place, group)}
+                last[group] = place
+        kept |= {(place, group) for last in rows.values() for group, place in last.items()}
         return [self._view(said[place][0], group) for place, group in sorted(kept)]
 
     def _view(self, event: ev.StatusSeen, group: str) -> View:
@@ -291,13 +292,24 @@ class Window(Record, frozen=True, eq=False, dict=True):
         """The processes of every node in the whole run, oldest first."""
         return self.run.processes
 
+    @cached_property
+    def present(self) -> Sequence[NodeProcess]:
+        """The processes that were not over when it began, nor began after it."""
+        first, last = self.span.start, self.last
+        return [
+            process
+            for processes in self.processes.values()
+            for process in processes
+            if process.index <= last
+            and not 0 <= max(process.exited_index, process.vanished_index) < first
+        ]
+
     def started(self) -> list[NodeProcess]:
         """Return the processes that began in the drill, in order."""
         return sorted(
             (
                 process
-                for processes in self.processes.values()
-                for process in processes
+                for process in self.present
                 if process.started is not None and self.inside(process.index)
             ),
             key=lambda process: process.began,
@@ -306,7 +318,8 @@ class Window(Record, frozen=True, eq=False, dict=True):
     @cached_property
     def exits(self) -> tuple[Exit, ...]:
         """Every exit of the drill, and every signal that was not followed by one."""
-        return tuple(one for one in self.run.exits if self.inside(one.index))
+        first, last = self.span.start, self.last
+        return tuple(one for one in self.run.exits if first <= one.index <= last)
 
     @cached_property
     def faults(self) -> tuple[FaultSpan, ...]:
@@ -386,17 +399,17 @@ class Window(Record, frozen=True, eq=False, dict=True):
         return found
 
 
-def _news(event: ev.StatusSeen, before: Picture, after: Picture) -> tuple[str, ...]:
+def _news(event: ev.StatusSeen, before: Picture, after: Picture) -> list[str]:
     """Return the groups of which a node said more than that it had received or applied more."""
     old, new = before.node(event.node).groups, after.node(event.node).groups
-    return tuple(
+    return [
         group
         for group, status in event.groups.items()
         if group not in old
         or group not in new
         or new[group].t == event.t  # something else changed
         or not _only_rose(old[group].status, status)
-    )
+    ]
 
 
 def _only_rose(old: GroupStatus, new: GroupStatus) -> bool:

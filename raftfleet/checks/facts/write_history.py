@@ -33,14 +33,14 @@ class WriteHistory:
     def add(self, events: Iterable[ev.Event]) -> None:
         """Take the next events of the run."""
         for event in events:
-            if isinstance(event, ev.WriteEnded):
+            if type(event) is ev.WriteEnded:
                 if event.outcome == "unknown":
                     self._unknown.append(event)
                 if event.key in self._read:
                     self._add(event)
-            elif isinstance(event, ev.WritesRemoved):
+            elif type(event) is ev.WritesRemoved:
                 self._forget(event.prefix)
-            elif isinstance(event, ev.ClusterGeneration):
+            elif type(event) is ev.ClusterGeneration:
                 self._forget("")
 
     def _add(self, write: ev.WriteEnded) -> None:

@@ -1,0 +1,55 @@
+"""A tunnel over a socket of this machine keeps its deadlines, and can be closed by anybody."""
+
+from __future__ import annotations
+
+import socket
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from typing import TYPE_CHECKING
+
+import pytest
+
+from raftfleet.transport.local import SocketTunnel
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+Ends = tuple[SocketTunnel, socket.socket]
+MORE_THAN_BUFFERS_HOLD = bytes(range(256)) * 100_000
+
+
+@pytest.fixture
+def ends() -> Iterator[Ends]:
+    with (
+        socket.create_server(("127.0.0.1", 0)) as server,
+        closing(SocketTunnel(*server.getsockname(), timeout=10)) as tunnel,
+        server.accept()[0] as peer,
+    ):
+        yield tunnel, peer
+
+
+def test_much_is_sent_whole(ends: Ends) -> None:
+    tunnel, peer = ends
+    with ThreadPoolExecutor() as pool:
+        arrived = pool.submit(peer.recv, len(MORE_THAN_BUFFERS_HOLD), socket.MSG_WAITALL)
+        tunnel.sendall(MORE_THAN_BUFFERS_HOLD, timeout=60)
+        assert arrived.result() == MORE_THAN_BUFFERS_HOLD
+
+
+def test_a_peer_that_neither_reads_nor_writes_costs_only_the_deadline(ends: Ends) -> None:
+    tunnel, _ = ends
+    with pytest.raises(TimeoutError):
+        tunnel.sendall(MORE_THAN_BUFFERS_HOLD, timeout=0.1)
+    with pytest.raises(TimeoutError):
+        tunnel.recv(1, timeout=0.1)
+
+
+def test_a_closed_tunnel_fails_at_once(ends: Ends) -> None:
+    tunnel, _ = ends
+    assert not tunnel.pending
+    tunnel.close()
+    assert tunnel.pending
+    with pytest.raises(OSError, match="Bad file descriptor"):
+        tunnel.recv(1, timeout=600)
+    with pytest.raises(OSError, match="Bad file descriptor"):
+        tunnel.sendall(b"x", timeout=600)
