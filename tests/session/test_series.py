@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import gc
 import json
 import shutil
+import weakref
 from pathlib import Path
 from typing import TYPE_CHECKING
+from unittest.mock import Mock
 
 import msgspec
 import pytest
@@ -80,6 +83,20 @@ def test_as_many_runs_as_were_asked_for_are_made_and_judged_together(runs: Runs)
     assert summary(runs.folder)["verdict"] == "pass"
     assert len(read_series(runs.folder).runs) == 3
     assert find_run("latest", runs.folder.parent).resolve() == runs.folder.resolve()
+
+
+def test_what_a_run_was_made_with_is_freed_before_the_next(runs: Runs) -> None:
+    sessions = weakref.WeakSet()
+
+    def run(series: Series) -> RunResult:
+        session = Mock()
+        session.cluster.session = session
+        sessions.add(session)
+        gc.collect()  # which makes it old, as all that lasts for a run
+        return runs(series)
+
+    left = [len(sessions) for _ in make_runs(runs.folder, read_series(runs.folder), run)]
+    assert left == [0, 0, 0]
 
 
 def test_earlier_runs_are_compressed_and_read_all_the_same(runs: Runs) -> None:
