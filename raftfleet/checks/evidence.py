@@ -514,6 +514,8 @@ def damage(journal: Journal) -> Iterator[Finding]:
 
 def _holes(journal: Journal) -> Iterator[Finding]:
     """Return missing events; those within a drill are findings of the drill."""
+    if journal.in_sequence:
+        return
     seqs = journal.seqs
     drills = [(seqs[span.start], seqs[span.until - 1]) for span in journal.spans]
     for low, high in journal.holes:

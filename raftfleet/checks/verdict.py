@@ -168,7 +168,7 @@ def _drills(run: Run) -> tuple[DrillJudgement, ...]:
         return tuple(map(_drill, drills_of(run, part.start, part.stop)))
 
     count = len(run.journal.spans)
-    first = count * 4 // 7  # the second has to fold these as well
+    first = count * 3 // 5  # the second has to fold these as well
     if len(run.journal.events) < _LONG or not first or not can_fork():
         return judged(range(count))
     return tuple(chain.from_iterable(side_by_side([range(first), range(first, count)], judged)))

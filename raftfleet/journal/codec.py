@@ -15,7 +15,10 @@ import msgspec
 from . import events
 from .events import Event, UnknownEvent
 
-__all__ = ["Stamps", "decode", "decode_lines", "decode_stamps", "encode"]
+__all__ = ["TRAFFIC", "Stamps", "decode", "decode_lines", "encode", "skim"]
+
+TRAFFIC: tuple[type[Event], ...] = (events.StatusSeen, events.WriteEnded, events.ReadEnded)
+"""The events that make up most of a journal: answers of polls, writes, and reads."""
 
 _KINDS: dict[str, type[Event]] = {
     str(kind.__struct_config__.tag): kind
@@ -26,7 +29,7 @@ _ENCODER = msgspec.json.Encoder()
 _STAMPS = ("seq", "t", "u", "wall")
 
 
-class Stamps(msgspec.Struct, frozen=True, gc=False):
+class Stamps(msgspec.Struct, frozen=True, tag_field="event", gc=False):
     """An event's number and time, without the rest of its line."""
 
     seq: int = 0
@@ -40,7 +43,14 @@ def _decoder() -> msgspec.json.Decoder[Event]:
     return msgspec.json.Decoder(every)
 
 
-_STAMPS_DECODER = msgspec.json.Decoder(Stamps)
+@functools.cache
+def _skimming_decoder() -> msgspec.json.Decoder[Event | Stamps]:
+    kinds = (
+        msgspec.defstruct(kind.__name__, [], bases=(Stamps,), tag=tag) if kind in TRAFFIC else kind
+        for tag, kind in _KINDS.items()
+    )
+    every: Any = Union[tuple(kinds)]  # noqa: UP007 - as above
+    return msgspec.json.Decoder(every)
 
 
 def encode(event: Event) -> bytes:
@@ -86,9 +96,9 @@ def decode_lines(raw: bytes) -> list[Event]:
     return _decoder().decode_lines(raw)
 
 
-def decode_stamps(raw: bytes) -> list[Stamps]:
-    """Return only the stamps of many lines, whose JSON is checked all the same; raise `msgspec.MsgspecError` as well."""
-    return _STAMPS_DECODER.decode_lines(raw)
+def skim(raw: bytes) -> list[Event | Stamps]:
+    """As `decode_lines`, with only the stamps of `TRAFFIC`, whose JSON is checked all the same."""
+    return _skimming_decoder().decode_lines(raw)
 
 
 def _decode_loosely(raw: bytes) -> Event:

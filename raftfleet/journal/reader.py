@@ -9,8 +9,8 @@ from array import array
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from functools import cached_property
-from itertools import chain, islice, pairwise
-from operator import itemgetter
+from itertools import chain, count, islice, pairwise
+from operator import eq, itemgetter
 from typing import TYPE_CHECKING, BinaryIO, NamedTuple, TypeVar, cast, overload
 
 import msgspec
@@ -19,17 +19,8 @@ from raftfleet.encodings import marked_encoding
 from raftfleet.errors import JournalError
 from raftfleet.record import Record
 
-from .codec import Stamps, decode, decode_lines, decode_stamps
-from .events import (
-    DrillEnded,
-    DrillStarted,
-    Event,
-    ReadEnded,
-    RunEnded,
-    RunStarted,
-    StatusSeen,
-    WriteEnded,
-)
+from .codec import TRAFFIC, Stamps, decode, decode_lines, skim
+from .events import DrillEnded, DrillStarted, Event, RunEnded, RunStarted
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -37,7 +28,6 @@ if TYPE_CHECKING:
 
 __all__ = [
     "JOURNAL",
-    "TRAFFIC",
     "Journal",
     "Span",
     "journal_of",
@@ -48,19 +38,14 @@ __all__ = [
 ]
 
 JOURNAL = "journal.jsonl"
-TRAFFIC: tuple[type[Event], ...] = (StatusSeen, WriteEnded, ReadEnded)
-"""The events that make up most of a journal: answers of polls, writes, and reads."""
 E = TypeVar("E", bound=Event)
 
 _LARGE = 32 * 2**20
 """Bytes from which on the traffic of a journal is left on the disk until it is asked for."""
 _HEAD = 2**16
 _GZIP = b"\x1f\x8b"
-_BLOCK = 2**20
-"""Bytes of a large journal that are read at once."""
-_TRAFFIC_LINES = tuple(
-    b'{"event":"%s",' % str(kind.__struct_config__.tag).encode() for kind in TRAFFIC
-)
+_BLOCK = 8 * 2**20
+"""Bytes of a large journal that are read at once; fewer scatter its events in memory, which slows judging."""
 
 
 class Span(NamedTuple):
@@ -111,10 +96,15 @@ class Journal(Record, frozen=True, dict=True):
         return events.times if isinstance(events, _OnDisk) else [event.t for event in events]
 
     @cached_property
+    def in_sequence(self) -> bool:
+        """Whether its events are numbered 1, 2, 3 and so on, as they were written."""
+        return all(map(eq, self.seqs, count(1)))
+
+    @cached_property
     def holes(self) -> tuple[tuple[int, int], ...]:
         """The sequence numbers that are missing, as (first, last): somebody removed lines."""
         found, expected = [], 1
-        for seq in self.seqs:
+        for seq in () if self.in_sequence else self.seqs:
             if seq > expected:
                 found.append((expected, seq - 1))
             expected = seq + 1
@@ -188,24 +178,25 @@ class _OnDisk(Sequence[Event]):
 
     def _added(self, data: bytes, start: int, lines: _Lines) -> _Block:
         """Take the next lines of the file."""
-        first, block = len(self), data.removesuffix(b"\n").split(b"\n")
+        first, ends = len(self), data.count(b"\n")
         kept: Sequence[Event] = ()
         try:
-            stamps: Sequence[Event | Stamps] = decode_stamps(data)
-            notable = {
-                index: decode(line)
-                for index, line in enumerate(block, first)
-                if not line.startswith(_TRAFFIC_LINES)
-            }
-            lines.skip(len(block))
-        except msgspec.MsgspecError:  # also for an empty line
-            stamps = kept = lines.events(block)
-            notable = {
-                i: event for i, event in enumerate(kept, first) if type(event) not in TRAFFIC
-            }
-        self.notable |= notable
-        self.seqs.extend([one.seq for one in stamps])
-        self.times.extend([one.t for one in stamps])
+            found: Sequence[Event | Stamps] = skim(data)
+        except msgspec.MsgspecError:
+            found = ()
+        if found and len(found) == ends:
+            lines.skip(ends)
+        else:
+            each = data.removesuffix(b"\n").split(b"\n")
+            found = events = lines.events(each)
+            kept = () if len(events) == len(each) else events
+        self.notable |= {
+            index: one
+            for index, one in enumerate(found, first)
+            if not isinstance(one, Stamps) and type(one) not in TRAFFIC
+        }
+        self.seqs.extend([one.seq for one in found])
+        self.times.extend([one.t for one in found])
         return _Block(first, start, len(data), kept)
 
     def __len__(self) -> int:
