@@ -7,7 +7,7 @@ from contextlib import nullcontext
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import TaskError, UnreachableError, UsageError
-from raftfleet.journal import no_failover
+from raftfleet.journal import no_failover, no_successor
 from raftfleet.journal.values import reaction_of
 from raftfleet.transport import Command
 
@@ -255,8 +255,12 @@ class Control:
         if not self.guarded:
             return
         if is_too_soon(self.recorder.picture, nodes):
-            what = f"a quorum without {', '.join(nodes)}"
-            self.waits.until(lambda picture: may_stop(picture, *nodes), what, None)
+            what = f"a quorum and a leader without {', '.join(nodes)}"
+            self.waits.until(
+                lambda picture: may_stop(picture, *nodes) or no_successor(picture, *nodes),
+                what,
+                None,
+            )
         check_strike(self.recorder.picture, nodes)
 
     def check_failover(self) -> None:

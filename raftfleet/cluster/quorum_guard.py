@@ -53,7 +53,18 @@ def is_too_soon(picture: Picture, nodes: Sequence[str]) -> bool:
     """Whether these nodes must not be stopped yet, although enough others run and are not cut off."""
     away = {*nodes, *picture.isolated, *picture.standing_in(Standing.DOWN, Standing.STOPPING)}
     enough = picture.votes.to_go_on(len(picture.nodes))
-    return len(picture.nodes.keys() - away) >= enough and may_stop(picture, *nodes) is not None
+    staying = picture.nodes.keys() - away
+    if len(staying) < enough:
+        return False
+    if may_stop(picture, *nodes):
+        return True
+    # One that is not barred from leading only lags, or has yet to be made the synchronous replica.
+    barred = {
+        name
+        for name, node in picture.nodes.items()
+        if any(sight.status.cannot_lead for sight in node.groups.values())
+    }
+    return bool(staying - barred) and no_successor(picture, *nodes) is not None
 
 
 def may_stop(picture: Picture, *nodes: str, now: float | None = None) -> str | None:

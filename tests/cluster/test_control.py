@@ -6,6 +6,7 @@ from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
 import pytest
+from msgspec.structs import replace
 
 from raftfleet.cluster.control import Control
 from raftfleet.errors import InterruptedRun, TaskError
@@ -90,6 +91,33 @@ def test_the_quorum_guard_does_not_wait_for_a_node_that_is_down(looking: Looking
     began = scene.clock.monotonic()
     with pytest.raises(TaskError, match="would cost the quorum"):
         control.check_quorum(["n2"])
+    assert scene.clock.monotonic() == began
+
+
+def say_also(scene: Scene, **more: object) -> None:
+    for name in NAMES:
+        status = replace(scene.recorder.picture.status(name, "main"), **more)
+        scene.recorder.record(
+            StatusSeen(node=name, since=scene.clock.monotonic(), groups={"main": status})
+        )
+
+
+def test_the_quorum_guard_waits_until_a_replica_may_take_over(looking: Looking) -> None:
+    scene, control = looking.scene, looking.control
+    control.guarded = True
+    say_also(scene, sees=())
+    scene.after(1, lambda: say_also(scene, sees=("n2",)))
+    control.check_quorum(["n1"])
+    assert scene.ended.met
+
+
+def test_the_quorum_guard_does_not_wait_for_replicas_that_never_may(looking: Looking) -> None:
+    scene, control = looking.scene, looking.control
+    control.guarded = True
+    say_also(scene, cannot_lead="tagged")
+    began = scene.clock.monotonic()
+    with pytest.raises(TaskError, match="n1 would not be replaced"):
+        control.check_quorum(["n1"])
     assert scene.clock.monotonic() == began
 
 
