@@ -120,7 +120,7 @@ def drills_of(run: Run, first: int = 0, until: int | None = None) -> Iterator[Dr
             picture = facts.after
         run.writes.add(facts.afterwards)
         picture, position = fold(facts.afterwards, picture), span.until
-        del facts  # the next drill gets its memory, which the processor still has at hand
+        del facts  # or two drills would be in memory at once
 
 
 def _facts(run: Run, span: Span, before: Picture) -> DrillFacts:

@@ -8,7 +8,6 @@ by one. `leadership_changes` finds them in a journal.
 from __future__ import annotations
 
 import enum
-from itertools import dropwhile
 from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec import field
@@ -230,7 +229,7 @@ def departures(window: Window) -> Iterator[Departure]:
 
 
 def _following(window: Window, process: NodeProcess) -> list[NodeProcess]:
-    return list(dropwhile(lambda one: one is not process, window.processes[process.node]))[1:]
+    return [one for one in window.processes[process.node] if one.index > process.index]
 
 
 def _ended(process: NodeProcess, following: list[NodeProcess]) -> Departure:

@@ -95,7 +95,6 @@ def catch_ups(window: Window) -> dict[int, Interval]:
     waiting = [
         _Pending(process, ready)
         for process in window.present
-        if process.exited is None or process.exited_index > window.span.start
         for ready in [ready_at(process)]
         if ready is not None and ready.hi <= window.end
     ]
