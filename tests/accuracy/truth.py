@@ -154,7 +154,7 @@ def _outage(trial: Trial, witness: _Witness) -> Sample:
 
 def _rejoin(trial: Trial, witness: _Witness) -> Iterator[Sample]:
     lines = [one for one in timelines(trial.window) if one.victim == trial.victim]
-    for event, _, after in trial.window.steps:
+    for event, _, after, _ in trial.window.steps:
         if isinstance(event, NodeReady) and event.node == trial.victim:
             marks = watermarks(after)
             if len(marks) == len(after.groups):
