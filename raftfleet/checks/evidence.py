@@ -16,8 +16,9 @@ from raftfleet.journal.picture import STANDSTILLS
 
 from .facts.blind_spots import TICKS_LATE
 from .facts.data_resets import was_member
+from .facts.departures import departures
 from .facts.exits import ExitClass
-from .facts.failovers import Outcome, departures
+from .facts.failovers import Outcome
 from .facts.member_changes import replacements
 from .facts.processor_waits import waited_for_a_processor
 from .finding import Finding, Severity
@@ -29,8 +30,8 @@ if TYPE_CHECKING:
     from raftfleet.journal.reader import Journal
 
     from .facts.absences import Absence
+    from .facts.departures import Departure
     from .facts.drill import DrillFacts
-    from .facts.failovers import Departure
     from .facts.processes import NodeProcess
 
 __all__ = [

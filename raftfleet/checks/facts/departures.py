@@ -1,0 +1,103 @@
+"""Departures: the nodes that left in a drill, because they ended or were cut off."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from msgspec import field
+
+from raftfleet.journal.values import Interval
+from raftfleet.record import Record
+
+from .absences import cause_of_loss
+from .exits import plain_signal
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.journal import events as ev
+
+    from .absences import FaultSpan
+    from .processes import NodeProcess
+    from .window import Window
+
+__all__ = ["Departure", "departures"]
+
+
+class Departure(Record):
+    """A node that left in the drill, and what it led when that began.
+
+    ``gone`` is when its process was gone, or when contact with it ended; ``back`` when it could
+    lead again at the earliest, None when it never could. ``unseen``: nobody saw when it ended.
+    """
+
+    node: str
+    opens: float
+    gone: Interval
+    cause: str
+    back: float | None = None
+    isolated: bool = False
+    unseen: bool = False
+    leads: dict[str, int] = field(default_factory=dict)
+
+    def is_back(self, event: ev.StatusSeen) -> bool:
+        """Whether the node said this after it came back, not before or meanwhile."""
+        if self.back is not None and event.t >= self.back:
+            return True
+        return not self.isolated and event.since >= self.gone.hi
+
+
+def departures(window: Window) -> Iterator[Departure]:
+    """Yield every node that left in the drill, in the order in which that began."""
+    found = [
+        _ended(process, _following(window, process))
+        for process in window.present
+        if process.exited is not None and window.inside(process.exited_index)
+    ]
+    found += [
+        _vanished(process, process.vanished, _following(window, process))
+        for process in window.present
+        if process.vanished is not None and window.inside(process.vanished_index)
+    ]
+    found += [
+        _cut(fault, target) for fault in window.faults if fault.isolates for target in fault.targets
+    ]
+    yield from sorted(found, key=lambda departure: departure.opens)
+
+
+def _following(window: Window, process: NodeProcess) -> list[NodeProcess]:
+    return [one for one in window.processes[process.node] if one.index > process.index]
+
+
+def _ended(process: NodeProcess, following: list[NodeProcess]) -> Departure:
+    assert process.exited is not None  # noqa: S101 - the caller asks only for those
+    back = following[0].began if following else None
+    signalled = process.ending_signal
+    if signalled is None:
+        cause = "removal" if process.ended_by_removal else "crash"
+        return Departure(process.node, process.exited.at.lo, process.exited.at, cause, back)
+    cause = "kill" if plain_signal(signalled.signal) == "KILL" else "stop"
+    # A signal that it survived is a separate episode: it may have led for long afterwards.
+    outlived = sum(signal.not_exited is not None for signal in process.signals)
+    first = min(outlived, len(process.signals) - 1)
+    return Departure(
+        process.node, process.signals[first].sent.at.lo, process.exited.at, cause, back
+    )
+
+
+def _vanished(process: NodeProcess, found_gone: float, following: list[NodeProcess]) -> Departure:
+    """Nobody saw it end: it was gone some time after its last word."""
+    opens = (
+        process.last_seen
+        if process.stop_intent is None
+        else min(process.stop_intent.t, process.last_seen)
+    )
+    gone = Interval(process.last_seen, found_gone)
+    back = following[0].began if following else None
+    return Departure(process.node, opens, gone, cause_of_loss(process), back, unseen=True)
+
+
+def _cut(fault: FaultSpan, target: str) -> Departure:
+    gone = fault.confirmed or Interval(fault.intended, fault.intended)
+    back = fault.undone.hi if fault.undone else None
+    return Departure(target, fault.intended, gone, fault.kind, back, isolated=True)
