@@ -118,6 +118,13 @@ class Journal(Record, frozen=True, dict=True):
             return tuple(events.notable.items())
         return tuple((i, event) for i, event in enumerate(events) if type(event) not in TRAFFIC)
 
+    def notable_between(self, first: int, until: int) -> Sequence[tuple[int, Event]]:
+        """Return the `notable` events from one index until before another."""
+        notable, index = self.notable, itemgetter(0)
+        return notable[
+            bisect_left(notable, first, key=index) : bisect_left(notable, until, key=index)
+        ]
+
     @cached_property
     def _kinds(self) -> dict[type[Event], tuple[Event, ...]]:
         kinds: dict[type[Event], list[Event]] = {}

@@ -167,12 +167,12 @@ def _rejoins(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[S
 
 
 def _logs(journal: Journal, span: Span, labels: Labels) -> Iterator[Sample]:
-    first, last = journal.seqs[span.start], journal.seqs[span.until - 1]
+    last = journal.seqs[span.until - 1]
     described = [one for one in journal.of(ClusterDescribed) if one.seq <= last]
     rules = {rule.name: str(rule.judge) for rule in described[-1].log_rules} if described else {}
     lines: Counter[tuple[str, str]] = Counter()
-    for event in journal.of(LogTally):
-        if first <= event.seq <= last:
+    for _, event in journal.notable_between(span.start, span.until):
+        if isinstance(event, LogTally):
             level = event.level.lower() if event.level.lower() in LEVELS else "other"
             lines[level, rules.get(event.rule, "unknown")] += event.count
     for (level, verdict), count in sorted(lines.items()):

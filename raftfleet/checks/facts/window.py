@@ -7,7 +7,6 @@ from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from functools import cached_property
 from itertools import accumulate, islice, pairwise
-from operator import itemgetter
 from typing import TYPE_CHECKING, NamedTuple, TypeVar, cast
 
 from msgspec.structs import replace
@@ -116,19 +115,14 @@ class Window(Record, frozen=True, eq=False, dict=True):
     @cached_property
     def notable(self) -> Sequence[tuple[int, ev.Event]]:
         """Its events but those that fill a journal (`TRAFFIC`), each with its index there."""
-        return self._notable_until(self.last)
+        return self.run.journal.notable_between(self.span.start, self.last + 1)
 
     @cached_property
     def logs(self) -> Sequence[ev.LogTally | ev.LogCollected | ev.LogMissing]:
         """What was collected of the nodes' logs, in the drill and until the next began."""
-        events = (event for _, event in self._notable_until(self.span.until - 1))
+        notable = self.run.journal.notable_between(self.span.start, self.span.until)
         kinds = (ev.LogTally, ev.LogCollected, ev.LogMissing)
-        return [event for event in events if isinstance(event, kinds)]
-
-    def _notable_until(self, last: int) -> Sequence[tuple[int, ev.Event]]:
-        notable, index = self.run.journal.notable, itemgetter(0)
-        first = bisect_left(notable, self.span.start, key=index)
-        return notable[first : bisect_right(notable, last, key=index)]
+        return [event for _, event in notable if isinstance(event, kinds)]
 
     @property
     def afterwards(self) -> Sequence[ev.Event]:
@@ -318,8 +312,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
     @cached_property
     def exits(self) -> tuple[Exit, ...]:
         """Every exit of the drill, and every signal that was not followed by one."""
-        first, last = self.span.start, self.last
-        return tuple(one for one in self.run.exits if first <= one.index <= last)
+        return tuple(one for one in self.run.exits if self.inside(one.index))
 
     @cached_property
     def faults(self) -> tuple[FaultSpan, ...]:
