@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.drills.time_limits import limit
-from raftfleet.report.at_a_glance import AtAGlance, DrillAnswers, at_a_glance
+from raftfleet.report.verdict_summary import DrillAnswers, VerdictSummary, summarize_verdict
 from raftfleet.session import RunOptions, Session
 
 if TYPE_CHECKING:
@@ -23,15 +23,15 @@ class Drilled(DrillAnswers, frozen=True):
     """
 
     folder: Path
-    glance: AtAGlance
+    glance: VerdictSummary
 
     def __str__(self) -> str:
         """Return the answers as people read them."""
-        from raftfleet.report.first_screen import show_first_screen  # noqa: PLC0415 - only for who reads
         from raftfleet.report.terminal import Terminal  # noqa: PLC0415 - as above
+        from raftfleet.report.verdict_screen import show_verdict_screen  # noqa: PLC0415 - only for who reads
 
         screen = io.StringIO()
-        show_first_screen(Terminal(screen, colour=False), self.glance, self.folder)
+        show_verdict_screen(Terminal(screen, colour=False), self.glance, self.folder)
         return screen.getvalue()
 
 
@@ -69,6 +69,6 @@ def drill(
         result = session.drill(str(name))
     assert result.judgement is not None  # noqa: S101 - a kept run is judged
     assert result.folder is not None  # noqa: S101 - it is kept
-    glance = at_a_glance(result.judgement, result.journal)
+    glance = summarize_verdict(result.judgement, result.journal)
     answers = {one: getattr(glance.whole, one) for one in DrillAnswers.__struct_fields__}
     return Drilled(**answers, folder=result.folder, glance=glance)

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+from raftfleet.analysis.exits import Exit, ExitClass
+from raftfleet.analysis.failover_timelines import GroupMoved, Timeline
+from raftfleet.analysis.failovers import CAUSES, Failover, Outcome
+from raftfleet.analysis.kubernetes_writes import AppliedChanges
+from raftfleet.analysis.outages import PERIODS_SEEN, SHORTEST_SEEN, Outage
+from raftfleet.analysis.rejoins import Rejoin
+from raftfleet.analysis.upgrades import Upgrade, Upgrades
+
 from .all_checks import CHECKS
 from .evidence import EVIDENCE, adds_up
-from .facts.applied_changes import AppliedChanges
-from .facts.exits import Exit, ExitClass
-from .facts.failover_timelines import GroupMoved, Timeline
-from .facts.failovers import CAUSES, Failover, Outcome
-from .facts.outages import PERIODS_SEEN, SHORTEST_SEEN, Outage
-from .facts.rejoins import Rejoin
-from .facts.upgrades import Upgrade, Upgrades
 from .finding import Check, Finding, Severity
 from .summary_json import judgement_json
 from .verdict import DrillJudgement, Judgement, Verdict, judge

@@ -10,19 +10,18 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.minority_partitions import times_without_majority
+from raftfleet.analysis.spans import longer
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import WriteRequest
 
-from .facts.cut_from_majority import times_without_majority
-from .facts.spans import longer
 from .finding import Check, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from raftfleet.analysis.drill import DrillFacts
     from raftfleet.journal.values import MayLose
-
-    from .facts.drill import DrillFacts
 
 __all__ = ["ACKNOWLEDGED_BY_MAJORITY"]
 

@@ -13,6 +13,7 @@ from .exits_graceful import EXITS_GRACEFUL
 from .failover_in_interval import FAILOVER_IN_INTERVAL
 from .leader_moves import LEADER_MOVES
 from .leader_undisturbed import LEADER_UNDISTURBED
+from .linearizable import READS_AND_WRITES_IN_ORDER
 from .locks_hold import LOCKS_HOLD
 from .logs_clean import LOGS_CLEAN
 from .membership_agrees import MEMBERSHIP_AGREES
@@ -23,13 +24,12 @@ from .no_busy_loop import NO_BUSY_LOOP
 from .node_list_complete import NODE_LIST_COMPLETE
 from .one_leader_per_term import ONE_LEADER_PER_TERM
 from .progress import PROGRESS
-from .reads_and_writes_in_order import READS_AND_WRITES_IN_ORDER
 from .reads_current import READS_CURRENT
 from .rejoins import REJOINS
+from .replicas_equal import STORES_EQUAL
 from .split_brain import SPLIT_BRAIN
 from .split_votes import SPLIT_VOTES
 from .starts import STARTS
-from .stores_equal import STORES_EQUAL
 from .upgraded import UPGRADED
 from .writes_survive import WRITES_SURVIVE
 

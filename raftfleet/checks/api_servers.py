@@ -12,8 +12,8 @@ from .finding import Check, Finding, Severity
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .facts.applied_changes import AppliedChanges
-    from .facts.drill import DrillFacts
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.kubernetes_writes import AppliedChanges
 
 __all__ = ["API_SERVERS"]
 

@@ -16,8 +16,8 @@ from .finding import Check, Finding, Severity
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .facts.drill import DrillFacts
-    from .facts.processes import NodeProcess
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.processes import NodeProcess
 
 __all__ = ["BYSTANDERS_ALIVE"]
 

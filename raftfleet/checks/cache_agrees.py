@@ -13,9 +13,8 @@ from .finding import Check, Finding, Severity
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from raftfleet.analysis.drill import DrillFacts
     from raftfleet.journal.events import ListingRead
-
-    from .facts.drill import DrillFacts
 
 __all__ = ["CACHE_AGREES"]
 

@@ -8,20 +8,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.log_evidence import missing
+from raftfleet.analysis.spans import overlapping
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import SETTLES, group_disagreements
-from raftfleet.journal.picture import Standing
+from raftfleet.journal.cluster_state import ProcessState
 
-from .facts.log_evidence import missing
-from .facts.spans import overlapping
 from .finding import Check, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from raftfleet.analysis.drill import DrillFacts
     from raftfleet.journal.agreement import Disagreement
-
-    from .facts.drill import DrillFacts
 
 __all__ = ["CONVERGES"]
 
@@ -29,22 +28,24 @@ _NAME = "converges"
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
-    picture = window.after
-    nodes = [name for name, node in picture.nodes.items() if node.process is not Standing.DOWN]
+    cluster_state = window.after
+    nodes = [
+        name for name, node in cluster_state.nodes.items() if node.process is not ProcessState.DOWN
+    ]
     if not nodes:
         yield Finding(_NAME, Severity.GAP, "no node was up when the drill ended")
         return
     settles = min(SETTLES, window.end - window.start)
     # A full disk, for example, stops a node from applying entries, and us from reading its log.
     logs = {one.node: missing(one) for one in window.logs if isinstance(one, ev.LogMissing)}
-    for group in picture.groups:
-        found = group_disagreements(picture, group, nodes, now=window.end, settles=settles)
+    for group in cluster_state.groups:
+        found = group_disagreements(cluster_state, group, nodes, now=window.end, settles=settles)
         for one in found:
             node = one.nodes[0] if len(one.nodes) == 1 else None
             severity = Severity.VIOLATION if _proven(window, one, settles) else Severity.GAP
             text = f"{one.text}; {logs[node]}" if node in logs else one.text
             yield Finding(_NAME, severity, text, node, group, window.end)
-    if not picture.groups:
+    if not cluster_state.groups:
         yield Finding(
             _NAME, Severity.GAP, "every group: it had no leader whom the others could follow"
         )
@@ -54,15 +55,17 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 def _proven(window: DrillFacts, one: Disagreement, settles: float) -> bool:
     """Whether it lasted, between nodes that answered and could reach each other."""
-    picture = window.after
-    known = {name for name in one.nodes if picture.standing(name) is not Standing.UNKNOWN}
+    cluster_state = window.after
+    known = {
+        name for name in one.nodes if cluster_state.process_state(name) is not ProcessState.UNKNOWN
+    }
     known -= {name for name in one.nodes if window.blind_spots.at_end(name)}
     known -= set(overlapping(window.blind_spots.nodes, window.end - settles, window.end))
     return (
         not window.cut
-        and picture.leader(one.group or "") is not None
+        and cluster_state.leader(one.group or "") is not None
         and window.end - one.since > settles
-        and known - picture.isolated.keys() == set(one.nodes)
+        and known - cluster_state.isolated.keys() == set(one.nodes)
     )
 
 

@@ -11,28 +11,27 @@ from datetime import UTC, datetime
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.cpu_waits import waited_for_a_processor
+from raftfleet.analysis.data_resets import was_member
+from raftfleet.analysis.departures import departures
+from raftfleet.analysis.exits import ExitClass
+from raftfleet.analysis.failovers import Outcome
+from raftfleet.analysis.member_changes import replacements
+from raftfleet.analysis.observation_gaps import TICKS_LATE
 from raftfleet.journal import events as ev
-from raftfleet.journal.picture import STANDSTILLS
+from raftfleet.journal.cluster_state import STANDSTILLS
 
-from .facts.blind_spots import TICKS_LATE
-from .facts.data_resets import was_member
-from .facts.departures import departures
-from .facts.exits import ExitClass
-from .facts.failovers import Outcome
-from .facts.member_changes import replacements
-from .facts.processor_waits import waited_for_a_processor
 from .finding import Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
+    from raftfleet.analysis.absences import Absence
+    from raftfleet.analysis.departures import Departure
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.processes import NodeProcess
     from raftfleet.journal.events import ClusterDescribed
     from raftfleet.journal.reader import Journal
-
-    from .facts.absences import Absence
-    from .facts.departures import Departure
-    from .facts.drill import DrillFacts
-    from .facts.processes import NodeProcess
 
 __all__ = [
     "EVIDENCE",

@@ -16,8 +16,8 @@ from .finding import Finding, Severity
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from .facts.absences import FaultSpan
-    from .facts.window import Window
+    from raftfleet.analysis.absences import FaultSpan
+    from raftfleet.analysis.window import Window
 
 __all__ = ["explained_by_faults"]
 

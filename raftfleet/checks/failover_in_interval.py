@@ -10,17 +10,17 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from raftfleet.analysis.cpu_waits import waited_for_a_processor
+from raftfleet.analysis.failovers import Failover, Outcome
 from raftfleet.journal.values import Interval
 
-from .facts.failovers import Failover, Outcome
-from .facts.processor_waits import waited_for_a_processor
 from .finding import Check, Finding, Severity
 from .leader_moves import not_exercised
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .facts.drill import DrillFacts
+    from raftfleet.analysis.drill import DrillFacts
 
 __all__ = ["FAILOVER_IN_INTERVAL", "slowest_failover"]
 

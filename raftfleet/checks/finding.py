@@ -10,7 +10,7 @@ from raftfleet.record import Record
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-    from .facts.drill import DrillFacts
+    from raftfleet.analysis.drill import DrillFacts
 
 __all__ = ["Check", "Finding", "Severity"]
 

@@ -6,15 +6,15 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from raftfleet.analysis.failovers import LOST, STORELESS, Failover, Move, Outcome
 from raftfleet.journal.values import reaction_of
 
-from .facts.failovers import LOST, STORELESS, Failover, Move, Outcome
 from .finding import Check, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .facts.drill import DrillFacts
+    from raftfleet.analysis.drill import DrillFacts
 
 __all__ = ["LEADER_MOVES", "not_exercised"]
 

@@ -8,14 +8,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .facts.failovers import STORELESS
+from raftfleet.analysis.failovers import STORELESS
+
 from .finding import Check, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .facts.drill import DrillFacts
-    from .facts.failovers import Move
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.failovers import Move
 
 __all__ = ["LEADER_UNDISTURBED"]
 

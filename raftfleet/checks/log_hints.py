@@ -5,15 +5,16 @@ from __future__ import annotations
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from .facts.log_lines import troubles
+from raftfleet.analysis.log_lines import troubles
+
 from .finding import Finding, Severity
 from .logs_clean import LOGS_CLEAN, about_lines
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from .facts.drill import DrillFacts
-    from .facts.log_lines import LogLines
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.log_lines import LogLines
 
 __all__ = ["log_hints"]
 

@@ -8,18 +8,18 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.log_evidence import HINT_MISSING, HINT_NOT_COLLECTED, missing
 from raftfleet.journal import events as ev
+from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.log_rules import LogVerdict
-from raftfleet.journal.picture import Standing
 
-from .facts.log_evidence import HINT_MISSING, HINT_NOT_COLLECTED, missing
 from .finding import Check, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .facts.drill import DrillFacts
-    from .facts.log_lines import LogLines
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.log_lines import LogLines
 
 __all__ = ["LOGS_CLEAN", "about_lines"]
 
@@ -75,7 +75,7 @@ def _missing(window: DrillFacts) -> Iterator[Finding]:
 
 def _ends_early(window: DrillFacts, name: str, files: list[ev.LogCollected]) -> Iterator[Finding]:
     newest = [event.newest for event in files if event.newest is not None]
-    up = window.after.node(name).process is Standing.ALIVE
+    up = window.after.node(name).process is ProcessState.ALIVE
     if up and len(newest) == len(files) and max(newest) < window.end - _SILENCE:
         text = f"the log of {name} ends {window.end - max(newest):.0f} s before the drill does"
         yield Finding(_NAME, Severity.GAP, text, name)

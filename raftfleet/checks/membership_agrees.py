@@ -17,10 +17,9 @@ from .finding import Check, Finding, Severity
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.journal.picture import Picture
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.journal.cluster_state import ClusterState
     from raftfleet.journal.values import GroupStatus
-
-    from .facts.drill import DrillFacts
 
 __all__ = ["MEMBERSHIP_AGREES"]
 
@@ -59,11 +58,11 @@ class _Watch:
                 text = f"{group}: the voters of no two live nodes could be compared"
                 yield Finding("membership-agrees", Severity.GAP, text, group=group)
 
-    def _look(self, picture: Picture, groups: tuple[str, ...]) -> None:
+    def _look(self, cluster_state: ClusterState, groups: tuple[str, ...]) -> None:
         for group in groups:
             shown = {
                 node.groups[group].status.voters
-                for node in picture.nodes.values()
+                for node in cluster_state.nodes.values()
                 if group in node.groups
             }
             if len(shown) == 1 and group in self._compared:
@@ -71,13 +70,13 @@ class _Watch:
                 continue  # all views are the same, counted or not
             views = {
                 name: status.voters
-                for name, status in picture.views(group).items()
-                if _counts(picture, name, status)
+                for name, status in cluster_state.views(group).items()
+                if _counts(cluster_state, name, status)
             }
             if len(views) > 1:
                 self._compared.add(group)
             if len(set(views.values())) > 1:
-                since = self._differ[group][0] if group in self._differ else picture.t
+                since = self._differ[group][0] if group in self._differ else cluster_state.t
                 self._differ[group] = (since, views)
             else:
                 self._differ.pop(group, None)
@@ -89,14 +88,14 @@ class _Watch:
                 yield _wrong(group, views, f"for more than {SETTLES:g} s", since)
 
 
-def _counts(picture: Picture, name: str, status: GroupStatus) -> bool:
+def _counts(cluster_state: ClusterState, name: str, status: GroupStatus) -> bool:
     """Whether a view can be compared.
 
     A starting node may not have read its state yet, and one that is paused or cut off cannot hear
     of a change. But a node that was started while it was cut off has to find its cluster first.
     """
-    node = picture.node(name)
-    since = picture.isolated.get(name)
+    node = cluster_state.node(name)
+    since = cluster_state.isolated.get(name)
     if status.voters is None or (since is not None and (node.started or 0.0) <= since):
         return False
     return bool(status.voters) or node.ready or node.started is None

@@ -9,21 +9,20 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.journal import Standing
+from raftfleet.analysis.member_changes import member_changes, replacements
+from raftfleet.journal import ProcessState
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import SETTLES, format_voters, minority
 
-from .facts.member_changes import member_changes, replacements
 from .finding import Check, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.member_changes import MemberChange, Replacement
+    from raftfleet.analysis.window import View
     from raftfleet.journal.values import Interval
-
-    from .facts.drill import DrillFacts
-    from .facts.member_changes import MemberChange, Replacement
-    from .facts.window import View
 
 __all__ = ["MEMBERSHIP_UNCHANGED"]
 
@@ -58,7 +57,9 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             not_learnt[seen_by] = (view, baseline)
         else:
             wrong.setdefault(seen_by, (view, baseline))
-    up = {name for name, node in window.after.nodes.items() if node.process is not Standing.DOWN}
+    up = {
+        name for name, node in window.after.nodes.items() if node.process is not ProcessState.DOWN
+    }
     not_back = {key: one for key, one in not_back.items() if key[1] in up}
     for view, baseline in (not_back | not_learnt | wrong).values():
         yield _changed(view, baseline)

@@ -21,8 +21,8 @@ from .finding import Check, Finding, Severity
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .facts.drill import DrillFacts
-    from .facts.window import View
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.window import View
 
 __all__ = ["APPLIED_MONOTONIC", "APPLIED_WITHIN_LOG", "TERMS_MONOTONIC"]
 
@@ -48,13 +48,13 @@ def _never_caught_up(window: DrillFacts) -> Iterator[Finding]:
             processes[view.process] = max(processes.get(view.process, 0), view.status.last_applied)
             latest[view.node, view.group] = epoch
     for (node, group, epoch), processes in highest.items():
-        picture = window.after.node(node)
+        cluster_state = window.after.node(node)
         last = max(processes)
         before = max(
             (applied for process, applied in processes.items() if process < last), default=0
         )
         current = epoch == latest[node, group]
-        if current and picture.ready and processes[last] < before:
+        if current and cluster_state.ready and processes[last] < before:
             unseen = window.cut or window.blind_spots.at_end(node)
             severity = Severity.GAP if unseen else Severity.VIOLATION
             text = f"{group}: {node} had applied {before} and came back only to {processes[last]}"

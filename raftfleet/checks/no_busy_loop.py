@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
-from raftfleet.journal.picture import Standing
+from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.values import Interval
 
 from .finding import Check, Finding, Severity
@@ -13,8 +13,8 @@ from .finding import Check, Finding, Severity
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from .facts.absences import Absence
-    from .facts.drill import DrillFacts
+    from raftfleet.analysis.absences import Absence
+    from raftfleet.analysis.drill import DrillFacts
 
 __all__ = ["NO_BUSY_LOOP"]
 
@@ -44,7 +44,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         samples = rest.get(name, [])
         seconds = sum(sample.t - sample.since for sample in samples)
         if seconds < _ENOUGH:
-            if node.process is not Standing.DOWN:
+            if node.process is not ProcessState.DOWN:
                 text = f"the processor time of {name} was sampled for {seconds:.1f} s at rest"
                 hint = "let the cluster rest for some seconds before the drill ends"
                 yield Finding(_NAME, Severity.GAP, text, name, hint=hint)

@@ -10,17 +10,16 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from raftfleet.journal import events as ev
-from raftfleet.journal.picture import Standing
+from raftfleet.journal.cluster_state import ProcessState
 
 from .finding import Check, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.journal.picture import Picture
-
-    from .facts.absences import Absence
-    from .facts.drill import DrillFacts
+    from raftfleet.analysis.absences import Absence
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.journal.cluster_state import ClusterState
 
 __all__ = ["NODE_LIST_COMPLETE"]
 
@@ -60,7 +59,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         hint = f"restart {listing}: it makes a new list then" if one.before else ""
         yield Finding(_NAME, severity, _text(window, one), listing, t=one.since, hint=hint)
     for name, node in sorted(window.after.nodes.items()):
-        if name not in watch.read and node.process is not Standing.DOWN:
+        if name not in watch.read and node.process is not ProcessState.DOWN:
             text = f"the node list of {name} was not read"
             yield Finding(_NAME, Severity.GAP, text, name)
 
@@ -123,16 +122,16 @@ class _Watch:
         absent = self._window.before.nodes.keys() - {*self._lists[node]}
         self._before |= {(node, other) for other in absent}
 
-    def _pairs(self, picture: Picture) -> set[tuple[str, str]]:
+    def _pairs(self, cluster_state: ClusterState) -> set[tuple[str, str]]:
         if not self._lists:
             return set()
         live = {
             name
-            for name, node in picture.nodes.items()
-            if node.process in {Standing.ALIVE, Standing.UNKNOWN} and node.groups
+            for name, node in cluster_state.nodes.items()
+            if node.process in {ProcessState.ALIVE, ProcessState.UNKNOWN} and node.groups
             if node.silent_since is None  # neither its list nor whether it is alive is known now
-            if not self._window.away(name, picture.t - _LAGS)
-            and not self._window.away(name, picture.t)
+            if not self._window.away(name, cluster_state.t - _LAGS)
+            and not self._window.away(name, cluster_state.t)
         }
         return {(a, b) for a in live & self._lists.keys() for b in live - set(self._lists[a])}
 

@@ -17,9 +17,8 @@ from .finding import Check, Finding, Severity
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.journal.picture import Picture
-
-    from .facts.drill import DrillFacts
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.journal.cluster_state import ClusterState
 
 __all__ = ["ONE_LEADER_PER_TERM"]
 
@@ -51,7 +50,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _leaders_of_one_term(
-    event: ev.StatusSeen, group: str, after: Picture
+    event: ev.StatusSeen, group: str, after: ClusterState
 ) -> Iterator[tuple[tuple[str, object], Finding]]:
     term = event.groups[group].term
     if term is None:
@@ -68,7 +67,7 @@ def _leaders_of_one_term(
         yield key, Finding(_NAME, severity, text, event.node, group, event.t)
 
 
-def _vote(after: Picture, name: str, group: str, term: int) -> tuple[int, int, str]:
+def _vote(after: ClusterState, name: str, group: str, term: int) -> tuple[int, int, str]:
     """Return the vote that a node led a term by: that of the node it names as leader."""
     status = after.status(name, group)
     named = status.leader if status and (status.role, status.term) == (Role.LEADER, term) else None
@@ -76,7 +75,7 @@ def _vote(after: Picture, name: str, group: str, term: int) -> tuple[int, int, s
 
 
 def _leaders_of_several_terms(
-    event: ev.StatusSeen, group: str, after: Picture
+    event: ev.StatusSeen, group: str, after: ClusterState
 ) -> Iterator[tuple[tuple[str, object], Finding]]:
     leading = {
         name: status.term

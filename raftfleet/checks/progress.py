@@ -12,21 +12,20 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.failovers import Outcome
+from raftfleet.analysis.outages import seen_throughout, writing
+from raftfleet.analysis.spans import overlapping
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval, reaction_of
 
-from .facts.failovers import Outcome
-from .facts.outages import seen_throughout, writing
-from .facts.spans import overlapping
 from .finding import Check, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.outages import Outage
     from raftfleet.journal.values import Timing
-
-    from .facts.drill import DrillFacts
-    from .facts.outages import Outage
 
 __all__ = ["PROGRESS", "longest_outage"]
 

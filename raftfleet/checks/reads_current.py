@@ -10,16 +10,16 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.applied import AppliedEntries
+from raftfleet.analysis.spans import overlapping
 from raftfleet.journal import events as ev
 
-from .facts.applied import AppliedEntries
-from .facts.spans import overlapping
 from .finding import Check, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .facts.drill import DrillFacts
+    from raftfleet.analysis.drill import DrillFacts
 
 __all__ = ["READS_CURRENT"]
 

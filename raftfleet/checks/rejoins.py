@@ -10,22 +10,21 @@ from typing import TYPE_CHECKING
 
 from msgspec import field
 
+from raftfleet.analysis.data_resets import was_member
+from raftfleet.analysis.log_evidence import HINT_SILENT, SILENT
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import behind, watermarks
 from raftfleet.journal.fold import same_process
 from raftfleet.record import Record
 
-from .facts.data_resets import was_member
-from .facts.log_evidence import HINT_SILENT, SILENT
 from .finding import Check, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.journal.picture import Picture
-
-    from .facts.drill import DrillFacts
-    from .facts.processes import NodeProcess
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.processes import NodeProcess
+    from raftfleet.journal.cluster_state import ClusterState
 
 __all__ = ["REJOINS"]
 
@@ -73,17 +72,17 @@ def _process(window: DrillFacts, event: ev.NodeStarted) -> NodeProcess:
     )
 
 
-def _look(one: _Return, event: ev.Event, picture: Picture) -> None:
+def _look(one: _Return, event: ev.Event, cluster_state: ClusterState) -> None:
     if isinstance(event, ev.NodeReady) and same_process(event.incarnation, one.process.incarnation):
         one.ready = True
     if not one.ready or not same_process(
-        picture.node(one.process.node).incarnation, one.process.incarnation
+        cluster_state.node(one.process.node).incarnation, one.process.incarnation
     ):
         return
-    for group, mark in watermarks(picture).items():
+    for group, mark in watermarks(cluster_state).items():
         one.marks.setdefault(group, mark)
-    lacking = behind(picture, one.marks, [one.process.node])
-    missing = [group for group in picture.groups if group not in one.marks]
+    lacking = behind(cluster_state, one.marks, [one.process.node])
+    missing = [group for group in cluster_state.groups if group not in one.marks]
     one.lacks = lacking.get(one.process.node, "") or ", ".join(
         f"{g} has no leader" for g in missing
     )

@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from raftfleet.analysis.percentiles import CERTAINTY, Percentile, percentile, values_needed
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
 from .failover_in_interval import FAILOVER_IN_INTERVAL
 from .finding import Finding, Severity
-from .percentiles import CERTAINTY, Percentile, percentile, values_needed
 from .progress import PROGRESS
 from .verdict import Judgement
 

@@ -10,15 +10,15 @@ from __future__ import annotations
 from bisect import bisect_right
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.failovers import Outcome
 from raftfleet.journal import events as ev
 
-from .facts.failovers import Outcome
 from .finding import Check, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from .facts.drill import DrillFacts
+    from raftfleet.analysis.drill import DrillFacts
 
 __all__ = ["SPLIT_BRAIN"]
 

@@ -12,7 +12,7 @@ from .finding import Check, Finding, Severity
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .facts.drill import DrillFacts
+    from raftfleet.analysis.drill import DrillFacts
 
 __all__ = ["SPLIT_VOTES"]
 

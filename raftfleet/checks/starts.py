@@ -5,16 +5,16 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
+from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.fold import same_process
-from raftfleet.journal.picture import Standing
 
 from .finding import Check, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .facts.drill import DrillFacts
-    from .facts.processes import NodeProcess
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.processes import NodeProcess
 
 __all__ = ["STARTS"]
 
@@ -33,7 +33,9 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 def _survived(window: DrillFacts) -> bool:
     """Whether something was broken and all nodes run all the same: then none had to be started."""
     broken = any(fault.confirmed for fault in window.faults)
-    return broken and all(node.process is not Standing.DOWN for node in window.after.nodes.values())
+    return broken and all(
+        node.process is not ProcessState.DOWN for node in window.after.nodes.values()
+    )
 
 
 def _process(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:

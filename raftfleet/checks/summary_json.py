@@ -5,20 +5,21 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.failovers import Outcome
+
 from .evidence import adds_up
-from .facts.failovers import Outcome
 from .finding import Severity
 
 if TYPE_CHECKING:
+    from raftfleet.analysis.exits import Exit
+    from raftfleet.analysis.failover_timelines import Timeline
+    from raftfleet.analysis.failovers import Failover
+    from raftfleet.analysis.outages import Outage
+    from raftfleet.analysis.rejoins import Rejoin
+    from raftfleet.analysis.upgrades import Upgrade
     from raftfleet.journal.values import Interval
 
     from . import summary_types as json
-    from .facts.exits import Exit
-    from .facts.failover_timelines import Timeline
-    from .facts.failovers import Failover
-    from .facts.outages import Outage
-    from .facts.rejoins import Rejoin
-    from .facts.upgrades import Upgrade
     from .finding import Finding
     from .series import Series
     from .verdict import DrillJudgement, Judgement

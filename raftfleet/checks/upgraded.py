@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.journal.picture import Standing
+from raftfleet.journal.cluster_state import ProcessState
 
 from .finding import Check, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .facts.drill import DrillFacts
-    from .facts.upgrades import Upgrade
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.upgrades import Upgrade
 
 __all__ = ["UPGRADED"]
 
@@ -36,7 +36,7 @@ def _failed(window: DrillFacts, one: Upgrade, number: int) -> Finding:
         text = f"whether {one.node} came up with its new program was not seen"
         return Finding(_NAME, Severity.GAP, text, one.node, t=one.began)
     node = window.after.node(one.node)
-    now = "is down" if node.process is Standing.DOWN else f"runs {node.version}".rstrip()
+    now = "is down" if node.process is ProcessState.DOWN else f"runs {node.version}".rstrip()
     what = "go back" if one.back else "be upgraded"
     text = f"{one.node} could not {what} in step {number}, and {now} now: {one.failed}"
     return Finding(_NAME, Severity.VIOLATION, text, one.node, t=one.began)

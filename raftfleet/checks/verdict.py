@@ -14,6 +14,12 @@ from typing import TYPE_CHECKING
 from msgspec import field
 from msgspec.structs import replace
 
+from raftfleet.analysis.drill import drills_of
+from raftfleet.analysis.failover_timelines import Timeline, timelines
+from raftfleet.analysis.outages import shortest_seen
+from raftfleet.analysis.rejoins import Rejoin, rejoin_times
+from raftfleet.analysis.run import Run
+from raftfleet.analysis.upgrades import Upgrades
 from raftfleet.errors import ExitCode
 from raftfleet.record import Record
 
@@ -27,32 +33,26 @@ from .evidence import (
     inapplicable,
 )
 from .explained_by_faults import explained_by_faults
-from .facts.drill import drills_of
-from .facts.failover_timelines import Timeline, timelines
-from .facts.outages import shortest_seen
-from .facts.rejoins import Rejoin, rejoin_times
-from .facts.run import Run
-from .facts.upgrades import Upgrades
 from .failover_in_interval import slowest_failover
 from .finding import Finding, Severity
 from .log_hints import log_hints
+from .parallel import can_fork, in_parallel
 from .progress import longest_outage
-from .side_by_side import can_fork, side_by_side
-from .struck_in_time import struck_in_time
+from .trigger_timing import struck_in_time
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.exits import Exit
+    from raftfleet.analysis.failovers import Failover
+    from raftfleet.analysis.kubernetes_writes import AppliedChanges
+    from raftfleet.analysis.lost_writes import StoresChecked
+    from raftfleet.analysis.outages import Outage
     from raftfleet.journal.events import DrillStarted
     from raftfleet.journal.reader import Journal
     from raftfleet.journal.values import Interval
 
-    from .facts.applied_changes import AppliedChanges
-    from .facts.drill import DrillFacts
-    from .facts.exits import Exit
-    from .facts.failovers import Failover
-    from .facts.lost_writes import StoresChecked
-    from .facts.outages import Outage
     from .finding import Check
 
 __all__ = ["DrillJudgement", "Judgement", "Verdict", "judge"]
@@ -171,7 +171,7 @@ def _drills(run: Run) -> tuple[DrillJudgement, ...]:
     first = count * 3 // 5  # the second has to fold these as well
     if len(run.journal.events) < _LONG or not first or not can_fork():
         return judged(range(count))
-    return tuple(chain.from_iterable(side_by_side([range(first), range(first, count)], judged)))
+    return tuple(chain.from_iterable(in_parallel([range(first), range(first, count)], judged)))
 
 
 @contextmanager

@@ -9,15 +9,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .facts.store_reads import ReadRound, keys_by_name, last_values
+from raftfleet.analysis.replica_reads import ReadRound, keys_by_name, last_values
+
 from .finding import Check, Finding, Severity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from .facts.drill import DrillFacts
-    from .facts.failover_losses import FailoverLoss
-    from .facts.write_history import WriteHistory
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.failover_losses import FailoverLoss
+    from raftfleet.analysis.write_history import WriteHistory
 
 __all__ = ["WRITES_SURVIVE"]
 

@@ -37,10 +37,10 @@ def command(run: str, runs: Path, *, as_json: bool, as_markdown: bool) -> int:
     if as_json:
         click.echo(json.dumps(judgement_json(judgement), indent=2))
     elif as_markdown:
-        from raftfleet.report.at_a_glance import at_a_glance
         from raftfleet.report.markdown import markdown
+        from raftfleet.report.verdict_summary import summarize_verdict
 
-        click.echo(markdown(at_a_glance(judgement, journal)), nl=False)
+        click.echo(markdown(summarize_verdict(judgement, journal)), nl=False)
     else:
         show_judgement(judgement, journal, folder)
     return judgement.exit_code

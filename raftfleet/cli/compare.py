@@ -54,7 +54,7 @@ def _read(folder: Path) -> tuple[Judgement, str]:
     """Judge a run or a series; return also the system with its version, as it was at last."""
     from raftfleet.checks import judge
     from raftfleet.journal import is_series, read_journal
-    from raftfleet.report.at_a_glance import cluster_in_words
+    from raftfleet.report.verdict_summary import cluster_in_words
     from raftfleet.session.series import read_series
 
     if not is_series(folder):

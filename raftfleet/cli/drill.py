@@ -152,7 +152,7 @@ def said(options: RunOptions) -> dict[str, str]:
 def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) -> int:
     from raftfleet.session import Session
     from raftfleet.session.dry_run import ask_timing, dry_run, look_first
-    from raftfleet.session.rights import by_reason
+    from raftfleet.session.privileges import by_reason
 
     from .plan_screen import every_step, in_short
 

@@ -22,12 +22,12 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection
     from pathlib import Path
 
+    from raftfleet.explore.exploration import Exploration
+    from raftfleet.explore.shrinking import Found
+    from raftfleet.explore.trials import Tried
     from raftfleet.report import Terminal
     from raftfleet.session import RunOptions, RunResult
-    from raftfleet.session.explore import Exploration
-    from raftfleet.session.narrowing import Found
     from raftfleet.session.series import Request
-    from raftfleet.session.trials import Tried
 
     from .options import SharedOptions
     from .output import OutputOptions
@@ -42,7 +42,7 @@ def _seconds(_: click.Context, option: click.Parameter, value: str) -> float:
 
 
 def _kinds(_: click.Context, option: click.Parameter, value: str | None) -> tuple[str, ...]:
-    from raftfleet.drills.sequences import KINDS, USUAL_KINDS
+    from raftfleet.explore.sequences import KINDS, USUAL_KINDS
 
     if value == "all":
         return tuple(KINDS)
@@ -144,12 +144,12 @@ def command(
 
 
 def _begin(options: RunOptions, request: Request, seed: int | None) -> Path:
+    from raftfleet.explore.applicability import possible, settings_in_words
+    from raftfleet.explore.trials import Plan, begin_exploration
     from raftfleet.session import Session
-    from raftfleet.session.explorable import possible, settings_in_words
     from raftfleet.session.messages import warn
     from raftfleet.session.series import begin_series
     from raftfleet.session.session import without_secrets
-    from raftfleet.session.trials import Plan, begin_exploration
 
     beyond_quorum = bool(request.words["--allow-quorum-loss"])
     kinds = request.words["--kinds"].split(",")
@@ -173,12 +173,12 @@ def _explore(
     options: RunOptions, folder: Path, output: OutputOptions, seconds: float, again: str
 ) -> int:
     """Explore for so long, and show the result; ``again`` are the words that a drill needs there."""
+    from raftfleet.explore.exploration import Exploration
+    from raftfleet.explore.trials import OutOfTime, Runs, Trials, read_plan
     from raftfleet.session.ctrl_c import signals_as_ctrl_c
-    from raftfleet.session.explore import Exploration
     from raftfleet.session.exports import write_series_junit
     from raftfleet.session.messages import warn
     from raftfleet.session.shipped_drills import Step
-    from raftfleet.session.trials import OutOfTime, Runs, Trials, read_plan
 
     from .run_and_show import run_live, show_notices
 
@@ -225,7 +225,7 @@ class _Progress:
         self._left = left
 
     def tried(self, number: int, tried: Tried, new_states: int) -> None:
-        from raftfleet.drills.sequences import in_words
+        from raftfleet.explore.sequences import in_words
 
         if self._terminal is None:
             return
@@ -239,7 +239,7 @@ class _Progress:
 
     def found(self, found: Found) -> None:
         if self._terminal is not None:
-            from raftfleet.drills.sequences import in_words
+            from raftfleet.explore.sequences import in_words
 
             how = _LASTS if found.lasts else in_words(found.sequence)
             self._terminal.line(f"  {found.check} fails: {how}", "red")
@@ -247,7 +247,7 @@ class _Progress:
 
 def _show_result(exploration: Exploration, folder: Path, output: OutputOptions, again: str) -> None:
     """Show what was found so far, and how to repeat it."""
-    from raftfleet.drills.sequences import in_words
+    from raftfleet.explore.sequences import in_words
 
     found, trials = exploration.found, exploration.trials
     if output.lines is not None:

@@ -14,8 +14,8 @@ from .options import shared_options
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.session.attach import Attached
-    from raftfleet.session.found_cluster import FoundCluster
+    from raftfleet.discovery.attach import Attached
+    from raftfleet.discovery.cluster import FoundCluster
 
     from .options import SharedOptions
 
@@ -36,7 +36,7 @@ def command(shared: SharedOptions, hosts: tuple[str, ...], output: Path | None) 
     there is written, into a new file beside it. So is what -e says, except secrets. Nothing is
     changed on the hosts, and no file is overwritten.
     """
-    from raftfleet.session.attach import attach
+    from raftfleet.discovery.attach import attach
 
     options = shared.for_session("init", localhost=True, keep=False, read_only=True)
     if hosts and not shared.inventories:

@@ -6,13 +6,13 @@ import math
 from itertools import groupby
 from typing import TYPE_CHECKING
 
-from raftfleet.drills.outlook import outlook
+from raftfleet.plan.impact import outlook
 from raftfleet.report.text import aligned, cells, one_line, shortened
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.drills.outlook import Harm, Outlook
+    from raftfleet.plan.impact import Harm, Outlook
     from raftfleet.session.dry_run import DryRun
 
 __all__ = ["every_step", "in_short"]

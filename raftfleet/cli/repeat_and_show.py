@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.checks.percentiles import values_needed
+from raftfleet.analysis.percentiles import values_needed
 from raftfleet.checks.summary_json import series_json
 from raftfleet.clock import SystemClock
 from raftfleet.errors import ExitCode, RaftfleetError, worst

@@ -81,11 +81,11 @@ def prune(runs: Path, keep: int | None, older_than: float | None, *, dry_run: bo
 
 def _needed(runs: Path, folders: Sequence[Path]) -> Iterator[tuple[str, str]]:
     """Yield the folders that have to stay, and why."""
-    from raftfleet.cluster import leftover_writes
     from raftfleet.journal import runs_of
     from raftfleet.journal.run_folder import LATEST
+    from raftfleet.workload.residual_keys import find_residual_keys
 
-    left = {one.run for one in leftover_writes(runs)} if folders else set()
+    left = {one.run for one in find_residual_keys(runs)} if folders else set()
     latest = (runs / LATEST).resolve().name
     for folder in folders:
         journal = _journal(folder)

@@ -25,8 +25,8 @@ def command(shared: SharedOptions) -> int:
 
     with Session(shared.for_session("status", keep=False, read_only=True)) as session:
         status = look_at_cluster(session)
-        if status.picture is not None:
-            show_picture(status.picture)
+        if status.cluster_state is not None:
+            show_picture(status.cluster_state)
         for error in status.errors:
             click.echo(f"error: {error}", err=True)
         for note in status.notes:

@@ -5,6 +5,7 @@ This package records everything that happens. It does not judge it, and depends 
 
 from __future__ import annotations
 
+from .access_check import refusals, refuse_early
 from .api.connections import NodeAccess
 from .api.settings import access_to, check_api_settings, route_to
 from .api_servers import using_api_servers
@@ -13,21 +14,18 @@ from .control import Control
 from .discovery import find_setup
 from .lock import ClusterLock
 from .lock_holder import Holder, LockStatus
+from .node_settings import timing_unsaid, wait_timeout
 from .nodes import identity_of, make_nodes
-from .own_settings import timing_unsaid, wait_timeout
-from .quorum_guard import check_strike
-from .refusals import refusals, refuse_early
-from .rights import MissingRight, missing_rights
+from .privileges import MissingPrivilege, missing_privileges
+from .quorum_guard import check_fault_allowed
 from .running import RunningNode, running_nodes
 from .selection import RaftView, in_words, possible, select
 from .stop import Ending, Stopped
-from .supervisors import FOREIGN, ForeignCommands, foreign_supervisor, is_foreign, supervisor_of
+from .supervisors import FOREIGN, ExternalCommands, external_supervisor, is_foreign, supervisor_of
 from .triggers import why_not_shown
 from .upgrades import no_way_back
 from .waits import Failover, failover
 from .watch.observer import Observer
-from .writes.leftovers import LeftoverWrites, leftover_writes
-from .writes.traffic import Rates, Traffic
 
 __all__ = [
     "FOREIGN",
@@ -35,31 +33,27 @@ __all__ = [
     "ClusterLock",
     "Control",
     "Ending",
+    "ExternalCommands",
     "Failover",
-    "ForeignCommands",
     "Holder",
-    "LeftoverWrites",
     "LockStatus",
-    "MissingRight",
+    "MissingPrivilege",
     "NodeAccess",
     "Observer",
     "RaftView",
-    "Rates",
     "RunningNode",
     "Stopped",
-    "Traffic",
     "access_to",
     "check_api_settings",
-    "check_strike",
+    "check_fault_allowed",
+    "external_supervisor",
     "failover",
     "find_setup",
-    "foreign_supervisor",
     "identity_of",
     "in_words",
     "is_foreign",
-    "leftover_writes",
     "make_nodes",
-    "missing_rights",
+    "missing_privileges",
     "no_way_back",
     "possible",
     "refusals",

@@ -15,7 +15,7 @@ from raftfleet.systems.protocol import PARTS, AccessError, ExitTimes
 
 from .api.dialogue import EVERY
 from .api.settings import access_to
-from .at_once import on_each
+from .concurrently import on_each
 from .fence import Fence
 from .first_start import beginner, none_runs
 from .heal import leftovers
@@ -25,8 +25,8 @@ from .lock import TTL, ClusterLock
 from .logs import NodeLogs
 from .member_changes import MemberChanges
 from .node_process import NodeProcess
+from .node_settings import NodeSettings
 from .nodes import user_to_become
-from .own_settings import OwnSettings
 from .start import Starter
 from .stop import Ending, Stopped, signal_number
 from .supervisors import is_foreign
@@ -187,7 +187,7 @@ class Cluster:
         self._members = MemberChanges(
             system, self._shells, self._accesses, recorder, clock, observer.check
         )
-        self.settings = OwnSettings(
+        self.settings = NodeSettings(
             system, self.nodes, self._shells, self._accesses, self._logs, recorder
         )
 
@@ -328,7 +328,11 @@ class Cluster:
         with self.observing():
             processes = [self.process(name) for name in names]
             within = self.settings.wait_timeout if timeout is None else timeout
-            if self.system.begins and processes and none_runs(self.recorder.picture, self.names):
+            if (
+                self.system.begins
+                and processes
+                and none_runs(self.recorder.cluster_state, self.names)
+            ):
                 return self._start_all(processes, within, stop)
             return tuple(one.name for one in processes if self._starter.start(one, within, stop))
 
@@ -393,7 +397,7 @@ class Cluster:
 
     def remember_led(self, names: Sequence[str]) -> None:
         """Remember which groups nodes lead, before something happens to them."""
-        self.led |= {name: self.recorder.picture.leads(name) for name in names}
+        self.led |= {name: self.recorder.cluster_state.leads(name) for name in names}
 
     def wipe(self, names: Sequence[str]) -> dict[str, tuple[str, ...]]:
         """Empty the data directories of nodes that are down.
@@ -404,9 +408,9 @@ class Cluster:
         the node.
         """
         wiped = {name: self.process(name).wipe() for name in names}
-        picture = self.recorder.picture
-        if wiped and all(picture.node(name).wiped for name in self.names):
-            self.recorder.record(ev.ClusterGeneration(generation=picture.generation + 1))
+        cluster_state = self.recorder.cluster_state
+        if wiped and all(cluster_state.node(name).wiped for name in self.names):
+            self.recorder.record(ev.ClusterGeneration(generation=cluster_state.generation + 1))
         return wiped
 
     def change_member(
@@ -426,7 +430,7 @@ class Cluster:
         undo = self.lock.holder.lines() if self.lock and heals else ""
         within = self.settings.wait_timeout if timeout is None else timeout
         with self.observing():
-            led = self.recorder.picture.leads(name)
+            led = self.recorder.cluster_state.leads(name)
             self._members.change(name, to, within, stop, undo=undo)
             if to is MemberState.ABSENT:
                 self.led[name] = led

@@ -11,15 +11,15 @@ from raftfleet.journal import no_failover, no_successor
 from raftfleet.journal.values import reaction_of
 from raftfleet.transport import Command
 
+from .drill_writes import DrillWrites
 from .host_faults import HostFaults
 from .members import Members
 from .nodes import user_to_become
-from .quorum_guard import check_strike, is_too_soon, may_stop
+from .quorum_guard import check_fault_allowed, is_too_soon, may_stop
 from .selection import view_of
 from .triggers import Triggers
 from .upgrades import Upgrades
 from .waits import Waits, silent_nodes
-from .writes.drill_writes import DrillWrites
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Sequence
@@ -107,20 +107,22 @@ class Control:
 
         Otherwise a busy machine may know no leader for a moment, and every node would be a follower.
         """
-        if self.recorder.picture.drill is not None and silent_nodes(self.recorder.picture):
+        if self.recorder.cluster_state.drill is not None and silent_nodes(
+            self.recorder.cluster_state
+        ):
             self.waits.first_statuses()
         return self.view
 
     @property
     def stopped(self) -> tuple[str, ...]:
         """The nodes that this run stopped and nobody started, in the inventory's order."""
-        stopped = self.recorder.picture.stopped_by_us
+        stopped = self.recorder.cluster_state.stopped_by_us
         return tuple(name for name in self.cluster.names if name in stopped)
 
     @property
     def removed(self) -> tuple[str, ...]:
         """The nodes that this run removed from the cluster and that are no voters again."""
-        removed = self.recorder.picture.removed
+        removed = self.recorder.cluster_state.removed
         return tuple(name for name in self.cluster.names if name in removed)
 
     def look(self) -> RaftView:
@@ -222,7 +224,7 @@ class Control:
     def start(self, names: Sequence[str], *, timeout: float | None = None) -> tuple[str, ...]:
         """Start nodes one at a time, as they were deployed; return those started."""
         self.acquire_lock()
-        in_drill = self.recorder.picture.drill is not None
+        in_drill = self.recorder.cluster_state.drill is not None
         if not in_drill:  # a drill has compared them before its start
             self.cluster.settings.compare()
         started = self.cluster.start(names, timeout=timeout, stop=self._stop)
@@ -254,18 +256,20 @@ class Control:
         self.waits.raise_if_interrupted()
         if not self.guarded:
             return
-        if is_too_soon(self.recorder.picture, nodes):
+        if is_too_soon(self.recorder.cluster_state, nodes):
             what = f"a quorum and a leader without {', '.join(nodes)}"
             self.waits.until(
-                lambda picture: may_stop(picture, *nodes) or no_successor(picture, *nodes),
+                lambda cluster_state: (
+                    may_stop(cluster_state, *nodes) or no_successor(cluster_state, *nodes)
+                ),
                 what,
                 None,
             )
-        check_strike(self.recorder.picture, nodes)
+        check_fault_allowed(self.recorder.cluster_state, nodes)
 
     def check_failover(self) -> None:
         """Raise `TaskError` if the cluster says that nobody would take over from a leader now."""
-        if reason := no_failover(self.recorder.picture):
+        if reason := no_failover(self.recorder.cluster_state):
             raise TaskError(
                 f"{self.cluster.display_name} would not fail over: {reason}",
                 hint="mend that first: a leader that is struck now would not be replaced",
@@ -280,4 +284,4 @@ class Control:
         """Make the current drill inconclusive, for one reason more; return whether there is a drill."""
         if reason not in self.given_up:
             self.given_up = "; ".join(filter(None, (self.given_up, reason)))
-        return self.recorder.picture.drill is not None
+        return self.recorder.cluster_state.drill is not None

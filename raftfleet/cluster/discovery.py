@@ -21,7 +21,7 @@ from .container_setup import ContainerSetup
 from .host_shell import HostShell, plain
 from .nodes import identity_of
 from .pod_setup import PodSetup
-from .supervisors import FOREIGN, foreign_supervisor
+from .supervisors import FOREIGN, external_supervisor
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -51,7 +51,7 @@ def find_setup(
     nothing runs it there, or something else.
     """
     node = Node(identity_of(name, variables, name), home=PurePosixPath("/"), variables=variables)
-    supervisor = foreign_supervisor(system, node, cluster)
+    supervisor = external_supervisor(system, node, cluster)
     if supervisor is None:
         return variables
     shell = HostShell(node, cluster, transport, supervisor=supervisor)

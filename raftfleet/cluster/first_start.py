@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import NodeError
-from raftfleet.journal import Standing
+from raftfleet.journal import ProcessState
 from raftfleet.systems.protocol import AccessError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from raftfleet.journal import Picture
+    from raftfleet.journal import ClusterState
     from raftfleet.systems.protocol import Access, System
 
 __all__ = ["beginner", "none_runs"]
@@ -19,9 +19,9 @@ __all__ = ["beginner", "none_runs"]
 _TIMEOUT: Final = 10.0
 
 
-def none_runs(picture: Picture, names: Sequence[str]) -> bool:
+def none_runs(cluster_state: ClusterState, names: Sequence[str]) -> bool:
     """Whether the processes of all these nodes are known to be down."""
-    return all(picture.node(name).process is Standing.DOWN for name in names)
+    return all(cluster_state.node(name).process is ProcessState.DOWN for name in names)
 
 
 def beginner(system: System, accesses: Mapping[str, Access], wanted: Sequence[str]) -> str:

@@ -20,14 +20,14 @@ from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
 from .host_resets import await_boots
-from .rights import missing_rights
+from .privileges import missing_privileges
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
 
     from .cluster import Cluster
     from .host_shell import Reply
-    from .rights import MissingRight
+    from .privileges import MissingPrivilege
 
 __all__ = ["FaultPlan", "HostFaults"]
 
@@ -52,7 +52,7 @@ class FaultPlan(Record, frozen=True):
     ``clock_ahead`` is by how many seconds it puts the clocks of the targets forward, ``settings`` how
     bad other faults are, for the journal. ``unseen`` says why its effect could not be seen, empty when
     it can; it is asked after the hosts. ``rights`` are what it does as root on hosts that others set
-    up: uses of `Foreign.root_commands` and `Foreign.fault_commands`. ``at_once``: all hosts inject it at
+    up: uses of `ExternalSupervisor.root_commands` and `ExternalSupervisor.fault_commands`. ``concurrently``: all hosts inject it at
     the same moment, which they get as ``moment`` on their boot clocks, and say when they ``struck``. It
     ends the nodes, so hosts also get what `NodeProcess.start_again` returns, and it may take the end of
     their logs, which are read before. ``reboots``: the hosts themselves end then, and boot again.
@@ -70,7 +70,7 @@ class FaultPlan(Record, frozen=True):
     settings: Mapping[str, float] = field(default_factory=dict)
     unseen: Callable[[], str] = lambda: ""
     rights: tuple[str, ...] = ()
-    at_once: bool = False
+    concurrently: bool = False
     reboots: bool = False
 
 
@@ -80,7 +80,7 @@ class HostFaults:
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._recorder = cluster.recorder
-        self._rights: dict[str, tuple[MissingRight, ...]] = {}
+        self._rights: dict[str, tuple[MissingPrivilege, ...]] = {}
         self._forgetting: set[str] = set()
 
     def lacking(self, plan: FaultPlan) -> str:
@@ -96,13 +96,13 @@ class HostFaults:
             found += [f"{node}: its host lacks {one}" for one in lacks]
         return "; ".join(found) or plan.unseen()
 
-    def _missing_rights(self, node: str) -> tuple[MissingRight, ...]:
+    def _missing_rights(self, node: str) -> tuple[MissingPrivilege, ...]:
         """Ask a host once in a run."""
         if node not in self._rights:
             shell = self._cluster.process(node).shell
             running = self._cluster.settings.as_running(node)
             asked = (self._cluster.system, self._cluster.name, running, shell.transport)
-            self._rights[node] = missing_rights(*asked)
+            self._rights[node] = missing_privileges(*asked)
         return self._rights[node]
 
     def inject(self, plan: FaultPlan) -> bool:
@@ -130,7 +130,7 @@ class HostFaults:
             self._on_each(plan, "arm", fault)
             took = self._cluster.clock.monotonic() - took
             moments = {}
-            if plan.at_once:
+            if plan.concurrently:
                 self._cluster.collect_logs(plan.targets)
                 if not plan.reboots:
                     self._forgetting.add(fault)
@@ -142,7 +142,7 @@ class HostFaults:
                 holds = self._on_each(plan, "holds", fault)
                 held = all("holds" in reply for reply in holds.values())
                 failed = "" if held and plan.in_effect() else "its effect was not seen"
-                if plan.at_once and not failed:
+                if plan.concurrently and not failed:
                     struck = {node: self._struck(node, reply) for node, reply in replies.items()}
             failed = failed or _too_far_apart(struck)
         except RaftfleetError as error:
@@ -224,11 +224,11 @@ class HostFaults:
             if one.fault in self._forgetting:
                 self._cluster.remember_logs(one.targets)
 
-        standing = [one for one in self._standing(kind) if set(one.targets).intersection(nodes)]
-        try_all(partial(undo, one) for one in standing)
+        active = [one for one in self._standing(kind) if set(one.targets).intersection(nodes)]
+        try_all(partial(undo, one) for one in active)
 
     def _standing(self, kind: str) -> list[ev.FaultIntent]:
-        faults = self._recorder.picture.faults.values()
+        faults = self._recorder.cluster_state.faults.values()
         return [one for one in faults if one.fault.startswith(f"{kind}-")]
 
     def undo_on(self, fault: str, nodes: Sequence[str]) -> tuple[Interval, str]:

@@ -21,7 +21,7 @@ from raftfleet.systems.log_tally import Line, tally
 from raftfleet.systems.protocol import OUTPUT
 
 from .node_process import CONSOLE
-from .supervisors.foreign import Foreign
+from .supervisors.external import ExternalSupervisor
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
     from .host_clocks import HostClocks
     from .host_shell import HostShell, Reply
-    from .supervisors.foreign import OutputLine
+    from .supervisors.external import OutputLine
 
     LogLine: TypeAlias = tuple[float, str, str, str]
 
@@ -149,13 +149,13 @@ class NodeLogs:
         return (*files, CONSOLE) if self._system.deploy and not self._others else tuple(files)
 
     @property
-    def _others(self) -> Foreign | None:
+    def _others(self) -> ExternalSupervisor | None:
         """What runs the node, if others deployed it."""
         supervisor = self._shell.supervisor
-        return supervisor if isinstance(supervisor, Foreign) else None
+        return supervisor if isinstance(supervisor, ExternalSupervisor) else None
 
     @property
-    def _keeper(self) -> Foreign | None:
+    def _keeper(self) -> ExternalSupervisor | None:
         """What runs the node, if it also keeps the output that is the node's log."""
         others = self._others
         return others if others and OUTPUT in self._named and not others.output_file else None
@@ -173,7 +173,7 @@ class NodeLogs:
             if self._keeper:
                 reply = self._shell.ask("output.sh", timeout=_TIMEOUT, since="")
                 self._since = reply.last("now") if "readable" in reply else ""
-            self._collected = self._recorder.picture.t
+            self._collected = self._recorder.cluster_state.t
             listing = self._list()
             self._read = {one.inode: one for one in listing.files}
         except RaftfleetError as error:
@@ -255,7 +255,7 @@ class NodeLogs:
         for counted in tally(self._node, self._lines, rules, self._nodes):
             self._recorder.record(counted)
         self._lines = []
-        self._collected = self._recorder.picture.t
+        self._collected = self._recorder.cluster_state.t
 
     def _due(self, listing: _Listing) -> Iterator[tuple[_File, int]]:
         """Yield each file with the offset to read from; record what is lost."""
@@ -320,7 +320,7 @@ class NodeLogs:
         if is_log:
             self._record_markers(content, start)
 
-    def _fetch_output(self, supervisor: Foreign) -> None:
+    def _fetch_output(self, supervisor: ExternalSupervisor) -> None:
         """Read what a node printed that others run."""
         path = f"output of {supervisor}"
         if not self._since:
@@ -402,15 +402,15 @@ class NodeLogs:
         cannot be told whether it had.
         """
         at = self._clocks.of_wall(self._shell.host, stamp)
-        picture = self._recorder.picture
+        cluster_state = self._recorder.cluster_state
         found = []
-        for jump in picture.clock_jumps:
+        for jump in cluster_state.clock_jumps:
             if at and jump.node == self._node:
                 jumped = Interval(at.lo - jump.ahead, at.hi - jump.ahead)
                 found += [jumped] if jumped.overlaps(Interval(jump.lo, jump.hi)) else []
         if not (at and found):
             return at
-        if at.overlaps(Interval(self._collected, picture.t)):
+        if at.overlaps(Interval(self._collected, cluster_state.t)):
             found.append(at)
         return Interval(min(one.lo for one in found), max(one.hi for one in found))
 
@@ -457,7 +457,7 @@ def closed_to_us(line: str) -> tuple[str, str, str]:
     return path, f"only its group {group} may read it", f"usermod -aG {group} LOGIN, on each host"
 
 
-def _unreadable(supervisor: Foreign) -> TaskError:
+def _unreadable(supervisor: ExternalSupervisor) -> TaskError:
     return TaskError(
         f"nothing of the output of {supervisor} can be read", hint=supervisor.no_output
     )

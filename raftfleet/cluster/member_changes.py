@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from raftfleet.clock import Clock
-    from raftfleet.journal import Picture, Recorder
+    from raftfleet.journal import ClusterState, Recorder
     from raftfleet.systems.protocol import Access, System
 
     from .host_shell import HostShell
@@ -83,7 +83,7 @@ class MemberChanges:
         try:
             self._request(name, to, timeout, stop)
         except RaftfleetError:
-            if to is MemberState.ABSENT and name not in self._recorder.picture.removed:
+            if to is MemberState.ABSENT and name not in self._recorder.cluster_state.removed:
                 self._note(name, MemberState.VOTER)
             raise
         if to is MemberState.VOTER:
@@ -102,7 +102,7 @@ class MemberChanges:
         deadline, ask = Deadline.after(timeout, self._clock), Deadline.after(0, self._clock)
         reason, refused = "", True
         with self._recorder.waiting(f"{name} to be {_WORDS[to]}", timeout) as wait:
-            while (picture := self._recorder.picture).member_state(name) is not to:
+            while (cluster_state := self._recorder.cluster_state).member_state(name) is not to:
                 self._check()
                 stopped = stop is not None and stop.is_set()
                 if stopped or deadline.passed:
@@ -123,12 +123,12 @@ class MemberChanges:
                 turn = threading.Condition()
                 with turn:
                     self._clock.wait(turn, min(_LOOK_EVERY, max(deadline.left, 0.0)))
-        self._recorder.record(ev.MemberChanged(node=name, to=to, at=_changed_at(picture)))
+        self._recorder.record(ev.MemberChanged(node=name, to=to, at=_changed_at(cluster_state)))
 
     def _ask(self, name: str, to: MemberState) -> WriteOutcome:
         """Ask the leader of the group that matters most."""
         part = needed(self._system.membership, "membership", self._system)
-        leaders = self._recorder.picture.leaders()
+        leaders = self._recorder.cluster_state.leaders()
         leader = leaders.get(self._system.groups[0]) or next(iter(leaders.values()), None)
         if leader is None:
             return Refused("no group has a leader")
@@ -146,8 +146,8 @@ class MemberChanges:
             return Unknown(str(error))
 
 
-def _changed_at(picture: Picture) -> Interval:
+def _changed_at(cluster_state: ClusterState) -> Interval:
     """Return when the last group's leader began to see what it sees."""
-    leaders = picture.leaders().items()
-    sights = [picture.node(node).groups[group] for group, node in leaders]
+    leaders = cluster_state.leaders().items()
+    sights = [cluster_state.node(node).groups[group] for group, node in leaders]
     return Interval(max(sight.since for sight in sights), max(sight.t for sight in sights))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import NodeError, TaskError
-from raftfleet.journal import Standing, behind, watermarks
+from raftfleet.journal import ProcessState, behind, watermarks
 from raftfleet.journal.agreement import SETTLES
 from raftfleet.journal.values import MemberState
 
@@ -31,12 +31,12 @@ class Members:
 
     def state(self, name: str) -> MemberState | None:
         """Return what a node is to its cluster, None while that is not clear."""
-        return self._recorder.picture.member_state(name)
+        return self._recorder.cluster_state.member_state(name)
 
     def check_removal(self, name: str) -> None:
         """Raise `TaskError` if the voters that remain without this node would have no quorum."""
         self._waits.leaders()
-        if (reason := may_remove(self._recorder.picture, name)) is not None:
+        if (reason := may_remove(self._recorder.cluster_state, name)) is not None:
             raise TaskError(
                 f"removing {name} would cost the quorum: {reason}",
                 hint="start what is down first, and let it catch up",
@@ -48,15 +48,15 @@ class Members:
 
     def has_old_data(self, name: str) -> bool:
         """Whether a node that this run removed still has the data of its former membership."""
-        picture = self._recorder.picture
-        return name in picture.removed and not picture.node(name).wiped
+        cluster_state = self._recorder.cluster_state
+        return name in cluster_state.removed and not cluster_state.node(name).wiped
 
     def lags(self, name: str) -> str:
         """Return what a node has not applied yet of what the leaders have now, nothing if all."""
         if self._waits.converged(SETTLES, [name]) is None:
             return ""
-        marks = watermarks(self._recorder.picture)
-        lacking = behind(self._recorder.picture, marks, [name])
+        marks = watermarks(self._recorder.cluster_state)
+        lacking = behind(self._recorder.cluster_state, marks, [name])
         return lacking.get(name, "" if marks else "no group has a leader")
 
     def put_back(self, name: str) -> None:
@@ -74,7 +74,7 @@ class Members:
                     hint="start the other nodes, then: raftfleet heal -i INVENTORY",
                 )
             state = self.state(name)
-            running = self._recorder.picture.node(name).process is not Standing.DOWN
+            running = self._recorder.cluster_state.node(name).process is not ProcessState.DOWN
             if state is not MemberState.VOTER and not (state is MemberState.LEARNER and running):
                 self._begin_anew(name, state)
                 waits.answers([name])

@@ -11,8 +11,8 @@ from msgspec.structs import replace
 
 from raftfleet.errors import NodeError, UnreachableError
 from raftfleet.journal import events as ev
+from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.fold import same_process
-from raftfleet.journal.picture import Standing
 from raftfleet.journal.values import Interval
 from raftfleet.systems.protocol import JOINS, MARKER, needed
 
@@ -22,7 +22,7 @@ from .host_shell import host_script, plain
 from .processes import Process, latest_process, process_in, program_of
 from .start_script import start_file
 from .supervisors import SUPERVISORS, supervisor_of
-from .supervisors.foreign import Foreign
+from .supervisors.external import ExternalSupervisor
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -131,12 +131,12 @@ class NodeProcess:
             self._recorder.record(ev.HostLost(host=self.shell.host, reason=error.message))
 
     def _reconcile(self, process: Process | None) -> None:
-        known = self._recorder.picture.node(self.name)
+        known = self._recorder.cluster_state.node(self.name)
         if process is not None and process.alive:
             same = same_process(known.incarnation, process.incarnation)
-            if not same or known.process not in {Standing.ALIVE, Standing.STOPPING}:
+            if not same or known.process not in {ProcessState.ALIVE, ProcessState.STOPPING}:
                 self._recorder.record(ev.NodeFound(node=self.name, incarnation=process.incarnation))
-        elif known.process is not Standing.DOWN:
+        elif known.process is not ProcessState.DOWN:
             ended = (
                 process.ended
                 if process and same_process(known.incarnation, process.incarnation)
@@ -162,7 +162,7 @@ class NodeProcess:
     def ended_by_reset(self, at: Interval) -> None:
         """Record that the process ended with its host, and what the host has started since it is back."""
         with self._lock:
-            ended = self._recorder.picture.node(self.name).incarnation
+            ended = self._recorder.cluster_state.node(self.name).incarnation
             if ended is not None:
                 killed = ev.NodeSignalled(
                     node=self.name, signal="KILL", incarnation=ended, at=at, sigign=""
@@ -227,7 +227,7 @@ class NodeProcess:
                 f"{self.name} has to begin the cluster, and only units of systemd are told to do so",
                 hint="start it as the first node on its host, then the others with `raftfleet up`",
             )
-        if isinstance(self.supervisor, Foreign):
+        if isinstance(self.supervisor, ExternalSupervisor):
             how = {"begins": "yes" if begins else "", **self._how_to_start()}
             within = _LAUNCH + self.supervisor.starts_within
             return self.shell.change("start.sh", timeout=within, **how)
@@ -288,12 +288,16 @@ class NodeProcess:
     def last_output(self, process: Process | None) -> str:
         """Return the last lines of a process's console, or else of its log, with secrets masked."""
         logs, others, said = self._system.logs, self.supervisor, ""
-        if isinstance(others, Foreign) and others.keeps_output and not others.output_file:
+        if (
+            isinstance(others, ExternalSupervisor)
+            and others.keeps_output
+            and not others.output_file
+        ):
             reply = self.shell.ask("output.sh", timeout=_TIMEOUT, since=int(time.time()) - _RECENT)
             printed = [line.text for line in others.output_lines(reply.text)]
             said = "\n".join(printed[-_LAST_LINES:])
         if not said.strip():
-            own = others.output_file if isinstance(others, Foreign) else ""
+            own = others.output_file if isinstance(others, ExternalSupervisor) else ""
             said = self.shell.ask(
                 "console.sh",
                 *(logs.files(self.shell.node) if logs else ()),
@@ -307,7 +311,7 @@ class NodeProcess:
         lines = [line[:_LONGEST_LINE] for line in text.splitlines() if line.strip()]
         if (
             not lines
-            and isinstance(others, Foreign)
+            and isinstance(others, ExternalSupervisor)
             and not (others.keeps_output or others.output_file)
         ):
             return f"    (not known: {others.no_output})"
@@ -359,7 +363,7 @@ class NodeProcess:
 
         ``undo`` are the same lines as for `stop`.
         """
-        known = self._recorder.picture.node(self.name).incarnation
+        known = self._recorder.cluster_state.node(self.name).incarnation
         if known is None or not undo:
             return {"undo": "", "start_again": ""}
         armed = stopping.arming(self.shell, known, undo, self._how_to_start())

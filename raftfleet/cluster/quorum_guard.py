@@ -6,16 +6,16 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import TaskError
 from raftfleet.journal import no_successor
-from raftfleet.journal.picture import Standing
+from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.values import majority
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Sequence
+    from collections.abc import Iterable, Sequence
 
-    from raftfleet.journal import Picture
+    from raftfleet.journal import ClusterState
     from raftfleet.journal.values import Votes
 
-__all__ = ["LAG", "check_strike", "is_too_soon", "lacks_quorum", "may_remove", "may_stop"]
+__all__ = ["LAG", "check_fault_allowed", "is_too_soon", "may_remove", "may_stop"]
 
 LAG = 100
 """A node that is more entries behind its leader does not count towards a quorum.
@@ -27,47 +27,54 @@ this number. At the 10 writes a second of a drill, a node with this lag has miss
 """
 
 
-def check_strike(picture: Picture, nodes: Sequence[str]) -> None:
+def check_fault_allowed(cluster_state: ClusterState, nodes: Sequence[str]) -> None:
     """Raise `TaskError` if the others would have no quorum without these nodes, or no leader."""
     who = ", ".join(nodes)
-    if reason := may_stop(picture, *nodes):
-        if all(picture.standing(node) is Standing.UNKNOWN for node in picture.nodes):
+    if reason := may_stop(cluster_state, *nodes):
+        if all(
+            cluster_state.process_state(node) is ProcessState.UNKNOWN
+            for node in cluster_state.nodes
+        ):
             raise TaskError(
                 f"{who} must not be stopped now: no node answers, so nobody knows what would be left",
                 hint="raftfleet status shows whether they do again; hosts that are busy answer late",
             )
-        missing = len(picture.live()) < len(picture.nodes)
+        missing = len(cluster_state.live()) < len(cluster_state.nodes)
         mends = "start what is down first" if missing else "add a node that votes"
         raise TaskError(
             f"stopping {who} would cost the quorum: {reason}",
             hint=f"{mends}, or say allow_quorum_loss: true in drill:",
         )
-    if reason := no_successor(picture, *nodes):
+    if reason := no_successor(cluster_state, *nodes):
         raise TaskError(
             f"{who} would not be replaced: {reason}",
             hint="mend that first, or say allow_quorum_loss: true in drill:",
         )
 
 
-def is_too_soon(picture: Picture, nodes: Sequence[str]) -> bool:
+def is_too_soon(cluster_state: ClusterState, nodes: Sequence[str]) -> bool:
     """Whether these nodes must not be stopped yet, although enough others run and are not cut off."""
-    away = {*nodes, *picture.isolated, *picture.standing_in(Standing.DOWN, Standing.STOPPING)}
-    enough = picture.votes.to_go_on(len(picture.nodes))
-    staying = picture.nodes.keys() - away
+    away = {
+        *nodes,
+        *cluster_state.isolated,
+        *cluster_state.standing_in(ProcessState.DOWN, ProcessState.STOPPING),
+    }
+    enough = cluster_state.votes.to_go_on(len(cluster_state.nodes))
+    staying = cluster_state.nodes.keys() - away
     if len(staying) < enough:
         return False
-    if may_stop(picture, *nodes):
+    if may_stop(cluster_state, *nodes):
         return True
     # One that is not barred from leading only lags, or has yet to be made the synchronous replica.
     barred = {
         name
-        for name, node in picture.nodes.items()
+        for name, node in cluster_state.nodes.items()
         if any(sight.status.cannot_lead for sight in node.groups.values())
     }
-    return bool(staying - barred) and no_successor(picture, *nodes) is not None
+    return bool(staying - barred) and no_successor(cluster_state, *nodes) is not None
 
 
-def may_stop(picture: Picture, *nodes: str, now: float | None = None) -> str | None:
+def may_stop(cluster_state: ClusterState, *nodes: str, now: float | None = None) -> str | None:
     """Return why these nodes must not be stopped now, or None when they may.
 
     In every group, the remaining nodes that answer and have caught up must be a majority of each
@@ -76,42 +83,42 @@ def may_stop(picture: Picture, *nodes: str, now: float | None = None) -> str | N
     that are stopping count as down, and so do those that are paused or cut off. A node that is already
     down may be stopped again.
     """
-    if all(picture.standing(node, now) is Standing.DOWN for node in nodes):
+    if all(cluster_state.process_state(node, now) is ProcessState.DOWN for node in nodes):
         return None
-    if not picture.groups:
+    if not cluster_state.groups:
         return "no node has shown any group yet"
-    staying = set(picture.live(now)).difference(nodes, picture.isolated)
-    for group in picture.groups:
-        sets = picture.voters(group, now)
+    staying = set(cluster_state.live(now)).difference(nodes, cluster_state.isolated)
+    for group in cluster_state.groups:
+        sets = cluster_state.voters(group, now)
         if not sets:
             return f"the voters of {group} are not known"
-        behind = _behind(picture, group, now)
+        behind = _behind(cluster_state, group, now)
         for voters in sets:
             left = sorted(staying.intersection(voters).difference(behind))
-            if len(left) < picture.votes.to_go_on(len(voters)):
+            if len(left) < cluster_state.votes.to_go_on(len(voters)):
                 return (
-                    f"{group} would keep {_nodes(left)} of its {_needs(picture.votes, voters)}"
+                    f"{group} would keep {_nodes(left)} of its {_needs(cluster_state.votes, voters)}"
                     f"{_lags(behind, staying.intersection(voters))}"
                 )
     return None
 
 
-def may_remove(picture: Picture, node: str, now: float | None = None) -> str | None:
+def may_remove(cluster_state: ClusterState, node: str, now: float | None = None) -> str | None:
     """Return why this node must not be removed from the cluster now, or None when it may.
 
     In every group, a majority of the voters that remain must answer and have caught up.
     """
-    if not picture.groups:
+    if not cluster_state.groups:
         return "no node has shown any group yet"
-    live = set(picture.live(now))
-    for group in picture.groups:
-        sets = picture.voters(group, now)
+    live = set(cluster_state.live(now))
+    for group in cluster_state.groups:
+        sets = cluster_state.voters(group, now)
         if not sets:
             return f"the voters of {group} are not known"
         if len(sets) > 1:
             return f"the voters of {group} are being changed already"
         remaining = [name for name in sets[0] if name != node]
-        behind = _behind(picture, group, now)
+        behind = _behind(cluster_state, group, now)
         able = sorted(live.intersection(remaining).difference(behind))
         if len(able) < majority(len(remaining)):
             return (
@@ -122,33 +129,14 @@ def may_remove(picture: Picture, node: str, now: float | None = None) -> str | N
     return None
 
 
-def lacks_quorum(picture: Picture, node: str, launched: Collection[str] = ()) -> bool:
-    """Whether a node waits for others: it has a list of voters, and too few of them run.
-
-    After a shutdown of all nodes, the first one waits for the second, so the second must be started
-    before the first is up. ``launched`` are the nodes that were started and are not up, for systems
-    whose nodes do not answer without a quorum.
-    """
-    live = set(picture.live())
-    if node not in live:
-        least = picture.votes.to_lead(len(picture.nodes))
-        return node in launched and len(live.union(launched)) < least
-    for group in picture.groups:
-        status = picture.status(node, group)
-        for voters in (status.voters if status else None) or ():
-            if len(live.intersection(voters)) < picture.votes.to_lead(len(voters)):
-                return True
-    return False
-
-
-def _behind(picture: Picture, group: str, now: float | None) -> dict[str, int | None]:
+def _behind(cluster_state: ClusterState, group: str, now: float | None) -> dict[str, int | None]:
     """Return the answering nodes that lag, with how many entries; None for an unknown log.
 
     Measured against the leader, or without one the longest log shown. Where no node shows its log
     (some systems do not report it) no lag is found.
     """
-    logs = {name: status.last_log for name, status in picture.views(group, now).items()}
-    leader = picture.leader(group, now)
+    logs = {name: status.last_log for name, status in cluster_state.views(group, now).items()}
+    leader = cluster_state.leader(group, now)
     mark = logs.get(leader.node) if leader else None
     if mark is None:
         mark = max((log for log in logs.values() if log is not None), default=None)

@@ -12,8 +12,8 @@ from raftfleet.record import Record
 from raftfleet.transport.protocol import Command, Exited
 
 from .host_shell import Reply, host_script, plain
-from .supervisors import ForeignContainer, ForeignPod, ForeignUnit
-from .supervisors.foreign_pod import IN_MANIFEST
+from .supervisors import ExternalContainer, ExternalPod, ExternalUnit
+from .supervisors.external_pod import IN_MANIFEST
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -66,16 +66,16 @@ def _node(pid: str, program: str, groups: Iterable[str], reply: Reply) -> Runnin
     for its_pid, manifest in (one.split(" ", 1) for one in reply.all("pod")):
         if its_pid == pid:
             name = PurePosixPath(manifest).stem
-            return RunningNode(program, name, {ForeignPod.variable: manifest, **become}, "")
+            return RunningNode(program, name, {ExternalPod.variable: manifest, **become}, "")
     for group in groups:
         container, unit = _CONTAINER.search(group), _UNIT.search(group)
         if container and container[1] in names:
             how, name = names[container[1]]
             needed = become if how == "sudo" else {}
-            return RunningNode(program, name, {ForeignContainer.variable: name, **needed}, "")
+            return RunningNode(program, name, {ExternalContainer.variable: name, **needed}, "")
         if container:
             return RunningNode(program, pid, {}, f"in the container {container[1][:12]}")
         if unit and "/user.slice/" not in group and f"{pid} {pid}" in reply.all("main"):
             name = unit[1].removesuffix(".service")
-            return RunningNode(program, name, {ForeignUnit.variable: unit[1], **become}, "")
+            return RunningNode(program, name, {ExternalUnit.variable: unit[1], **become}, "")
     return RunningNode(program, pid, {}, "by no unit of systemd and in no container")

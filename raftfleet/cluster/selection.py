@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from msgspec import field
 
 from raftfleet.errors import TaskError, nearest
-from raftfleet.journal import Standing
+from raftfleet.journal import ProcessState
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
@@ -89,22 +89,24 @@ class RaftView(Record, frozen=True):
 
 def view_of(cluster: Cluster) -> RaftView:
     """Return the latest known state of a cluster; nobody is asked."""
-    picture, system = cluster.recorder.picture, cluster.system
+    cluster_state, system = cluster.recorder.cluster_state, cluster.system
     known = system.groups  # the first one is the one that `leader` means
     groups = (
-        *(group for group in known if group in picture.groups),
-        *(group for group in picture.groups if group not in known),
+        *(group for group in known if group in cluster_state.groups),
+        *(group for group in cluster_state.groups if group not in known),
     ) or tuple(known)
-    leaders = {group: picture.leader(group) for group in groups}
+    leaders = {group: cluster_state.leader(group) for group in groups}
     return RaftView(
         nodes=cluster.names,
         groups=groups,
         leaders={group: one.node if one else None for group, one in leaders.items()},
         terms={group: one.term if one else None for group, one in leaders.items()},
-        down=tuple(name for name in cluster.names if picture.node(name).process is Standing.DOWN),
+        down=tuple(
+            name for name in cluster.names if cluster_state.node(name).process is ProcessState.DOWN
+        ),
         log_keeps=(system.writes.log_keeps if system.writes else None) or 0,
-        stopped_leave=picture.votes.stopped_leave,
-        upgraded=picture.upgraded,
+        stopped_leave=cluster_state.votes.stopped_leave,
+        upgraded=cluster_state.upgraded,
     )
 
 

@@ -7,21 +7,21 @@ from typing import TYPE_CHECKING
 
 from raftfleet.clock import Deadline
 from raftfleet.errors import InterruptedRun, NodeError
+from raftfleet.journal.agreement import awaits_quorum
+from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.events import NodeReady
 from raftfleet.journal.fold import same_process
-from raftfleet.journal.picture import Standing
 from raftfleet.journal.values import Role
 from raftfleet.record import Record
 
 from .ports import holders, look
 from .processes import latest_process
-from .quorum_guard import lacks_quorum
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from raftfleet.clock import Clock
-    from raftfleet.journal import Picture, Recorder
+    from raftfleet.journal import ClusterState, Recorder
     from raftfleet.journal.values import Incarnation, Port
     from raftfleet.systems.protocol import System
 
@@ -52,7 +52,7 @@ class Readiness(Record):
         When its process has ended, raises `NodeError` with the exit status, the last output and the
         processes that use its ports.
         """
-        incarnation = self.recorder.picture.node(self.process.name).incarnation
+        incarnation = self.recorder.cluster_state.node(self.process.name).incarnation
         ports = self._ports()
         status = look(self.process.shell, ports)
         found = status.process
@@ -63,7 +63,7 @@ class Readiness(Record):
             self.lacks = f"not listening on {_shown(closed)}"
             self._last_not_listening = status.asked_at
             return False
-        self.lacks, seen_by = _not_a_voter(self.recorder.picture, self.process.name)
+        self.lacks, seen_by = _not_a_voter(self.recorder.cluster_state, self.process.name)
         if self.lacks:
             return False
         self._write(found.incarnation, ports, seen_by)
@@ -122,16 +122,16 @@ def _shown(ports: Sequence[Port]) -> str:
     return ", ".join(some) + (f" and {more} more" if more else "")
 
 
-def _not_a_voter(picture: Picture, node: str) -> tuple[str, tuple[str, ...]]:
+def _not_a_voter(cluster_state: ClusterState, node: str) -> tuple[str, tuple[str, ...]]:
     """Return why the node is not yet a voter for all live nodes, and for which it is."""
-    live = picture.live()
+    live = cluster_state.live()
     if node not in live:
         return "it does not answer", ()
-    if not picture.groups:
+    if not cluster_state.groups:
         return "no node shows any group", ()
     for other in live:
-        for group in picture.groups:
-            status = picture.status(other, group)
+        for group in cluster_state.groups:
+            status = cluster_state.status(other, group)
             if status is None or not status.voters:
                 return f"{other} shows no voters of {group}", ()
             if not all(node in voters for voters in status.voters):
@@ -146,9 +146,11 @@ _QUORUM_WAIT = 1.0
 """Seconds that a node must wait for others before the next one is started."""
 
 
-def _takes_writes(picture: Picture) -> bool:
+def _takes_writes(cluster_state: ClusterState) -> bool:
     """Whether any node does, where all of them may."""
-    views = (status for group in picture.groups for status in picture.views(group).values())
+    views = (
+        status for group in cluster_state.groups for status in cluster_state.views(group).values()
+    )
     return any(status.role is Role.PEER for status in views)
 
 
@@ -189,7 +191,7 @@ class Starter:
         """
         self._beginner = process.name if begins else ""
         started = self.launch(process, begins=begins)
-        if not started and self._recorder.picture.node(process.name).ready:
+        if not started and self._recorder.cluster_state.node(process.name).ready:
             return False
         try:
             self._await(timeout, stop)
@@ -201,7 +203,7 @@ class Starter:
     def launch(self, process: NodeProcess, *, begins: bool = False) -> bool:
         """Start a node and do not wait; return False when it was running already."""
         started = process.start(begins=begins)
-        if started or not self._recorder.picture.node(process.name).ready:
+        if started or not self._recorder.cluster_state.node(process.name).ready:
             self._pending[process.name] = Readiness(process, self._system, self._recorder)
         return started
 
@@ -246,12 +248,12 @@ class Starter:
         """Whether all nodes that are not up wait for more nodes to run."""
         if self._beginner in self._pending:
             return False
-        picture = self._recorder.picture
-        if picture.leaderless and not _takes_writes(picture):
+        cluster_state = self._recorder.cluster_state
+        if cluster_state.leaderless and not _takes_writes(cluster_state):
             # Those that were killed have to be back, however many run.
-            return bool(picture.standing_in(Standing.DOWN))
+            return bool(cluster_state.standing_in(ProcessState.DOWN))
         launched = () if self._system.answers_alone else self._pending
-        return all(lacks_quorum(picture, name, launched) for name in self._pending)
+        return all(awaits_quorum(cluster_state, name, launched) for name in self._pending)
 
     def _all_up(self) -> bool:
         for name, one in list(self._pending.items()):

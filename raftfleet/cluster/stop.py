@@ -109,7 +109,7 @@ def stop(
     belongs to the control plane on its host ends, too.
     """
     name = signal.upper().removeprefix("SIG")
-    led = recorder.picture.leads(shell.node.name)
+    led = recorder.cluster_state.leads(shell.node.name)
     intent = ev.NodeStopIntent(
         node=shell.node.name, signal=name, grace=grace, leads=tuple(sorted(led))
     )

@@ -17,7 +17,7 @@ from .selection import in_words, possible, view_of
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Sequence
 
-    from raftfleet.journal import Picture
+    from raftfleet.journal import ClusterState
     from raftfleet.systems.protocol import System
 
     from .cluster import Cluster
@@ -51,7 +51,7 @@ class Trigger:
         self._awaits = awaits
         self._who = who
         self._recorder = triggers.cluster.recorder
-        self._condition = Condition(awaits.condition, self._recorder.picture)
+        self._condition = Condition(awaits.condition, self._recorder.cluster_state)
 
     def wait(self) -> str:
         """Return the node of which the condition holds; nothing when none came in time."""
@@ -67,11 +67,11 @@ class Trigger:
             self.struck((), self.missed)
         return node
 
-    def _seen(self, picture: Picture) -> tuple[str, Interval] | None:
+    def _seen(self, cluster_state: ClusterState) -> tuple[str, Interval] | None:
         """Return the first node that is meant and of which the condition holds."""
         if self._triggers.cancelled:
             return _NOBODY
-        holds = self._condition.came_to(picture)
+        holds = self._condition.came_to(cluster_state)
         meant = possible(view_of(self._triggers.cluster), self._who) if holds else ()
         return min(
             ((node, at) for node, at in holds.items() if node in meant),
@@ -79,8 +79,8 @@ class Trigger:
             default=None,
         )
 
-    def _others(self, picture: Picture) -> str:
-        holds = self._condition.came_to(picture)
+    def _others(self, cluster_state: ClusterState) -> str:
+        holds = self._condition.came_to(cluster_state)
         return f"{' and '.join(holds) or 'nobody'} was {self._awaits.condition}"
 
     def struck(self, nodes: Collection[str], reason: str = "") -> None:
@@ -107,7 +107,7 @@ class Triggers:
     @property
     def _in_drill(self) -> bool:
         """Whether the nodes are watched all the time."""
-        return self.cluster.recorder.picture.drill is not None
+        return self.cluster.recorder.cluster_state.drill is not None
 
     def arm(
         self, fault: str, condition: str, who: str | Sequence[str], within: float | None

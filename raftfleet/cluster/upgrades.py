@@ -58,7 +58,7 @@ class Upgrades:
         cluster = self._cluster
         new = cluster.system.version_to_deploy(cluster.nodes[0])
         versions = cluster.read_versions(cluster.names)
-        left = [name for name in names if name not in cluster.recorder.picture.upgraded]
+        left = [name for name in names if name not in cluster.recorder.cluster_state.upgraded]
         done = [name for name in left if new and versions.get(name) == new]
         if done and not same_version:
             others = ",".join(name for name in left if name not in done)
@@ -84,13 +84,13 @@ class Upgrades:
         """Keep what a node runs, and record that it is about to change."""
         self._files(name, "keep")
         self._under_way.append(name)
-        self._before[name] = self._cluster.recorder.picture.node(name).version
+        self._before[name] = self._cluster.recorder.cluster_state.node(name).version
         self._cluster.recorder.record(UpgradeBegan(node=name))
 
     def go_back(self, name: str) -> None:
         """Put back what a node ran before, for its next start; while others run that, it is accepted."""
         cluster, before = self._cluster, self._before.get(name)
-        all_upgraded = {*cluster.recorder.picture.upgraded} >= {*cluster.names}
+        all_upgraded = {*cluster.recorder.cluster_state.upgraded} >= {*cluster.names}
         cluster.recorder.record(UpgradeBegan(node=name, back=True))
         cluster.collect_logs([name])  # a container takes its own along when it is removed
         if before and all_upgraded:
@@ -103,7 +103,9 @@ class Upgrades:
         for name in self._under_way:
             if not cluster.process(name).found():
                 self._restore(name)
-                if name not in cluster.recorder.picture.stopped_by_us:  # these are started anyway
+                if (
+                    name not in cluster.recorder.cluster_state.stopped_by_us
+                ):  # these are started anyway
                     cluster.start([name])
             self._files(name, "end")
         self._under_way.clear()
@@ -126,7 +128,7 @@ class Upgrades:
 
     def _refusals(self, version: str) -> Iterator[str]:
         cluster = self._cluster
-        for name in cluster.recorder.picture.live():
+        for name in cluster.recorder.cluster_state.live():
             try:
                 access = cluster.access(name)
                 lacking = cluster.system.allow_way_back(access, version, timeout=_ASK)
@@ -150,8 +152,8 @@ class Upgrades:
         self._under_way = [one for one in self._under_way if one != name]
         self._cluster.recorder.record(UpgradeEnded(node=name, back=back))
         if not back:  # what others bring says its version only now
-            picture = self._cluster.recorder.picture
-            versions = {one: picture.node(one).version for one in self._cluster.names}
+            cluster_state = self._cluster.recorder.cluster_state
+            versions = {one: cluster_state.node(one).version for one in self._cluster.names}
             self._check_way_back(versions, version)
         return version
 

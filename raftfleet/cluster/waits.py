@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from raftfleet.clock import Deadline
 from raftfleet.errors import InterruptedRun
-from raftfleet.journal import Standing, behind, disagreement, lag, watermarks
+from raftfleet.journal import ProcessState, behind, disagreement, lag, watermarks
 from raftfleet.journal.agreement import SETTLES, describe_status
 from raftfleet.journal.values import Role
 from raftfleet.record import Record
@@ -18,7 +18,7 @@ from .selection import view_of
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
 
-    from raftfleet.journal import Leader, Picture
+    from raftfleet.journal import ClusterState, Leader
 
     from .cluster import Cluster
 
@@ -49,40 +49,42 @@ class Failover(Record, frozen=True):
 
 
 def failover(
-    picture: Picture, victim: str, led: Mapping[str, int], *, now: float | None = None
+    cluster_state: ClusterState, victim: str, led: Mapping[str, int], *, now: float | None = None
 ) -> Failover:
     """Return the progress of the failover of the groups that ``victim`` led, in these terms."""
-    if picture.leaderless:
-        return Failover({}, (), _held_up(picture, victim, now))
+    if cluster_state.leaderless:
+        return Failover({}, (), _held_up(cluster_state, victim, now))
     moved, back, waiting = {}, [], {}
-    returned = set(picture.live(now)).difference(picture.isolated)
+    returned = set(cluster_state.live(now)).difference(cluster_state.isolated)
     for group, term in sorted(led.items()):
-        leader = picture.leader(group, now)
-        view = picture.views(group, now).get(victim)
-        if leader and picture.vote(leader.node, leader.term) > picture.vote(victim, term):
+        leader = cluster_state.leader(group, now)
+        view = cluster_state.views(group, now).get(victim)
+        if leader and cluster_state.vote(leader.node, leader.term) > cluster_state.vote(
+            victim, term
+        ):
             moved[group] = leader
         elif (
             view is not None
-            and (victim in returned or _goes_on(picture, victim, now))
+            and (victim in returned or _goes_on(cluster_state, victim, now))
             and _leads(view.role, view.term, term)
         ):
             back.append(group)
         else:
             shown = "; ".join(
-                f"{n} {describe_status(s)}" for n, s in picture.views(group, now).items()
+                f"{n} {describe_status(s)}" for n, s in cluster_state.views(group, now).items()
             )
             waiting[group] = f"nobody leads {group} after term {term}: {shown or 'no node answers'}"
     return Failover(moved, tuple(back), waiting)
 
 
-def _held_up(picture: Picture, victim: str, now: float | None) -> dict[str, str]:
+def _held_up(cluster_state: ClusterState, victim: str, now: float | None) -> dict[str, str]:
     """Return the groups in which others take no writes yet without this node, or still see it."""
-    staying = set(picture.live(now)).difference(picture.isolated, [victim])
-    if victim in picture.live(now) and victim not in picture.isolated:
+    staying = set(cluster_state.live(now)).difference(cluster_state.isolated, [victim])
+    if victim in cluster_state.live(now) and victim not in cluster_state.isolated:
         return {}  # it is back
     found: dict[str, str] = {}
-    for group in picture.groups:
-        for name, status in picture.views(group, now).items():
+    for group in cluster_state.groups:
+        for name, status in cluster_state.views(group, now).items():
             if name in staying and status.role is not Role.PEER:
                 found[group] = f"{name} takes no writes without {victim}"
             elif name in staying and victim in (status.sees or ()):
@@ -90,14 +92,14 @@ def _held_up(picture: Picture, victim: str, now: float | None) -> dict[str, str]
     return found
 
 
-def _goes_on(picture: Picture, victim: str, now: float | None) -> bool:
+def _goes_on(cluster_state: ClusterState, victim: str, now: float | None) -> bool:
     """Whether a node that the others cannot reach would have been replaced by now, if it were to be."""
-    timing = picture.cluster.timing if picture.cluster else None
-    faults = [one.kind for one in picture.faults.values() if victim in one.targets]
-    if timing is None or not all(map(picture.votes.may_keep, faults)):
+    timing = cluster_state.cluster.timing if cluster_state.cluster else None
+    faults = [one.kind for one in cluster_state.faults.values() if victim in one.targets]
+    if timing is None or not all(map(cluster_state.votes.may_keep, faults)):
         return False
-    since = picture.isolated.get(victim, math.inf)
-    return (picture.t if now is None else now) - since > timing.reaction
+    since = cluster_state.isolated.get(victim, math.inf)
+    return (cluster_state.t if now is None else now) - since > timing.reaction
 
 
 def _leads(role: Role | None, term: int | None, before: int) -> bool:
@@ -120,17 +122,17 @@ class Waits:
         """Wait until all live nodes agree; see `disagreement`."""
         if self.until(disagreement, "agreement of all live nodes", timeout):
             return None
-        return disagreement(self._recorder.picture) or "they did not agree in time"
+        return disagreement(self._recorder.cluster_state) or "they did not agree in time"
 
     def failover(self, victim: str, timeout: float | None = None) -> str | None:
         """Wait until all that a node led before it was struck has moved, or is back; that is missing too."""
         led = self._cluster.led.get(victim, {})
         self.until(
-            lambda picture: failover(picture, victim, led).lacks,
+            lambda cluster_state: failover(cluster_state, victim, led).lacks,
             f"failover of {', '.join(sorted(led)) or 'nothing'}, which {victim} led",
             timeout,
         )
-        found = failover(self._recorder.picture, victim, led)
+        found = failover(self._recorder.cluster_state, victim, led)
         back = [f"{group} is led by {victim} as before, in its old term" for group in found.back]
         return "; ".join([*back, *found.waiting.values()]) or None
 
@@ -143,15 +145,17 @@ class Waits:
         """
         marks: dict[str, int] = {}
 
-        def lacking(picture: Picture) -> str | None:
+        def lacking(cluster_state: ClusterState) -> str | None:
             if not marks:
-                found = watermarks(picture)
-                if not found or set(found) != set(picture.groups):
+                found = watermarks(cluster_state)
+                if not found or set(found) != set(cluster_state.groups):
                     return "not every group has a leader that reports its log index"
                 marks.update(found)
-            down = picture.standing_in(Standing.DOWN)
-            names = [one for one in picture.nodes if one not in down] if nodes is None else nodes
-            late = behind(picture, marks, names)
+            down = cluster_state.standing_in(ProcessState.DOWN)
+            names = (
+                [one for one in cluster_state.nodes if one not in down] if nodes is None else nodes
+            )
+            late = behind(cluster_state, marks, names)
             return "; ".join(f"{name}: {what}" for name, what in late.items()) or None
 
         with self._cluster.observing():
@@ -163,8 +167,8 @@ class Waits:
     def leaders(self, timeout: float | None = None) -> str | None:
         """Wait until every group has a leader that a majority names."""
 
-        def lacking(picture: Picture) -> str | None:
-            without = [g for g in picture.groups if picture.leader(g) is None]
+        def lacking(cluster_state: ClusterState) -> str | None:
+            without = [g for g in cluster_state.groups if cluster_state.leader(g) is None]
             return f"nobody leads {', '.join(without)}" if without else None
 
         if self.until(lacking, "a leader of every group", timeout):
@@ -175,12 +179,12 @@ class Waits:
     def answers(self, nodes: Sequence[str], timeout: float | None = None) -> str | None:
         """Wait until these nodes, since their last start, have shown a status of every group."""
 
-        def lacking(picture: Picture) -> str | None:
+        def lacking(cluster_state: ClusterState) -> str | None:
             silent = [
                 name
                 for name in nodes
-                if name not in picture.live()
-                or set(picture.groups) - picture.node(name).groups.keys()
+                if name not in cluster_state.live()
+                or set(cluster_state.groups) - cluster_state.node(name).groups.keys()
             ]
             return f"nothing from {', '.join(silent)}" if silent else None
 
@@ -200,20 +204,23 @@ class Waits:
         that only lags gets time to catch up.
         """
         names = self._cluster.names
-        if lag(self._recorder.picture, names):
+        if lag(self._recorder.cluster_state, names):
             what = "every node to apply what others have"
-            self.until(lambda picture: lag(picture, names), what, SETTLES)
-        return disagreement(self._recorder.picture, nodes=names)
+            self.until(lambda cluster_state: lag(cluster_state, names), what, SETTLES)
+        return disagreement(self._recorder.cluster_state, nodes=names)
 
     def first_statuses(self, without: Collection[str] = ()) -> None:
         """Wait for the first status of every running node, except those in ``without``."""
 
-        def lacking(picture: Picture) -> str | None:
-            silent = [name for name in silent_nodes(picture) if name not in without]
+        def lacking(cluster_state: ClusterState) -> str | None:
+            silent = [name for name in silent_nodes(cluster_state) if name not in without]
             return f"nothing from {', '.join(silent)}" if silent else None
 
         with self._cluster.observing():
-            if any(node.silent_since is not None for node in self._recorder.picture.nodes.values()):
+            if any(
+                node.silent_since is not None
+                for node in self._recorder.cluster_state.nodes.values()
+            ):
                 self._cluster.look_again()  # whoever is only just being asked is no silent node
             self.until(lacking, "the first word of every node that runs", _FIRST_STATUS)
 
@@ -227,30 +234,30 @@ class Waits:
         self.raise_if_interrupted()
 
     def until(
-        self, lacking: Callable[[Picture], str | None], what: str, timeout: float | None
+        self, lacking: Callable[[ClusterState], str | None], what: str, timeout: float | None
     ) -> bool:
         """Wait until nothing is lacking; return False when the deadline came first."""
         found = self.find(
-            lambda picture: True if lacking(picture) is None else None,
+            lambda cluster_state: True if lacking(cluster_state) is None else None,
             *(what, timeout),
-            last_seen=lambda picture: lacking(picture) or "",
+            last_seen=lambda cluster_state: lacking(cluster_state) or "",
         )
         return found is True
 
     def find(
         self,
-        look: Callable[[Picture], T | None],
+        look: Callable[[ClusterState], T | None],
         what: str,
         timeout: float | None,
         *,
-        last_seen: Callable[[Picture], str],
+        last_seen: Callable[[ClusterState], str],
     ) -> T | None:
         """Observe until ``look`` returns something and return that; see `Recorder.wait_for`."""
         with self._cluster.observing() as check:
 
-            def checked(picture: Picture) -> T | None:
+            def checked(cluster_state: ClusterState) -> T | None:
                 check()
-                return look(picture)
+                return look(cluster_state)
 
             found = self._recorder.wait_for(
                 checked,
@@ -272,15 +279,15 @@ class Waits:
             raise InterruptedRun("interrupted by a signal")
 
 
-def silent_nodes(picture: Picture) -> list[str]:
+def silent_nodes(cluster_state: ClusterState) -> list[str]:
     """Return the running nodes that have not shown a status of every group, or nothing lately.
 
     A busy machine may not hear them for a moment. Those that are paused or cut off may stay silent.
     """
-    down = picture.standing_in(Standing.DOWN)
-    unknown = set(picture.standing_in(Standing.UNKNOWN)) - picture.isolated.keys()
+    down = cluster_state.standing_in(ProcessState.DOWN)
+    unknown = set(cluster_state.standing_in(ProcessState.UNKNOWN)) - cluster_state.isolated.keys()
     return [
         name
-        for name, node in picture.nodes.items()
-        if name not in down and (name in unknown or set(picture.groups) - node.groups.keys())
+        for name, node in cluster_state.nodes.items()
+        if name not in down and (name in unknown or set(cluster_state.groups) - node.groups.keys())
     ]

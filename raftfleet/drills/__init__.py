@@ -1,4 +1,4 @@
-"""Drills: what `drill:` in a playbook means, how a drill is run, and how it is run dry."""
+"""The `drill:` keyword of a play: how it is parsed and how one drill is run."""
 
 from __future__ import annotations
 

@@ -10,11 +10,11 @@ from msgspec.structs import replace
 
 from raftfleet.checks import CHECKS, EVIDENCE
 from raftfleet.clock import seconds_in
-from raftfleet.cluster import Rates
 from raftfleet.errors import SourceError, UsageError, nearest
 from raftfleet.inventory import mark_of
 from raftfleet.playbook import has_template
 from raftfleet.record import Record
+from raftfleet.workload.traffic import Rates
 
 from .time_limits import EXAMPLES, LIMITS, limit
 

@@ -8,13 +8,13 @@ from .disk import Disk
 from .fault import Fault, inject, injected, injected_by, strikes, undo
 from .fill_disk import FillDisk
 from .kill_process import KillProcess
-from .leftovers import undo_first, undo_leftovers
 from .lose_store import LoseStore
 from .partition import Partition
 from .pause import Pause
 from .power_off import PowerOff
 from .remove_member import RemoveMember
 from .reset_host import ResetHost
+from .residue import undo_first, undo_leftovers
 from .slow_link import SlowLink
 from .stop import Stop
 

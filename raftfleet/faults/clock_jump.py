@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import Control
     from raftfleet.systems.protocol import Access, Answer
-    from raftfleet.systems.questions import Question, Said
+    from raftfleet.systems.queries import Query, Response
 
 __all__ = ["ClockJump"]
 
@@ -124,10 +124,10 @@ class _Dated:
         self.date = answer.headers.get("date", self.date)
         return answer
 
-    def ask(self, question: Question, *, timeout: float) -> Said:
+    def ask(self, question: Query, *, timeout: float) -> Response:
         """Ask the node; such answers have no date."""
         return self._access.ask(question, timeout=timeout)
 
-    def latest(self, questions: Sequence[Question], *, timeout: float) -> Sequence[Said]:
+    def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
         """Return what the node said last."""
         return self._access.latest(questions, timeout=timeout)

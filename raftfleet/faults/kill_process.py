@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from raftfleet.cluster import Control
-    from raftfleet.journal import Picture
+    from raftfleet.journal import ClusterState
 
 __all__ = ["KillProcess"]
 
@@ -62,8 +62,8 @@ def _lost_the_lead(control: Control, led: Sequence[str]) -> bool:
     """Whether those that led have shown that they do not, for a moment at least."""
     leading = set(led)
 
-    def still(picture: Picture) -> str | None:
-        leading.difference_update([node for node in leading if not picture.leads(node)])
+    def still(cluster_state: ClusterState) -> str | None:
+        leading.difference_update([node for node in leading if not cluster_state.leads(node)])
         return f"{', '.join(sorted(leading))} lead on" if leading else None
 
     return control.waits.until(still, f"{', '.join(led)} to miss the process", _SEEN_WITHIN)

@@ -30,12 +30,12 @@ class LinkFault(HostFault):
 
     Clients, this machine and SSH are not concerned. ``connect_within`` is how many seconds a
     connection may take, and ``before`` how long each took before the fault: a host that could not
-    connect then either shows no effect. Connections made ``at_once`` hold each other up.
+    connect then either shows no effect. Connections made ``concurrently`` hold each other up.
     """
 
     peers: tuple[str, ...]
     connect_within: ClassVar[float]
-    at_once: ClassVar[bool]
+    concurrently: ClassVar[bool]
 
     def __init__(self, targets: Sequence[str], peers: Sequence[str]) -> None:
         self.targets = tuple(targets)
@@ -94,7 +94,7 @@ class LinkFault(HostFault):
         """Connect targets and peers both ways; return the seconds that each took, None without success."""
         pairs = [(one, other) for one in self.targets for other in self._tried]
         ways = [*pairs, *((other, one) for one, other in pairs)]
-        with ThreadPoolExecutor(len(ways) if self.at_once else 1, "connect") as pool:
+        with ThreadPoolExecutor(len(ways) if self.concurrently else 1, "connect") as pool:
             return list(
                 pool.map(lambda way: _connect(control, way[0], way[1], self.connect_within), ways)
             )

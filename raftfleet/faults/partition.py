@@ -24,7 +24,7 @@ class Partition(LinkFault):
 
     kind: ClassVar[str] = "partition"
     connect_within: ClassVar[float] = 0.4
-    at_once: ClassVar[bool] = True
+    concurrently: ClassVar[bool] = True
 
     def __init__(
         self, targets: Sequence[str], peers: Sequence[str], direction: str = "both"

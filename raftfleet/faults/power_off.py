@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, Final
 
-from raftfleet.cluster.at_once import on_each
+from raftfleet.cluster.concurrently import on_each
 from raftfleet.cluster.host_faults import FaultPlan
 
 from .host_fault import HostFault, functions_of, lacking_with_data
@@ -57,7 +57,7 @@ class PowerOff(HostFault):
                 "synced, and kill the node"
                 for name in self.targets
             },
-            at_once=True,
+            concurrently=True,
         )
 
     def inject(self, control: Control) -> bool:

@@ -45,7 +45,7 @@ class ResetHost(HostFault):
                 self.targets,
                 "reset its whole host: all that runs there ends, and what was not written to a disk is lost",
             ),
-            at_once=True,
+            concurrently=True,
             reboots=True,
         )
 

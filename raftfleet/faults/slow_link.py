@@ -31,7 +31,7 @@ class SlowLink(LinkFault):
 
     kind: ClassVar[str] = "slow-link"
     connect_within: ClassVar[float] = 5.0
-    at_once: ClassVar[bool] = False
+    concurrently: ClassVar[bool] = False
 
     def __init__(
         self,

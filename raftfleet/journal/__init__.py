@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from .agreement import behind, disagreement, lag, watermarks
+from .cluster_state import ClusterState, Leader, NodeState, Observation, ProcessState
 from .fold import advance, fold
-from .picture import Leader, NodePicture, Picture, Sight, Standing
 from .reader import Journal, Span, read_journal
 from .run_folder import (
     call_latest,
@@ -22,14 +22,14 @@ from .takeover import in_the_way, no_failover, no_successor
 from .writer import Recorder, Wait
 
 __all__ = [
+    "ClusterState",
     "Journal",
     "Leader",
-    "NodePicture",
-    "Picture",
+    "NodeState",
+    "Observation",
+    "ProcessState",
     "Recorder",
-    "Sight",
     "Span",
-    "Standing",
     "StatusRecorder",
     "Wait",
     "advance",

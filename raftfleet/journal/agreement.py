@@ -5,18 +5,19 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
-from .picture import SETTLES, Mark, Standing
+from .cluster_state import SETTLES, Mark, ProcessState
 from .values import Role
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
-    from .picture import Leader, Picture, Sight
+    from .cluster_state import ClusterState, Leader, Observation
     from .values import GroupStatus
 
 __all__ = [
     "SETTLES",
     "Disagreement",
+    "awaits_quorum",
     "behind",
     "describe_status",
     "describe_views",
@@ -46,19 +47,19 @@ class Disagreement(NamedTuple):
 
 
 def disagreement(
-    picture: Picture,
+    cluster_state: ClusterState,
     *,
     nodes: Iterable[str] | None = None,
     now: float | None = None,
     settles: float = SETTLES,
 ) -> str | None:
     """Return what keeps these nodes from agreeing, or None when all do; see `disagreements`."""
-    found = disagreements(picture, nodes=nodes, now=now, settles=settles)
+    found = disagreements(cluster_state, nodes=nodes, now=now, settles=settles)
     return "; ".join(one.text for one in found) or None
 
 
 def disagreements(
-    picture: Picture,
+    cluster_state: ClusterState,
     *,
     nodes: Iterable[str] | None = None,
     now: float | None = None,
@@ -73,31 +74,33 @@ def disagreements(
     nodes agree. ``nodes`` defaults to all that are not known to be down.
     """
     if nodes is None:
-        down = picture.standing_in(Standing.DOWN, now=now)
-        nodes = [name for name in picture.nodes if name not in down]
+        down = cluster_state.standing_in(ProcessState.DOWN, now=now)
+        nodes = [name for name in cluster_state.nodes if name not in down]
     wanted = sorted(nodes)
-    now = picture.t if now is None else now
+    now = cluster_state.t if now is None else now
     if not wanted:
         return [Disagreement("no node is up", now)]
-    standing = {name: picture.standing(name, now) for name in wanted}
-    live = [name for name in wanted if standing[name] is Standing.ALIVE]
+    process_state = {name: cluster_state.process_state(name, now) for name in wanted}
+    live = [name for name in wanted if process_state[name] is ProcessState.ALIVE]
     found = [
-        Disagreement(f"{name} is {standing[name]}", now, None, (name,))
+        Disagreement(f"{name} is {process_state[name]}", now, None, (name,))
         for name in wanted
         if name not in live
     ]
-    if live and not picture.groups:
+    if live and not cluster_state.groups:
         found.append(Disagreement("no node shows any group", now))
-    for group in picture.groups if live else ():
-        disagreeing = group_disagreements(picture, group, live, now=now, settles=settles)
-        found += disagreeing or _unseen(picture, group, live)
+    for group in cluster_state.groups if live else ():
+        disagreeing = group_disagreements(cluster_state, group, live, now=now, settles=settles)
+        found += disagreeing or _unseen(cluster_state, group, live)
     return found
 
 
-def _unseen(picture: Picture, group: str, nodes: Sequence[str]) -> Iterator[Disagreement]:
+def _unseen(
+    cluster_state: ClusterState, group: str, nodes: Sequence[str]
+) -> Iterator[Disagreement]:
     """Return who does not see a follower yet: if the leader failed now, that one could not take over."""
     for name in nodes:
-        sight = picture.node(name).groups.get(group)
+        sight = cluster_state.node(name).groups.get(group)
         if sight is None or sight.status.sees is None:
             continue
         if unseen := sorted({*nodes} - {sight.status.leader, *sight.status.sees}):
@@ -105,25 +108,27 @@ def _unseen(picture: Picture, group: str, nodes: Sequence[str]) -> Iterator[Disa
             yield Disagreement(text, sight.t, group, (name,))
 
 
-def lag(picture: Picture, nodes: Iterable[str]) -> str | None:
+def lag(cluster_state: ClusterState, nodes: Iterable[str]) -> str | None:
     """Return what some have not applied yet where that is all that keeps these nodes from agreeing.
 
     It may only take a moment: look again before you call it a disagreement.
     """
     wanted = list(nodes)
-    if disagreements(picture, nodes=wanted, settles=math.inf):
+    if disagreements(cluster_state, nodes=wanted, settles=math.inf):
         return None
-    return disagreement(picture, nodes=wanted)
+    return disagreement(cluster_state, nodes=wanted)
 
 
-def standing_still(before: Picture, now: Picture, nodes: Iterable[str]) -> tuple[str, ...]:
+def standing_still(
+    before: ClusterState, now: ClusterState, nodes: Iterable[str]
+) -> tuple[str, ...]:
     """Return who lags behind the others and has applied nothing from one picture to the next."""
     wanted = list(nodes)
     if lag(now, wanted) is None:
         return ()
 
-    def applied(picture: Picture, node: str, group: str) -> int | None:
-        status = picture.status(node, group)
+    def applied(cluster_state: ClusterState, node: str, group: str) -> int | None:
+        status = cluster_state.status(node, group)
         return status.last_applied if status else None
 
     late = {
@@ -136,7 +141,7 @@ def standing_still(before: Picture, now: Picture, nodes: Iterable[str]) -> tuple
 
 
 def group_disagreements(
-    picture: Picture,
+    cluster_state: ClusterState,
     group: str,
     nodes: Sequence[str],
     *,
@@ -144,12 +149,12 @@ def group_disagreements(
     settles: float = SETTLES,
 ) -> list[Disagreement]:
     """Return what keeps these nodes from agreeing in one group, by the last view of each."""
-    now = picture.t if now is None else now
-    sights = {name: picture.node(name).groups.get(group) for name in nodes}
+    now = cluster_state.t if now is None else now
+    sights = {name: cluster_state.node(name).groups.get(group) for name in nodes}
     views = {name: sight.status if sight else None for name, sight in sights.items()}
     since = max((sight.t for sight in sights.values() if sight), default=now)
-    leader = picture.leader(group, now)
-    leaderless = picture.leaderless
+    leader = cluster_state.leader(group, now)
+    leaderless = cluster_state.leaderless
     if leader is None:
         lacks = "takes no writes" if leaderless else "has no leader"
         return [Disagreement(f"{group} {lacks}: {_describe_all(views)}", since, group)]
@@ -169,12 +174,14 @@ def group_disagreements(
     if len(set(seen.values())) > 1:
         text = f"{group}: they see different voters: {describe_views(seen, format_voters)}"
         return [Disagreement(text, since, group, minority(seen))]
-    if copying := {name for name in nodes if _waits_for_a_copy(picture, name, group)}:
+    if copying := {name for name in nodes if _waits_for_a_copy(cluster_state, name, group)}:
         who = " and ".join(sorted(copying))
         text = f"{group}: {who} still without a copy of what {leader.node} has"
         return [Disagreement(text, since, group, tuple(copying))]
     reached = max((sight.status.last_applied or 0 for sight in sights.values() if sight), default=0)
-    due = next((m for m in reversed(picture.marks.get(group, ())) if now - m.t > settles), None)
+    due = next(
+        (m for m in reversed(cluster_state.marks.get(group, ())) if now - m.t > settles), None
+    )
     if due and due.index > reached:  # no node has more any more
         counts_anew = any(sight.status.history for sight in sights.values() if sight)
         due = None if counts_anew else Mark(reached, due.t)  # the cluster was created again
@@ -193,17 +200,17 @@ def _follows(status: GroupStatus, leader: Leader) -> bool:
     return (status.leader, status.term) == (leader.node, leader.term)
 
 
-def _waits_for_a_copy(picture: Picture, node: str, group: str) -> bool:
+def _waits_for_a_copy(cluster_state: ClusterState, node: str, group: str) -> bool:
     """Whether a node follows its leader and still holds what it had under an earlier one."""
-    leader, status = picture.leader(group), picture.status(node, group)
-    led = picture.status(leader.node, group) if leader else None
+    leader, status = cluster_state.leader(group), cluster_state.status(node, group)
+    led = cluster_state.status(leader.node, group) if leader else None
     if led is None or status is None or not (led.history and status.history):
         return False
     return status.history != led.history
 
 
 def _late(
-    sight: Sight, due: Mark | None, now: float, settles: float
+    sight: Observation, due: Mark | None, now: float, settles: float
 ) -> Iterator[tuple[str, float]]:
     """Return what a node has not applied though it had the time, and since when that existed."""
     applied, last = sight.status.last_applied, sight.status.last_log or 0
@@ -260,29 +267,31 @@ def describe_status(status: GroupStatus | None) -> str:
     return f"{who} (term {status.term}{voters})"
 
 
-def watermarks(picture: Picture, now: float | None = None) -> dict[str, int]:
+def watermarks(cluster_state: ClusterState, now: float | None = None) -> dict[str, int]:
     """Return, for each group with a leader, the index its leader has applied: all must reach it.
 
     An applied entry is committed, so a mark stays valid under later leaders.
     """
     marks = {}
-    for group in picture.groups:
-        leader = picture.leader(group, now)
-        status = picture.status(leader.node, group) if leader else None
+    for group in cluster_state.groups:
+        leader = cluster_state.leader(group, now)
+        status = cluster_state.status(leader.node, group) if leader else None
         if status is not None and status.last_applied is not None:
             marks[group] = status.last_applied
     return marks
 
 
-def behind(picture: Picture, marks: Mapping[str, int], nodes: Iterable[str]) -> dict[str, str]:
+def behind(
+    cluster_state: ClusterState, marks: Mapping[str, int], nodes: Iterable[str]
+) -> dict[str, str]:
     """Return the nodes that have not applied what the marks ask, each with all that it lacks."""
     found: dict[str, str] = {}
     for name in sorted(nodes):
         lacking = []
         for group, mark in sorted(marks.items()):
-            status = picture.status(name, group)
+            status = cluster_state.status(name, group)
             applied = status.last_applied if status else None
-            if _waits_for_a_copy(picture, name, group):
+            if _waits_for_a_copy(cluster_state, name, group):
                 lacking.append(f"{group} until it has a copy of its leader's")
             elif applied is None or applied < mark:
                 have = "an unknown index" if applied is None else str(applied)
@@ -290,3 +299,22 @@ def behind(picture: Picture, marks: Mapping[str, int], nodes: Iterable[str]) -> 
         if lacking:
             found[name] = ", ".join(lacking)
     return found
+
+
+def awaits_quorum(cluster_state: ClusterState, node: str, launched: Collection[str] = ()) -> bool:
+    """Whether a node waits for others: it has a list of voters, and too few of them run.
+
+    After a shutdown of all nodes, the first one waits for the second, so the second must be started
+    before the first is up. ``launched`` are the nodes that were started and are not up, for systems
+    whose nodes do not answer without a quorum.
+    """
+    live = set(cluster_state.live())
+    if node not in live:
+        least = cluster_state.votes.to_lead(len(cluster_state.nodes))
+        return node in launched and len(live.union(launched)) < least
+    for group in cluster_state.groups:
+        status = cluster_state.status(node, group)
+        for voters in (status.voters if status else None) or ():
+            if len(live.intersection(voters)) < cluster_state.votes.to_lead(len(voters)):
+                return True
+    return False

@@ -9,13 +9,13 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
 from .agreement import behind, watermarks
-from .picture import Standing
+from .cluster_state import ProcessState
 from .values import Interval
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from .picture import Activity, NodePicture, Picture
+    from .cluster_state import Activity, ClusterState, NodeState
 
 __all__ = ["CONDITIONS", "IN_LOGS", "Condition"]
 
@@ -51,51 +51,51 @@ class Condition:
     had at its start.
     """
 
-    def __init__(self, name: str, picture: Picture) -> None:
+    def __init__(self, name: str, cluster_state: ClusterState) -> None:
         self.name = name
-        self._claims = picture.claims
-        self._before = dict(self._activities(picture))
+        self._claims = cluster_state.claims
+        self._before = dict(self._activities(cluster_state))
         self._marks: dict[tuple[str, float], Mapping[str, int]] = {}
 
-    def holds_of(self, picture: Picture) -> dict[str, Interval]:
+    def holds_of(self, cluster_state: ClusterState) -> dict[str, Interval]:
         """Return the nodes of which it holds, and when it began to."""
         if self.name == _ELECTED:
-            return dict(self._elected(picture))
+            return dict(self._elected(cluster_state))
         if self.name == _REJOINING:
             return {
                 node.name: Interval(node.started, node.started)
-                for node in picture.nodes.values()
-                if node.started is not None and self._rejoins(picture, node)
+                for node in cluster_state.nodes.values()
+                if node.started is not None and self._rejoins(cluster_state, node)
             }
-        return {name: one.at for name, one in self._activities(picture) if one.under_way}
+        return {name: one.at for name, one in self._activities(cluster_state) if one.under_way}
 
-    def came_to(self, picture: Picture) -> dict[str, Interval]:
+    def came_to(self, cluster_state: ClusterState) -> dict[str, Interval]:
         """Return also the nodes of which it has held since this was made, and is over already.
 
         A log may say of a short one that it began and ended in one breath.
         """
         came = {
             name: one.at
-            for name, one in self._activities(picture)
+            for name, one in self._activities(cluster_state)
             if one != self._before.get(name) and not one.under_way
         }
-        return {**came, **self.holds_of(picture)}
+        return {**came, **self.holds_of(cluster_state)}
 
-    def _activities(self, picture: Picture) -> Iterator[tuple[str, Activity]]:
-        for node in picture.nodes.values():
+    def _activities(self, cluster_state: ClusterState) -> Iterator[tuple[str, Activity]]:
+        for node in cluster_state.nodes.values():
             if self.name in node.activities:
                 yield node.name, node.activities[self.name]
 
-    def _elected(self, picture: Picture) -> Iterator[tuple[str, Interval]]:
-        for group in picture.groups:
-            leader = picture.claimant(group)
+    def _elected(self, cluster_state: ClusterState) -> Iterator[tuple[str, Interval]]:
+        for group in cluster_state.groups:
+            leader = cluster_state.claimant(group)
             before = self._claims.get(group, {})
             if leader and leader.node not in before.get(leader.term, ()):
-                sight = picture.node(leader.node).groups[group]
+                sight = cluster_state.node(leader.node).groups[group]
                 yield leader.node, Interval(sight.since, sight.t)
 
-    def _rejoins(self, picture: Picture, node: NodePicture) -> bool:
-        if node.process is not Standing.ALIVE or node.started is None:
+    def _rejoins(self, cluster_state: ClusterState, node: NodeState) -> bool:
+        if node.process is not ProcessState.ALIVE or node.started is None:
             return False
-        marks = self._marks.setdefault((node.name, node.started), watermarks(picture))
-        return not node.ready or bool(behind(picture, marks, [node.name]))
+        marks = self._marks.setdefault((node.name, node.started), watermarks(cluster_state))
+        return not node.ready or bool(behind(cluster_state, marks, [node.name]))

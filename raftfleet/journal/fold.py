@@ -12,7 +12,16 @@ from typing import TYPE_CHECKING, Any
 from msgspec.structs import replace
 
 from . import events as ev
-from .picture import SETTLES, Activity, ClockJump, Mark, NodePicture, Picture, Sight, Standing
+from .cluster_state import (
+    SETTLES,
+    Activity,
+    ClockJump,
+    ClusterState,
+    Mark,
+    NodeState,
+    Observation,
+    ProcessState,
+)
 from .values import GroupStatus, MemberState, Role
 
 if TYPE_CHECKING:
@@ -25,23 +34,23 @@ __all__ = ["advance", "fold", "same_but_for_indices", "same_process", "without_o
 _MARKED_EVERY = 0.1
 
 
-def fold(events: Iterable[ev.Event], picture: Picture | None = None) -> Picture:
+def fold(events: Iterable[ev.Event], cluster_state: ClusterState | None = None) -> ClusterState:
     """Return the picture after all of these events."""
-    picture = picture or Picture()
-    now = picture.t
+    cluster_state = cluster_state or ClusterState()
+    now = cluster_state.t
     for event in events:
         now = event.t if event.t > now else now  # noqa: FURB136 - `max` takes four times as long
         if step := _STEPS.get(type(event)):
-            picture = step(picture, event)
-    return replace(picture, t=now)
+            cluster_state = step(cluster_state, event)
+    return replace(cluster_state, t=now)
 
 
-def advance(picture: Picture, event: ev.Event) -> Picture:
+def advance(cluster_state: ClusterState, event: ev.Event) -> ClusterState:
     """Return the picture after one more event."""
     step = _STEPS.get(type(event))
     if step is not None:
-        picture = step(picture, event)
-    return replace(picture, t=event.t) if event.t > picture.t else picture
+        cluster_state = step(cluster_state, event)
+    return replace(cluster_state, t=event.t) if event.t > cluster_state.t else cluster_state
 
 
 def same_process(one: Incarnation | None, other: Incarnation | None) -> bool:
@@ -66,57 +75,61 @@ def same_but_for_indices(one: GroupStatus, other: GroupStatus) -> bool:
     )
 
 
-def without_old_terms(picture: Picture, keep: int) -> Picture:
+def without_old_terms(cluster_state: ClusterState, keep: int) -> ClusterState:
     """Return the picture with claims to the newest terms only, between ``keep`` and twice as many."""
-    if all(len(terms) <= 2 * keep for terms in picture.claims.values()):
-        return picture
+    if all(len(terms) <= 2 * keep for terms in cluster_state.claims.values()):
+        return cluster_state
     newest = {
         group: {term: terms[term] for term in sorted(terms)[-keep:]}
-        for group, terms in picture.claims.items()
+        for group, terms in cluster_state.claims.items()
     }
-    return replace(picture, claims=newest)
+    return replace(cluster_state, claims=newest)
 
 
-def _with(picture: Picture, node: NodePicture) -> Picture:
-    return replace(picture, nodes={**picture.nodes, node.name: node})
+def _with(cluster_state: ClusterState, node: NodeState) -> ClusterState:
+    return replace(cluster_state, nodes={**cluster_state.nodes, node.name: node})
 
 
 # --- cluster and drill -----------------------------------------------------------------------
 
 
-def _described(picture: Picture, event: ev.ClusterDescribed) -> Picture:
-    named = {node.name: picture.node(node.name) for node in event.nodes}
-    return replace(picture, cluster=event, nodes={**picture.nodes, **named})
+def _described(cluster_state: ClusterState, event: ev.ClusterDescribed) -> ClusterState:
+    named = {node.name: cluster_state.node(node.name) for node in event.nodes}
+    return replace(cluster_state, cluster=event, nodes={**cluster_state.nodes, **named})
 
 
-def _generation(picture: Picture, event: ev.ClusterGeneration) -> Picture:
-    nodes = {name: replace(node, groups={}, wiped=False) for name, node in picture.nodes.items()}
-    return replace(picture, generation=event.generation, nodes=nodes, claims={}, terms={}, marks={})
+def _generation(cluster_state: ClusterState, event: ev.ClusterGeneration) -> ClusterState:
+    nodes = {
+        name: replace(node, groups={}, wiped=False) for name, node in cluster_state.nodes.items()
+    }
+    return replace(
+        cluster_state, generation=event.generation, nodes=nodes, claims={}, terms={}, marks={}
+    )
 
 
-def _drill_started(picture: Picture, event: ev.DrillStarted) -> Picture:
-    return replace(picture, drill=event)
+def _drill_started(cluster_state: ClusterState, event: ev.DrillStarted) -> ClusterState:
+    return replace(cluster_state, drill=event)
 
 
-def _drill_ended(picture: Picture, event: ev.DrillEnded) -> Picture:
+def _drill_ended(cluster_state: ClusterState, event: ev.DrillEnded) -> ClusterState:
     del event
-    return replace(picture, drill=None)
+    return replace(cluster_state, drill=None)
 
 
 # --- processes -------------------------------------------------------------------------------
 
 
-def _found(picture: Picture, event: ev.NodeFound) -> Picture:
-    node = picture.node(event.node)
+def _found(cluster_state: ClusterState, event: ev.NodeFound) -> ClusterState:
+    node = cluster_state.node(event.node)
     if event.incarnation is None:
-        return _with(picture, _gone(node, event.t))
+        return _with(cluster_state, _gone(node, event.t))
     same = same_process(node.incarnation, event.incarnation)
-    stopping = same and node.process is Standing.STOPPING and not node.resisted
+    stopping = same and node.process is ProcessState.STOPPING and not node.resisted
     return _with(
-        picture,
+        cluster_state,
         replace(
             node,
-            process=Standing.STOPPING if stopping else Standing.ALIVE,
+            process=ProcessState.STOPPING if stopping else ProcessState.ALIVE,
             incarnation=event.incarnation,
             gone=None,
             ready=node.ready and same,
@@ -127,18 +140,18 @@ def _found(picture: Picture, event: ev.NodeFound) -> Picture:
     )
 
 
-def _gone(node: NodePicture, at: float) -> NodePicture:
-    return replace(node, process=Standing.DOWN, gone=at, ready=False, groups={}, activities={})
+def _gone(node: NodeState, at: float) -> NodeState:
+    return replace(node, process=ProcessState.DOWN, gone=at, ready=False, groups={}, activities={})
 
 
-def _started(picture: Picture, event: ev.NodeStarted) -> Picture:
-    node, since = picture.node(event.node), event.at.lo
+def _started(cluster_state: ClusterState, event: ev.NodeStarted) -> ClusterState:
+    node, since = cluster_state.node(event.node), event.at.lo
     heard = node.heard if node.heard is not None and node.heard >= since else None
     return _with(
-        picture,
-        NodePicture(
+        cluster_state,
+        NodeState(
             event.node,
-            process=Standing.ALIVE,
+            process=ProcessState.ALIVE,
             incarnation=event.incarnation,
             started=since,
             heard=heard,
@@ -149,134 +162,147 @@ def _started(picture: Picture, event: ev.NodeStarted) -> Picture:
     )
 
 
-def _ready(picture: Picture, event: ev.NodeReady) -> Picture:
-    node = picture.node(event.node)
+def _ready(cluster_state: ClusterState, event: ev.NodeReady) -> ClusterState:
+    node = cluster_state.node(event.node)
     if not same_process(node.incarnation, event.incarnation):
-        return picture
-    return _with(picture, replace(node, ready=True))
+        return cluster_state
+    return _with(cluster_state, replace(node, ready=True))
 
 
-def _stop_intent(picture: Picture, event: ev.NodeStopIntent) -> Picture:
-    return _with(picture, replace(picture.node(event.node), stopped_by_us=True))
+def _stop_intent(cluster_state: ClusterState, event: ev.NodeStopIntent) -> ClusterState:
+    return _with(cluster_state, replace(cluster_state.node(event.node), stopped_by_us=True))
 
 
-def _signalled(picture: Picture, event: ev.NodeSignalled) -> Picture:
-    node = replace(picture.node(event.node), stopped_by_us=True, resisted=False)
-    if node.process is not Standing.DOWN:
-        node = replace(node, process=Standing.STOPPING, incarnation=event.incarnation)
-    return _with(picture, node)
+def _signalled(cluster_state: ClusterState, event: ev.NodeSignalled) -> ClusterState:
+    node = replace(cluster_state.node(event.node), stopped_by_us=True, resisted=False)
+    if node.process is not ProcessState.DOWN:
+        node = replace(node, process=ProcessState.STOPPING, incarnation=event.incarnation)
+    return _with(cluster_state, node)
 
 
-def _not_exited(picture: Picture, event: ev.NodeNotExited) -> Picture:
+def _not_exited(cluster_state: ClusterState, event: ev.NodeNotExited) -> ClusterState:
     """Keep it as stopping until its host shows it alive again: it may still be on its way out."""
-    return _with(picture, replace(picture.node(event.node), resisted=True))
+    return _with(cluster_state, replace(cluster_state.node(event.node), resisted=True))
 
 
-def _exited(picture: Picture, event: ev.NodeExited) -> Picture:
-    node = picture.node(event.node)
+def _exited(cluster_state: ClusterState, event: ev.NodeExited) -> ClusterState:
+    node = cluster_state.node(event.node)
     if node.incarnation is not None and not same_process(node.incarnation, event.incarnation):
-        return picture
-    return _with(picture, _gone(node, event.at.hi))
+        return cluster_state
+    return _with(cluster_state, _gone(node, event.at.hi))
 
 
-def _activity(picture: Picture, event: ev.NodeActivity) -> Picture:
-    node = picture.node(event.node)
+def _activity(cluster_state: ClusterState, event: ev.NodeActivity) -> ClusterState:
+    node = cluster_state.node(event.node)
     before = node.activities.get(event.activity)
     began = event.at if event.begins or before is None else before.at
     latest = {event.activity: Activity(began, under_way=event.begins)}
-    return _with(picture, replace(node, activities={**node.activities, **latest}))
+    return _with(cluster_state, replace(node, activities={**node.activities, **latest}))
 
 
-def _wiped(picture: Picture, event: ev.NodeWiped) -> Picture:
+def _wiped(cluster_state: ClusterState, event: ev.NodeWiped) -> ClusterState:
     """Take a node whose data were removed for down: nobody removes them under a running process."""
-    node = picture.node(event.node)
-    if node.process is not Standing.DOWN:
+    node = cluster_state.node(event.node)
+    if node.process is not ProcessState.DOWN:
         node = _gone(node, event.t)
-    return _with(picture, replace(node, groups={}, wiped=True))
+    return _with(cluster_state, replace(node, groups={}, wiped=True))
 
 
-def _version(picture: Picture, event: ev.NodeVersion) -> Picture:
-    return _with(picture, replace(picture.node(event.node), version=event.version))
+def _version(cluster_state: ClusterState, event: ev.NodeVersion) -> ClusterState:
+    return _with(cluster_state, replace(cluster_state.node(event.node), version=event.version))
 
 
-def _upgrade_began(picture: Picture, event: ev.UpgradeBegan) -> Picture:
-    left = tuple(name for name in picture.upgraded if name != event.node)
-    return replace(picture, upgraded=left)
+def _upgrade_began(cluster_state: ClusterState, event: ev.UpgradeBegan) -> ClusterState:
+    left = tuple(name for name in cluster_state.upgraded if name != event.node)
+    return replace(cluster_state, upgraded=left)
 
 
-def _upgrade_ended(picture: Picture, event: ev.UpgradeEnded) -> Picture:
-    return picture if event.back else replace(picture, upgraded=(*picture.upgraded, event.node))
+def _upgrade_ended(cluster_state: ClusterState, event: ev.UpgradeEnded) -> ClusterState:
+    return (
+        cluster_state
+        if event.back
+        else replace(cluster_state, upgraded=(*cluster_state.upgraded, event.node))
+    )
 
 
 # --- membership ------------------------------------------------------------------------------
 
 
-def _removing(picture: Picture, event: ev.MemberChangeIntent) -> Picture:
-    if event.to is not MemberState.ABSENT or event.node in picture.removed:
-        return picture
-    return replace(picture, removed=(*picture.removed, event.node))
+def _removing(cluster_state: ClusterState, event: ev.MemberChangeIntent) -> ClusterState:
+    if event.to is not MemberState.ABSENT or event.node in cluster_state.removed:
+        return cluster_state
+    return replace(cluster_state, removed=(*cluster_state.removed, event.node))
 
 
-def _member_changed(picture: Picture, event: ev.MemberChanged) -> Picture:
-    return _member_again(picture, event.node) if event.to is MemberState.VOTER else picture
+def _member_changed(cluster_state: ClusterState, event: ev.MemberChanged) -> ClusterState:
+    return (
+        _member_again(cluster_state, event.node) if event.to is MemberState.VOTER else cluster_state
+    )
 
 
-def _not_removed(picture: Picture, event: ev.MemberChangeFailed) -> Picture:
+def _not_removed(cluster_state: ClusterState, event: ev.MemberChangeFailed) -> ClusterState:
     refused = event.refused and event.to is MemberState.ABSENT
-    return _member_again(picture, event.node) if refused else picture
+    return _member_again(cluster_state, event.node) if refused else cluster_state
 
 
-def _member_again(picture: Picture, node: str) -> Picture:
-    return replace(picture, removed=tuple(name for name in picture.removed if name != node))
+def _member_again(cluster_state: ClusterState, node: str) -> ClusterState:
+    return replace(
+        cluster_state, removed=tuple(name for name in cluster_state.removed if name != node)
+    )
 
 
 # --- faults ----------------------------------------------------------------------------------
 
 
-def _fault_meant(picture: Picture, event: ev.FaultIntent) -> Picture:
-    jumps = picture.clock_jumps
+def _fault_meant(cluster_state: ClusterState, event: ev.FaultIntent) -> ClusterState:
+    jumps = cluster_state.clock_jumps
     if ahead := event.clock_ahead:
         jumps += tuple(ClockJump(event.fault, node, ahead, event.t) for node in event.targets)
-    return replace(picture, faults={**picture.faults, event.fault: event}, clock_jumps=jumps)
-
-
-def _fault_over(picture: Picture, event: ev.FaultUndone | ev.FaultFailed) -> Picture:
-    left = {name: one for name, one in picture.faults.items() if name != event.fault}
-    jumps = tuple(
-        replace(one, hi=event.t) if one.fault == event.fault else one for one in picture.clock_jumps
+    return replace(
+        cluster_state, faults={**cluster_state.faults, event.fault: event}, clock_jumps=jumps
     )
-    return replace(picture, faults=left, clock_jumps=jumps)
+
+
+def _fault_over(
+    cluster_state: ClusterState, event: ev.FaultUndone | ev.FaultFailed
+) -> ClusterState:
+    left = {name: one for name, one in cluster_state.faults.items() if name != event.fault}
+    jumps = tuple(
+        replace(one, hi=event.t) if one.fault == event.fault else one
+        for one in cluster_state.clock_jumps
+    )
+    return replace(cluster_state, faults=left, clock_jumps=jumps)
 
 
 # --- what nodes say --------------------------------------------------------------------------
 
 
-def _seen(picture: Picture, event: ev.StatusSeen) -> Picture:
-    node = picture.node(event.node)
-    if node.process is Standing.DOWN:
+def _seen(cluster_state: ClusterState, event: ev.StatusSeen) -> ClusterState:
+    node = cluster_state.node(event.node)
+    if node.process is ProcessState.DOWN:
         if node.gone is not None and event.since < node.gone:
-            return picture  # an answer that was on its way when the process ended
-        node = replace(node, process=Standing.UNKNOWN, incarnation=None, gone=None)
+            return cluster_state  # an answer that was on its way when the process ended
+        node = replace(node, process=ProcessState.UNKNOWN, incarnation=None, gone=None)
     groups = dict(node.groups)
     for name, status in event.groups.items():
         groups[name] = _sight(groups.get(name), status, event)
     known = event.groups if node.started is not None else node.groups
-    marks = _marked(picture.marks, event, known)
-    claims, terms = _claimed(picture, event)
+    marks = _marked(cluster_state.marks, event, known)
+    claims, terms = _claimed(cluster_state, event)
     node = replace(node, heard=event.t, silent_since=None, groups=groups)
-    nodes = {**picture.nodes, node.name: node}
-    now = max(picture.t, event.t)
-    return replace(picture, nodes=nodes, claims=claims, terms=terms, marks=marks, t=now)
+    nodes = {**cluster_state.nodes, node.name: node}
+    now = max(cluster_state.t, event.t)
+    return replace(cluster_state, nodes=nodes, claims=claims, terms=terms, marks=marks, t=now)
 
 
-def _sight(before: Sight | None, status: GroupStatus, event: ev.StatusSeen) -> Sight:
+def _sight(before: Observation | None, status: GroupStatus, event: ev.StatusSeen) -> Observation:
     moved = before.moved if before else -math.inf
     rests = status.last_applied == status.last_log
     if rests or (before and before.status.last_applied != status.last_applied):
         moved = event.t
     if before is not None and same_but_for_indices(before.status, status):
-        return Sight(status, before.since, before.t, event.t, moved)
-    return Sight(status, event.since, event.t, event.t, moved)
+        return Observation(status, before.since, before.t, event.t, moved)
+    return Observation(status, event.since, event.t, event.t, moved)
 
 
 def _marked(
@@ -308,10 +334,10 @@ def _marked(
 
 
 def _claimed(
-    picture: Picture, event: ev.StatusSeen
+    cluster_state: ClusterState, event: ev.StatusSeen
 ) -> tuple[Mapping[str, Mapping[int, tuple[str, ...]]], Mapping[str, int]]:
     """Return who claimed to lead which term, and the highest term of each group."""
-    claims, terms = picture.claims, picture.terms
+    claims, terms = cluster_state.claims, cluster_state.terms
     for group, status in event.groups.items():
         if status.term is None:
             continue
@@ -332,35 +358,35 @@ def _claim(
     return {**claims, group: {**before, term: (*nodes, node)}}
 
 
-def _missed(picture: Picture, event: ev.StatusMissed) -> Picture:
-    node = picture.node(event.node)
+def _missed(cluster_state: ClusterState, event: ev.StatusMissed) -> ClusterState:
+    node = cluster_state.node(event.node)
     if node.silent_since is not None:
-        return picture
-    return _with(picture, replace(node, silent_since=event.since))
+        return cluster_state
+    return _with(cluster_state, replace(node, silent_since=event.since))
 
 
-def _covered(picture: Picture, event: ev.CoverageSampled) -> Picture:
-    nodes = dict(picture.nodes)
+def _covered(cluster_state: ClusterState, event: ev.CoverageSampled) -> ClusterState:
+    nodes = dict(cluster_state.nodes)
     for name, polls in event.polls.items():
-        node = picture.node(name)
+        node = cluster_state.node(name)
         misses, gap = event.misses.get(name, 0), event.gap.get(name, 0.0)
         if polls > 0 and not misses:
             heard = max(node.heard or 0.0, event.t - gap)
             nodes[name] = replace(node, heard=heard, silent_since=None)
         elif polls <= misses and node.silent_since is None:
             nodes[name] = replace(node, silent_since=event.t - gap)
-    return replace(picture, nodes=nodes)
+    return replace(cluster_state, nodes=nodes)
 
 
-def _host_lost(picture: Picture, event: ev.HostLost) -> Picture:
-    if event.host not in picture.nodes:
-        return picture
-    node = picture.node(event.host)
+def _host_lost(cluster_state: ClusterState, event: ev.HostLost) -> ClusterState:
+    if event.host not in cluster_state.nodes:
+        return cluster_state
+    node = cluster_state.node(event.host)
     since = event.t if node.silent_since is None else node.silent_since
-    return _with(picture, replace(node, silent_since=since))
+    return _with(cluster_state, replace(node, silent_since=since))
 
 
-_STEPS: dict[type[ev.Event], Callable[[Picture, Any], Picture]] = {
+_STEPS: dict[type[ev.Event], Callable[[ClusterState, Any], ClusterState]] = {
     ev.ClusterDescribed: _described,
     ev.ClusterGeneration: _generation,
     ev.DrillStarted: _drill_started,

@@ -4,51 +4,55 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .picture import Standing
+from .cluster_state import ProcessState
 from .values import Role
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .picture import Picture
+    from .cluster_state import ClusterState
 
 __all__ = ["in_the_way", "no_failover", "no_successor"]
 
 
-def in_the_way(picture: Picture) -> Iterator[str]:
+def in_the_way(cluster_state: ClusterState) -> Iterator[str]:
     """Yield why nobody would take over from the leaders that there are, or does where there are none."""
-    if why := no_failover(picture):
+    if why := no_failover(cluster_state):
         yield f"it would not fail over: {why}"
         return
-    for leader in dict.fromkeys(picture.leaders().values()):
-        if why := no_successor(picture, leader):
+    for leader in dict.fromkeys(cluster_state.leaders().values()):
+        if why := no_successor(cluster_state, leader):
             yield why
-    for group in picture.groups:
-        if picture.leader(group) is None and (why := _too_few(picture, group)):
+    for group in cluster_state.groups:
+        if cluster_state.leader(group) is None and (why := _too_few(cluster_state, group)):
             yield f"nobody leads {group}: {why}"
-        elif picture.leader(group) is None and (cannot := dict(_unfit(picture, group, None))):
+        elif cluster_state.leader(group) is None and (
+            cannot := dict(_unfit(cluster_state, group, None))
+        ):
             who = ", ".join(f"{name} ({why})" for name, why in cannot.items())
             yield f"nobody leads {group}, and these could not: {who}"
 
 
-def _too_few(picture: Picture, group: str) -> str:
+def _too_few(cluster_state: ClusterState, group: str) -> str:
     """Say which nodes are missing for an election, nothing if there are enough."""
-    for voters in picture.voters(group) or (tuple(sorted(picture.nodes)),):
-        missing = [name for name in voters if name not in picture.live()]
-        needed = picture.votes.to_lead(len(voters))
+    for voters in cluster_state.voters(group) or (tuple(sorted(cluster_state.nodes)),):
+        missing = [name for name in voters if name not in cluster_state.live()]
+        needed = cluster_state.votes.to_lead(len(voters))
         if len(voters) - len(missing) < needed:
             return f"it takes {needed} of {', '.join(voters)}, so start {' or '.join(missing)}"
     return ""
 
 
-def no_failover(picture: Picture, now: float | None = None) -> str | None:
+def no_failover(cluster_state: ClusterState, now: float | None = None) -> str | None:
     """Return why nobody would take over, whoever failed: the cluster is paused, for one.
 
     One node that sees no reason is enough for None: it may be the one that acts.
     """
-    for group in picture.groups:
-        views = picture.views(group, now)
-        said = {name: views[name].no_failover for name in views if name not in picture.isolated}
+    for group in cluster_state.groups:
+        views = cluster_state.views(group, now)
+        said = {
+            name: views[name].no_failover for name in views if name not in cluster_state.isolated
+        }
         reasons: dict[str, list[str]] = {}
         for name, why in said.items():
             reasons.setdefault(why or "", []).append(name)
@@ -60,32 +64,32 @@ def no_failover(picture: Picture, now: float | None = None) -> str | None:
     return None
 
 
-def no_successor(picture: Picture, *nodes: str, now: float | None = None) -> str | None:
+def no_successor(cluster_state: ClusterState, *nodes: str, now: float | None = None) -> str | None:
     """Return why nobody could take over from these nodes what they lead; None when somebody could.
 
     Where the nodes choose their leader, too few of them are the quorum guard's matter.
     """
-    staying = set(picture.live(now)).difference(nodes, picture.isolated)
-    for group, leader in picture.leaders(now).items():
+    staying = set(cluster_state.live(now)).difference(nodes, cluster_state.isolated)
+    for group, leader in cluster_state.leaders(now).items():
         if leader not in nodes:
             continue
-        cannot = dict(_unfit(picture, group, now))
-        if staying.difference(cannot) or not (cannot or picture.votes.elsewhere):
+        cannot = dict(_unfit(cluster_state, group, now))
+        if staying.difference(cannot) or not (cannot or cluster_state.votes.elsewhere):
             continue
-        others = [name for name in sorted(picture.nodes) if name not in nodes]
+        others = [name for name in sorted(cluster_state.nodes) if name not in nodes]
         why = ", ".join(
-            f"{name} ({cannot.get(name) or _away(picture, name, now)})" for name in others
+            f"{name} ({cannot.get(name) or _away(cluster_state, name, now)})" for name in others
         )
         return f"nobody could take over {group} from {leader}: {why or 'there is no other node'}"
     return None
 
 
-def _unfit(picture: Picture, group: str, now: float | None) -> Iterator[tuple[str, str]]:
+def _unfit(cluster_state: ClusterState, group: str, now: float | None) -> Iterator[tuple[str, str]]:
     """Yield the answering nodes that would not be made leader of a group, each with the reason."""
-    views, leader = picture.views(group, now), picture.leader(group, now)
+    views, leader = cluster_state.views(group, now), cluster_state.leader(group, now)
     seeing = {name: status.sees for name, status in views.items() if status.sees is not None}
     reached = views[leader.node].last_applied if leader else None
-    most = picture.votes.max_lag
+    most = cluster_state.votes.max_lag
     for name, status in views.items():
         if leader and name == leader.node:
             continue
@@ -101,9 +105,9 @@ def _unfit(picture: Picture, group: str, now: float | None) -> Iterator[tuple[st
                 yield name, f"{behind} behind, and more than {most} is too much"
 
 
-def _away(picture: Picture, name: str, now: float | None) -> str:
+def _away(cluster_state: ClusterState, name: str, now: float | None) -> str:
     """Say why a node that could lead does not take part."""
-    if name in picture.isolated:
+    if name in cluster_state.isolated:
         return "paused or cut off"
-    standing = picture.standing(name, now)
-    return "not answering" if standing is Standing.UNKNOWN else str(standing)
+    process_state = cluster_state.process_state(name, now)
+    return "not answering" if process_state is ProcessState.UNKNOWN else str(process_state)

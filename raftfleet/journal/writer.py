@@ -14,10 +14,10 @@ from raftfleet.clock import Deadline
 from raftfleet.errors import JournalError
 from raftfleet.record import Record
 
+from .cluster_state import ClusterState
 from .codec import encode
 from .events import Event, WaitBegan, WaitEnded
 from .fold import advance, without_old_terms
-from .picture import Picture
 from .reader import JOURNAL, Journal, parse_journal, read_journal
 from .status_recorder import StatusRecorder
 
@@ -64,7 +64,7 @@ class Recorder:
         self._unwritten = bytearray()
         self._keep = keep
         self._kept: deque[Event] = deque(maxlen=keep)
-        self._picture = Picture()
+        self._picture = ClusterState()
         self._seq = 0
         self._waits = 0
         self._status_recorders: list[StatusRecorder] = []
@@ -107,7 +107,7 @@ class Recorder:
                 self._file = None
 
     @property
-    def picture(self) -> Picture:
+    def cluster_state(self) -> ClusterState:
         """What the events so far say about the cluster."""
         return self._picture
 
@@ -186,11 +186,11 @@ class Recorder:
 
     def wait_for(
         self,
-        predicate: Callable[[Picture], T | None],
+        predicate: Callable[[ClusterState], T | None],
         *,
         what: str,
         timeout: float,
-        last_seen: Callable[[Picture], str],
+        last_seen: Callable[[ClusterState], str],
         stop: threading.Event | None = None,
     ) -> T | None:
         """Wait until ``predicate`` of the picture returns something, and return that.
@@ -206,7 +206,7 @@ class Recorder:
 
     def _until(
         self,
-        predicate: Callable[[Picture], T | None],
+        predicate: Callable[[ClusterState], T | None],
         deadline: Deadline,
         stop: threading.Event | None,
     ) -> T | None:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.journal import Picture
+from raftfleet.journal import ClusterState
 from raftfleet.journal.events import (
     ClusterDescribed,
     ClusterGeneration,
@@ -113,17 +113,17 @@ def _elections(judgement: Judgement, events: Sequence[Event]) -> Iterator[Annota
         for drill in judgement.drills
         for failover in drill.failovers
     }
-    picture, votes = Picture(), dict[str, tuple[int, int, str]]()
+    cluster_state, votes = ClusterState(), dict[str, tuple[int, int, str]]()
     for event in events:
         if isinstance(event, ClusterDescribed):
-            picture = Picture(cluster=event)
+            cluster_state = ClusterState(cluster=event)
         elif isinstance(event, ClusterGeneration):
             votes = {}
         elif isinstance(event, StatusSeen):
             for group, status in event.groups.items():
                 if status.role is not Role.LEADER or status.term is None:
                     continue
-                before, vote = votes.get(group), picture.vote(event.node, status.term)
+                before, vote = votes.get(group), cluster_state.vote(event.node, status.term)
                 votes[group] = max(vote, before or vote)
                 if before is not None and vote > before:
                     text = f"{group}: {event.node} leads in term {status.term}"

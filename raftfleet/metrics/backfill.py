@@ -14,7 +14,7 @@ import copy
 import math
 from typing import TYPE_CHECKING
 
-from raftfleet.journal import Picture, advance, write_file
+from raftfleet.journal import ClusterState, advance, write_file
 
 from .figures import Figures, Histogram
 from .live import DrillProgress, live_samples
@@ -67,15 +67,15 @@ def _pieces(judgement: Judgement, journal: Journal, folder: Path) -> Iterator[by
 def _seconds(spool: Spool, journal: Journal, seconds: range, offset: float) -> None:
     """Add what the nodes said, once a second."""
     said = _LiveSeries(spool)
-    picture, progress, position = Picture(), DrillProgress(), 0
+    cluster_state, progress, position = ClusterState(), DrillProgress(), 0
     events = journal.events
     for second in seconds:
         now = second - offset
         while position < len(events) and events[position].t <= now:
-            picture = advance(picture, events[position])
-            progress.take(events[position], picture)
+            cluster_state = advance(cluster_state, events[position])
+            progress.take(events[position], cluster_state)
             position += 1
-        for sample in live_samples(picture, progress, now):
+        for sample in live_samples(cluster_state, progress, now):
             said.add(sample.metric, sample.labels, float(sample.value), second)
     said.end()
 
@@ -113,7 +113,7 @@ class _LiveSeries:
 
 def _results(spool: Spool, judgement: Judgement, journal: Journal, seconds: range) -> None:
     """Add what was measured, from the time of measurement; counters begin at 0."""
-    live = {sample.metric for sample in live_samples(Picture(), DrillProgress(), 0.0)}
+    live = {sample.metric for sample in live_samples(ClusterState(), DrillProgress(), 0.0)}
     live |= spool.names
     reported = [one for one in samples(judgement, journal) if one.metric not in live]
     reported.sort(key=lambda sample: min(sample.at, seconds[-1]) or seconds[-1])

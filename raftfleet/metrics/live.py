@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet import __version__
+from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.events import CoverageSampled, DrillEnded, DrillStarted
-from raftfleet.journal.picture import Standing
 from raftfleet.journal.values import Role
 
 from .figures import Figures, Sample
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from raftfleet.clock import Clock
-    from raftfleet.journal import Picture, Recorder
+    from raftfleet.journal import ClusterState, Recorder
     from raftfleet.journal.events import Event
     from raftfleet.journal.values import GroupStatus
 
@@ -38,7 +38,7 @@ class DrillProgress:
         self.drills: dict[str, bool] = {}
         self._broken = False
 
-    def take(self, event: Event, picture: Picture) -> None:
+    def take(self, event: Event, cluster_state: ClusterState) -> None:
         """Take an event and the picture after it."""
         if isinstance(event, CoverageSampled):
             self.coverage = event
@@ -47,17 +47,17 @@ class DrillProgress:
             self._broken = False
         elif isinstance(event, DrillEnded):
             self.drills = {**self.drills, event.drill: False}
-        self._broken = self._broken or _is_broken(picture)
+        self._broken = self._broken or _is_broken(cluster_state)
 
-    def phase(self, picture: Picture) -> str:
+    def phase(self, cluster_state: ClusterState) -> str:
         """Return the phase of the drill: steady, broken or healed."""
-        if _is_broken(picture):
+        if _is_broken(cluster_state):
             return "broken"
         return "healed" if self._broken else "steady"
 
 
-def _is_broken(picture: Picture) -> bool:
-    return bool(picture.faults or picture.stopped_by_us)
+def _is_broken(cluster_state: ClusterState) -> bool:
+    return bool(cluster_state.faults or cluster_state.stopped_by_us)
 
 
 class Live:
@@ -70,55 +70,61 @@ class Live:
         recorder.subscribe(self._heard)
 
     def _heard(self, event: Event) -> None:
-        self._progress.take(event, self._recorder.picture)
+        self._progress.take(event, self._recorder.cluster_state)
 
     def figures(self) -> Figures:
         """Return the current figures."""
-        picture = self._recorder.picture
-        return Figures.of(live_samples(picture, self._progress, self._clock.monotonic()))
+        cluster_state = self._recorder.cluster_state
+        return Figures.of(live_samples(cluster_state, self._progress, self._clock.monotonic()))
 
 
-def live_samples(picture: Picture, progress: DrillProgress, now: float) -> Iterator[Sample]:
+def live_samples(
+    cluster_state: ClusterState, progress: DrillProgress, now: float
+) -> Iterator[Sample]:
     """Yield everything a picture says at ``now``; nodes that do not answer say nothing."""
     yield Sample("raftfleet_build", (__version__,), 1)
-    if picture.cluster is None:
+    if cluster_state.cluster is None:
         return
-    cluster = cluster_name(picture.cluster)
-    yield Sample("raftfleet_cluster", (cluster, picture.cluster.system, picture.cluster.build), 1)
-    yield from _drills(picture, progress, cluster)
-    for kind in sorted({fault.kind for fault in picture.faults.values()}):
-        count = sum(fault.kind == kind for fault in picture.faults.values())
+    cluster = cluster_name(cluster_state.cluster)
+    yield Sample(
+        "raftfleet_cluster", (cluster, cluster_state.cluster.system, cluster_state.cluster.build), 1
+    )
+    yield from _drills(cluster_state, progress, cluster)
+    for kind in sorted({fault.kind for fault in cluster_state.faults.values()}):
+        count = sum(fault.kind == kind for fault in cluster_state.faults.values())
         yield Sample("raftfleet_faults_active", (cluster, kind), count)
-    yield from _groups(picture, cluster, now)
-    for node in picture.cluster.nodes:
-        yield from _node(picture, progress, (cluster, node.name), now)
+    yield from _groups(cluster_state, cluster, now)
+    for node in cluster_state.cluster.nodes:
+        yield from _node(cluster_state, progress, (cluster, node.name), now)
 
 
-def _drills(picture: Picture, progress: DrillProgress, cluster: str) -> Iterator[Sample]:
+def _drills(cluster_state: ClusterState, progress: DrillProgress, cluster: str) -> Iterator[Sample]:
     for drill, active in progress.drills.items():
         yield Sample("raftfleet_drill_active", (cluster, drill), active)
-    if picture.drill is not None:
-        current = progress.phase(picture)
+    if cluster_state.drill is not None:
+        current = progress.phase(cluster_state)
         for phase in ("steady", "broken", "healed"):
-            labels = (cluster, picture.drill.drill, phase)
+            labels = (cluster, cluster_state.drill.drill, phase)
             yield Sample("raftfleet_drill_phase", labels, phase == current)
 
 
-def _groups(picture: Picture, cluster: str, now: float) -> Iterator[Sample]:
-    for group in picture.groups:
-        leader = picture.leader(group, now)
+def _groups(cluster_state: ClusterState, cluster: str, now: float) -> Iterator[Sample]:
+    for group in cluster_state.groups:
+        leader = cluster_state.leader(group, now)
         yield Sample("raftfleet_raft_has_leader", (cluster, group), leader is not None)
-        if leader is not None and not picture.leaderless:
+        if leader is not None and not cluster_state.leaderless:
             yield Sample("raftfleet_raft_leader_info", (cluster, group, leader.node), 1)
 
 
 def _node(
-    picture: Picture, progress: DrillProgress, labels: tuple[str, str], now: float
+    cluster_state: ClusterState, progress: DrillProgress, labels: tuple[str, str], now: float
 ) -> Iterator[Sample]:
     cluster, name = labels
-    node, current = picture.node(name), picture.standing(name, now)
-    for standing in Standing:
-        yield Sample("raftfleet_node_standing", (*labels, str(standing)), standing is current)
+    node, current = cluster_state.node(name), cluster_state.process_state(name, now)
+    for process_state in ProcessState:
+        yield Sample(
+            "raftfleet_node_standing", (*labels, str(process_state)), process_state is current
+        )
     if node.heard is not None:
         yield Sample("raftfleet_observer_silence_seconds", labels, max(0.0, now - node.heard))
     tick = progress.coverage
@@ -126,7 +132,7 @@ def _node(
         polls, misses = tick.polls[name], tick.misses.get(name, 0)
         ratio = (polls - misses) / polls if polls else 0.0
         yield Sample("raftfleet_observer_coverage_ratio", labels, ratio)
-    if current in {Standing.ALIVE, Standing.STOPPING}:
+    if current in {ProcessState.ALIVE, ProcessState.STOPPING}:
         for group, sight in node.groups.items():
             yield from _view(sight.status, (cluster, group, name))
 

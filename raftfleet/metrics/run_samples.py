@@ -8,8 +8,10 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from raftfleet import __version__
+from raftfleet.analysis.overhead import overhead
 from raftfleet.errors import ExitCode
-from raftfleet.journal import Picture, advance
+from raftfleet.journal import ClusterState, advance
+from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.events import (
     ClusterDescribed,
     DrillEnded,
@@ -18,8 +20,6 @@ from raftfleet.journal.events import (
     RunStarted,
     TaskResult,
 )
-from raftfleet.journal.picture import Standing
-from raftfleet.stats import overhead
 
 from .drill_samples import drill_samples
 from .figures import Figures, Sample
@@ -100,16 +100,16 @@ def _left_down(journal: Journal, cluster: str) -> Iterator[Sample]:
     Nodes that were down before, and that nobody touched, are left out: the run that stopped them
     has reported them.
     """
-    picture, left = Picture(), set[str]()
+    cluster_state, left = ClusterState(), set[str]()
     for event in journal.events:
-        before, picture = picture, advance(picture, event)
+        before, cluster_state = cluster_state, advance(cluster_state, event)
         if isinstance(event, DrillEnded) and before.drill and before.drill.leaves != "down":
-            left |= set(picture.stopped_by_us)
+            left |= set(cluster_state.stopped_by_us)
         elif isinstance(event, NodeStarted):
             left.discard(event.node)
-    if picture.drill is not None and picture.drill.leaves != "down":
-        left |= set(picture.stopped_by_us)
-    for node in picture.cluster.nodes if picture.cluster else ():
-        alive = picture.node(node.name).process in {Standing.ALIVE, Standing.STOPPING}
-        if alive or node.name in picture.stopped_by_us:
+    if cluster_state.drill is not None and cluster_state.drill.leaves != "down":
+        left |= set(cluster_state.stopped_by_us)
+    for node in cluster_state.cluster.nodes if cluster_state.cluster else ():
+        alive = cluster_state.node(node.name).process in {ProcessState.ALIVE, ProcessState.STOPPING}
+        if alive or node.name in cluster_state.stopped_by_us:
             yield Sample("raftfleet_node_left_down", (cluster, node.name), node.name in left)

@@ -10,11 +10,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.failovers import LOST, PROCESS_KILL
 from raftfleet.checks import CAUSES, CHECKS, EVIDENCE, ExitClass, Verdict, adds_up
-from raftfleet.checks.facts.failovers import LOST, PROCESS_KILL
 from raftfleet.errors import ExitCode
+from raftfleet.journal.cluster_state import ISOLATING
 from raftfleet.journal.log_rules import LogVerdict
-from raftfleet.journal.picture import ISOLATING
 
 from .drill_samples import COUNTED, LEVELS, WRITES
 from .figures import Figures, Sample

@@ -12,9 +12,9 @@ from .summary_footer import show_closing
 from .terminal import Terminal
 
 if TYPE_CHECKING:
-    from .first_screen import show_end
     from .junit import junit_xml
     from .summary import show_judgement
+    from .verdict_screen import show_end
 
 __all__ = [
     "JsonLines",
@@ -36,7 +36,7 @@ def __getattr__(name: str) -> Any:
 
         return show_judgement
     if name == "show_end":
-        from .first_screen import show_end  # noqa: PLC0415
+        from .verdict_screen import show_end  # noqa: PLC0415
 
         return show_end
     if name == "junit_xml":

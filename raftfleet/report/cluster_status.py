@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.journal import Standing, disagreement
+from raftfleet.journal import ProcessState, disagreement
 from raftfleet.journal.agreement import format_voters
 
 from .terminal import Terminal
@@ -13,38 +13,38 @@ from .text import aligned
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.journal import Picture
+    from raftfleet.journal import ClusterState
 
 __all__ = ["show_picture"]
 
 _HEAD = ("node", "process", "group", "role", "names", "term", "applied", "log", "voters")
-_COLOURS = {Standing.ALIVE: "green", Standing.DOWN: "red", Standing.UNKNOWN: "yellow"}
+_COLOURS = {ProcessState.ALIVE: "green", ProcessState.DOWN: "red", ProcessState.UNKNOWN: "yellow"}
 
 
-def show_picture(picture: Picture, terminal: Terminal | None = None) -> None:
+def show_picture(cluster_state: ClusterState, terminal: Terminal | None = None) -> None:
     """Print each node's standing and views, and whether they agree."""
     out = terminal or Terminal()
-    rows = [row for name in sorted(picture.nodes) for row in _rows(picture, name)]
+    rows = [row for name in sorted(cluster_state.nodes) for row in _rows(cluster_state, name)]
     lines = aligned([_HEAD, *rows])
     out.line(lines[0], "bold")
     for row, line in zip(rows, lines[1:], strict=True):
-        out.line(line, _COLOURS.get(Standing(row[1]) if row[1] else Standing.ALIVE, ""))
-    for name, node in sorted(picture.nodes.items()):
+        out.line(line, _COLOURS.get(ProcessState(row[1]) if row[1] else ProcessState.ALIVE, ""))
+    for name, node in sorted(cluster_state.nodes.items()):
         for group, sight in sorted(node.groups.items()):
             if sight.status.alarms:
                 out.line(
                     f"{name} raises alarms in {group}: {', '.join(sight.status.alarms)}", "red"
                 )
-    trouble = disagreement(picture, nodes=picture.nodes)
+    trouble = disagreement(cluster_state, nodes=cluster_state.nodes)
     if trouble is None:
         out.line("all agree", "green")
     else:
         out.line(f"not in agreement: {trouble}", "yellow")
 
 
-def _rows(picture: Picture, name: str) -> Iterator[tuple[str, ...]]:
-    first = (name, str(picture.standing(name)))
-    node = picture.node(name)
+def _rows(cluster_state: ClusterState, name: str) -> Iterator[tuple[str, ...]]:
+    first = (name, str(cluster_state.process_state(name)))
+    node = cluster_state.node(name)
     if not node.groups:
         yield (*first, *[""] * (len(_HEAD) - 2))
     for number, (group, sight) in enumerate(sorted(node.groups.items())):

@@ -20,10 +20,10 @@ from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.journal import events as ev
 from raftfleet.record import Record
 
-from .answers_in_words import verdict_in_words
-from .at_a_glance import answers
 from .results import outcome, result_lines
 from .text import one_line, plain
+from .verdict_lines import verdict_in_words
+from .verdict_summary import answers
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
+from raftfleet.journal.cluster_state import ClusterState, ProcessState
 from raftfleet.journal.fold import advance
-from raftfleet.journal.picture import Picture, Standing
 from raftfleet.journal.values import Role
 
 from .text import aligned, one_line, shortened
@@ -19,7 +19,7 @@ __all__ = ["LiveNodes"]
 _EVERY = 0.2
 """Seconds between two looks: nobody reads faster."""
 _NAMES = 24
-_STATES = {Standing.ALIVE: "up", Standing.UNKNOWN: "no answer"}
+_STATES = {ProcessState.ALIVE: "up", ProcessState.UNKNOWN: "no answer"}
 
 
 class LiveNodes:
@@ -30,7 +30,7 @@ class LiveNodes:
 
     def __init__(self, terminal: Terminal) -> None:
         self._terminal = terminal
-        self._picture = Picture()
+        self._picture = ClusterState()
         self._task: ev.TaskStarted | None = None
         self._waits: dict[int, ev.WaitBegan] = {}
         self._drawn = 0.0
@@ -61,17 +61,19 @@ class LiveNodes:
         return aligned([self._node(one.name, now) for one in cluster.nodes] if cluster else [])
 
     def _node(self, name: str, now: float) -> tuple[str, ...]:
-        picture, shown = self._picture, shortened(one_line(name), _NAMES)
-        standing = picture.standing(name, now)
-        if standing is Standing.DOWN:
+        cluster_state, shown = self._picture, shortened(one_line(name), _NAMES)
+        process_state = cluster_state.process_state(name, now)
+        if process_state is ProcessState.DOWN:
             return shown, "down", "", "", ""
-        state = _STATES.get(standing, str(standing))
-        if faults := [fault.kind for fault in picture.faults.values() if name in fault.targets]:
+        state = _STATES.get(process_state, str(process_state))
+        if faults := [
+            fault.kind for fault in cluster_state.faults.values() if name in fault.targets
+        ]:
             state += f", {faults[-1]}"
-        groups = {group: sight.status for group, sight in picture.node(name).groups.items()}
-        leads = [one_line(group) for group in picture.leads(name, now)]
+        groups = {group: sight.status for group, sight in cluster_state.node(name).groups.items()}
+        leads = [one_line(group) for group in cluster_state.leads(name, now)]
         role = f"leads {', '.join(leads)}" if leads else "follows"
-        if picture.leaderless:
+        if cluster_state.leaderless:
             serves = all(status.role is Role.PEER for status in groups.values())
             role = "takes writes" if serves else "takes no writes"
         terms = sorted({status.term for status in groups.values() if status.term is not None})
@@ -81,7 +83,7 @@ class LiveNodes:
             shown,
             state,
             role,
-            "" if picture.leaderless else f"term {term or '?'}",
+            "" if cluster_state.leaderless else f"term {term or '?'}",
             f"applied {applied}",
         )
 

@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Final
 
 from raftfleet.checks import Verdict
 
-from .answers_in_words import answers_in_words, headline, row_in_words
 from .text import one_line
+from .verdict_lines import answers_in_words, headline, row_in_words
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from .at_a_glance import AtAGlance
+    from .verdict_summary import VerdictSummary
 
 __all__ = ["markdown"]
 
@@ -23,7 +23,7 @@ _MOST: Final = 5
 _MARKS: Final = {Verdict.PASS: "", Verdict.FAIL: "**", Verdict.INCONCLUSIVE: "*"}
 
 
-def markdown(glance: AtAGlance) -> str:
+def markdown(glance: VerdictSummary) -> str:
     """Return a run with drills as Markdown; text of hosts stays text, and mentions nobody."""
     return "\n".join(_lines(glance)) + "\n"
 
@@ -32,7 +32,7 @@ def _text(value: str) -> str:
     return _SPECIAL.sub(r"\\\1", one_line(value)).replace("@", "&#64;")
 
 
-def _lines(glance: AtAGlance) -> Iterator[str]:
+def _lines(glance: VerdictSummary) -> Iterator[str]:
     yield f"### {_text(headline(glance))}"
     yield ""
     if len(glance.drills) > 1:

@@ -6,8 +6,8 @@ import math
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
+from raftfleet.analysis.percentiles import CERTAINTY, values_needed
 from raftfleet.checks import Severity, Verdict
-from raftfleet.checks.percentiles import CERTAINTY, values_needed
 
 from .text import aligned, one_line, seconds, wrapped
 
@@ -15,8 +15,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    from raftfleet.analysis.percentiles import Percentile
     from raftfleet.checks import Finding
-    from raftfleet.checks.percentiles import Percentile
     from raftfleet.checks.series import Series
 
     from .terminal import Terminal

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING
 from raftfleet.checks import Outcome, Severity, Verdict
 from raftfleet.journal.events import RunStarted
 
-from .answers_in_words import verdict_in_words
-from .at_a_glance import at_a_glance
 from .summary_footer import show_closing
 from .terminal import Terminal
 from .text import aligned, one_line, seconds
+from .verdict_lines import verdict_in_words
+from .verdict_summary import summarize_verdict
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from raftfleet.journal import Journal
     from raftfleet.journal.values import Interval
 
-    from .at_a_glance import DrillAnswers
+    from .verdict_summary import DrillAnswers
 
 __all__ = ["show_judgement"]
 
@@ -57,7 +57,7 @@ def show_judgement(
 ) -> None:
     """Print each drill's verdict with its evidence, and where the details are."""
     out = terminal or Terminal()
-    glance = at_a_glance(judgement, journal)
+    glance = summarize_verdict(judgement, journal)
     for drill, answers in zip(judgement.drills, glance.drills, strict=True):
         _show_drill(out, drill, answers)
     out.line()

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.overhead import overhead
 from raftfleet.journal.events import ClusterDescribed, RunStarted
-from raftfleet.stats import overhead
 
 from .text import one_line
 

@@ -90,9 +90,9 @@ class ClusterLog:
                 return
 
     def _look_at_leaders(self) -> None:
-        picture = self._recorder.picture
-        for group in () if picture.leaderless else picture.groups:
-            leader = picture.leader(group)
+        cluster_state = self._recorder.cluster_state
+        for group in () if cluster_state.leaderless else cluster_state.groups:
+            leader = cluster_state.leader(group)
             if leader is not None and self._leaders.get(group) != (leader.node, leader.term):
                 self._leaders[group] = (leader.node, leader.term)
                 _log.info(

@@ -81,11 +81,11 @@ def probe(target: Target, clock: Clock, *, timeout: float) -> ProbeResult:
         describe_cluster(target.cluster, target.system, target.nodes, period=timeout, build="")
     )
     silent = _ask_nodes(target, recorder, clock, longest)
-    while not silent and deadline.left > _PAUSE and lag(recorder.picture, target.wanted):
+    while not silent and deadline.left > _PAUSE and lag(recorder.cluster_state, target.wanted):
         with wakeup:
             clock.wait(wakeup, _PAUSE)
         silent = _ask_nodes(target, recorder, clock, max(_SHORTEST, deadline.left))
-    trouble = silent or disagreement(recorder.picture, nodes=target.wanted)
+    trouble = silent or disagreement(recorder.cluster_state, nodes=target.wanted)
     return ProbeResult(trouble, clock.monotonic() - began, live.figures())
 
 

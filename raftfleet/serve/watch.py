@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from raftfleet.clock import Clock
-    from raftfleet.journal import Picture
+    from raftfleet.journal import ClusterState
     from raftfleet.systems import Node, System
     from raftfleet.transport import Transport
 
@@ -99,9 +99,9 @@ class Watch:
         return self.cluster.names
 
     @property
-    def picture(self) -> Picture:
+    def cluster_state(self) -> ClusterState:
         """The current picture of the cluster."""
-        return self.recorder.picture
+        return self.recorder.cluster_state
 
     @property
     def ready(self) -> bool:
@@ -111,7 +111,7 @@ class Watch:
     @property
     def age(self) -> float:
         """Seconds since the observer last recorded anything; it records something every second."""
-        return max(0.0, self._clock.monotonic() - self.picture.t)
+        return max(0.0, self._clock.monotonic() - self.cluster_state.t)
 
     @property
     def alive(self) -> bool:
@@ -122,7 +122,7 @@ class Watch:
 
     def unsteady(self) -> str | None:
         """Return why the cluster is not in a steady state, None when it is."""
-        return disagreement(self.picture, nodes=self.names, now=self._clock.monotonic())
+        return disagreement(self.cluster_state, nodes=self.names, now=self._clock.monotonic())
 
     def locked(self) -> str | None:
         """Return who holds the cluster lock, None when nobody does.

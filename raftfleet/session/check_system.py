@@ -17,7 +17,7 @@ from raftfleet.systems.described.trial import (
     try_writes,
 )
 
-from .rights import rights_lacking
+from .privileges import rights_lacking
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.errors import ExitCode
-from raftfleet.journal import Standing
+from raftfleet.journal import ProcessState
 
 from .messages import say
 
@@ -37,13 +37,13 @@ def signals_as_ctrl_c() -> Iterator[None]:
 class SignalHandler:
     """Sets ``stop`` on SIGINT, SIGTERM or SIGHUP; everything that waits checks it.
 
-    ``handled`` may be set to fewer signals before `arm`. ``at_once``: the run changes nothing, so
+    ``handled`` may be set to fewer signals before `arm`. ``immediately``: the run changes nothing, so
     the first signal ends it at once. Off the main thread no signals are handled: Python has none
     there.
     """
 
-    def __init__(self, recorder: Recorder, *, at_once: bool = False) -> None:
-        self._at_once = at_once
+    def __init__(self, recorder: Recorder, *, immediately: bool = False) -> None:
+        self._at_once = immediately
         self.stop = threading.Event()
         self.handled: Sequence[signal.Signals] = _SIGNALS
         self._recorder = recorder
@@ -70,7 +70,7 @@ class SignalHandler:
         self.stop.set()
         if self._at_once:
             raise KeyboardInterrupt(name)
-        drill = self._recorder.picture.drill
+        drill = self._recorder.cluster_state.drill
         heals = drill is not None and drill.leaves == "running"
         more = "; what the drill stopped is started again first" if heals else ""
         say(f"{name}: no new actions{more} (again to leave at once)")
@@ -79,15 +79,15 @@ class SignalHandler:
 
     def _exit_now(self, name: str) -> None:
         """End the process, and say which nodes stay stopped."""
-        picture = self._recorder.picture
-        stopped = picture.stopped_by_us
-        down = [node for node in stopped if picture.node(node).process is Standing.DOWN]
+        cluster_state = self._recorder.cluster_state
+        stopped = cluster_state.stopped_by_us
+        down = [node for node in stopped if cluster_state.node(node).process is ProcessState.DOWN]
         rest = [node for node in stopped if node not in down]
         stays = [f"still stopped: {', '.join(down)}"] if down else []
         stays += [f"told to stop, and may be up: {', '.join(rest)}"] if rest else []
-        if picture.removed:
-            stays += [f"removed from the cluster: {', '.join(picture.removed)}"]
+        if cluster_state.removed:
+            stays += [f"removed from the cluster: {', '.join(cluster_state.removed)}"]
         say(f"{name} again: leaving at once; {'; '.join(stays) or 'nothing was left stopped'}")
-        if stopped or picture.removed:
+        if stopped or cluster_state.removed:
             say("hint: raftfleet heal -i INVENTORY starts them")
         os._exit(ExitCode.INTERRUPTED)

@@ -5,19 +5,19 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Protocol, cast
 
 from raftfleet.cluster import timing_unsaid
-from raftfleet.drills.dry_run import (
-    DryRunCluster,
-    DryRunExtension,
-    DryRunModules,
-    PlanStep,
-    fresh_view,
-)
 from raftfleet.errors import ExitCode, TaskError, worst
 from raftfleet.journal.events import Event, TaskResult, TaskStarted
 from raftfleet.modules.ansible import ALTERNATIVES, ansible_modules
 from raftfleet.modules.ansible_library.plugin_folders import PluginFolders
 from raftfleet.modules.raft import raft_modules
 from raftfleet.modules.raft.check import check_cluster
+from raftfleet.plan.dry_run_cluster import (
+    DryRunCluster,
+    DryRunExtension,
+    DryRunModules,
+    PlanStep,
+    fresh_view,
+)
 from raftfleet.playbook import Engine, Options, load_playbook
 from raftfleet.playbook.engine.transports import NoTransport
 from raftfleet.record import Record
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from raftfleet.cluster import Control, RaftView
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Inventory
-    from raftfleet.journal import Picture
+    from raftfleet.journal import ClusterState
     from raftfleet.systems.protocol import Node
     from raftfleet.transport.protocol import Transport
 
@@ -118,7 +118,7 @@ def dry_run(
     steps: Sequence[Step],
     view: RaftView | None = None,
     lacks: Mapping[tuple[str, str], str] | None = None,
-    seen: Picture | None = None,
+    seen: ClusterState | None = None,
 ) -> Iterator[DryRun]:
     """Run playbooks dry, one after another, on a cluster that begins with this ``view``.
 

@@ -73,7 +73,7 @@ class Exports:
         """Start the counters of a drill at 0, in a thread: a slow Pushgateway must not hold it up."""
         from raftfleet.journal.events import DrillStarted  # noqa: PLC0415
 
-        if isinstance(event, DrillStarted) and (described := recorder.picture.cluster):
+        if isinstance(event, DrillStarted) and (described := recorder.cluster_state.cluster):
             thread = Thread(target=self._start_counters, args=(described, event.drill), daemon=True)
             self._starting.append(thread)
             thread.start()

@@ -5,14 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.checks import judge
-from raftfleet.cluster import leftover_writes
 from raftfleet.cluster.heal import take_over
-from raftfleet.cluster.writes.leftovers import remove
 from raftfleet.errors import ExitCode, worst
 from raftfleet.faults import undo_leftovers
 from raftfleet.journal import in_the_way
 from raftfleet.journal.events import RunEnded
 from raftfleet.systems.protocol import AccessError
+from raftfleet.workload.residual_keys import find_residual_keys, remove
 
 from .messages import say
 from .status import advice_for_stuck_nodes
@@ -20,7 +19,8 @@ from .status import advice_for_stuck_nodes
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from raftfleet.cluster import Control, LeftoverWrites
+    from raftfleet.cluster import Control
+    from raftfleet.workload.residual_keys import ResidualKeys
 
     from .session import Session
 
@@ -42,13 +42,13 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
     for one in left:
         report(one.describe())
     control.look_at_reachable()
-    before = session.recorder.picture
+    before = session.recorder.cluster_state
     undo_leftovers(control, left, report)
     for error in failed.values():
         say(f"not looked at: {error.message}")
     codes = [error.exit_code for error in failed.values()]
     nodes = [node.identity for node in session.fleet.nodes]
-    leftover_keys = list(leftover_writes(session.options.runs, nodes))
+    leftover_keys = list(find_residual_keys(session.options.runs, nodes))
     codes += [_remove_keys(control, one, report) for one in leftover_keys]
     control.waits.disagreement()
     stuck = list(advice_for_stuck_nodes(control, before, session.options))
@@ -56,9 +56,9 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
         report(line)
     if not (dead or left or failed or leftover_keys or stuck):
         report("nothing to heal")
-    picture = session.recorder.picture
-    if picture.live() and len(picture.leaders()) < len(picture.groups):
-        for line in in_the_way(picture):
+    cluster_state = session.recorder.cluster_state
+    if cluster_state.live() and len(cluster_state.leaders()) < len(cluster_state.groups):
+        for line in in_the_way(cluster_state):
             say(f"without a leader: {line}")
     code = worst(codes)
     session.recorder.record(RunEnded(exit_code=code))
@@ -66,7 +66,7 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
     return code
 
 
-def _remove_keys(control: Control, run: LeftoverWrites, report: Callable[[str], None]) -> ExitCode:
+def _remove_keys(control: Control, run: ResidualKeys, report: Callable[[str], None]) -> ExitCode:
     """Remove the keys that a dead run wrote, unless they may have been meant to stay."""
     if run.unclear:
         report(

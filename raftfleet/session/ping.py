@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from raftfleet.cluster.discovery import find_setup
 from raftfleet.cluster.nodes import identity_of, user_to_become
-from raftfleet.cluster.rights import missing_rights
+from raftfleet.cluster.privileges import missing_privileges
 from raftfleet.cluster.supervisors import is_foreign
 from raftfleet.errors import RaftfleetError, UnreachableError, UsageError, nearest
 from raftfleet.systems import Node
@@ -75,7 +75,7 @@ def ping_hosts(
     for name, result in ask_all(
         *(list(named), connect, measure, session.clock),
         timeout=session.silent_host_timeout(list(named.values())) or math.inf,
-        at_once=session.options.forks,
+        max_parallel=session.options.forks,
     ):
         if isinstance(result, RaftfleetError) and not isinstance(result, UnreachableError):
             raise result
@@ -90,7 +90,7 @@ def _with_rights(session: Session, host: Host, health: Health, transport: Transp
     except UsageError as error:
         return replace(health, become="root", become_fails=error.message)
     node = Node(identity_of(host.name, variables, host.name), PurePosixPath("/"), variables)
-    missing = missing_rights(system, group, node, transport)
+    missing = missing_privileges(system, group, node, transport)
     refused = [str(one) for one in missing if one.use in {"start", "stop", "kill"}]
     lacks = tuple(one.message for one in missing if one.use == "ask")
     return replace(health, become="root", become_fails="; ".join(refused), lacks=lacks)

@@ -14,8 +14,8 @@ import msgspec
 from msgspec.structs import replace
 
 from raftfleet.checks import Verdict, judge
+from raftfleet.checks.parallel import can_fork, in_parallel
 from raftfleet.checks.series import PercentileLimit, Series, SeriesRun
-from raftfleet.checks.side_by_side import can_fork, side_by_side
 from raftfleet.checks.summary_json import series_json
 from raftfleet.errors import ExitCode, JournalError, UsageError
 from raftfleet.journal import (
@@ -27,6 +27,7 @@ from raftfleet.journal import (
     write_file,
     write_summary,
 )
+from raftfleet.journal.compression import pack
 from raftfleet.journal.events import (
     ClusterDescribed,
     DrillEnded,
@@ -34,7 +35,6 @@ from raftfleet.journal.events import (
     RunEnded,
     RunError,
 )
-from raftfleet.journal.packing import pack
 from raftfleet.journal.run_folder import SERIES
 
 from .exports import write_index, write_series_page
@@ -114,7 +114,7 @@ def read_series(folder: Path, *, brief: bool = False) -> Series:
     """Judge the runs of a series by their journals; ``brief`` keeps little of each, also of later ones."""
     request = _request(folder)
     runs = list_runs(folder)
-    judged = side_by_side(runs, _read_run) if can_fork() else map(_read_run, runs)
+    judged = in_parallel(runs, _read_run) if can_fork() else map(_read_run, runs)
     series = Series(folder.resolve().name, request.times, request.limits, (), brief=brief)
     for run in judged:
         series = _with(series, run)

@@ -47,18 +47,18 @@ from .fleet import Fleet, no_nodes
 from .messages import say, warn
 from .options import PROJECT
 from .playbooks import read_playbook, read_playbooks
+from .privileges import by_reason, faults_lacking, rights_lacking
 from .raftfleet_toml import project_settings
-from .rights import by_reason, faults_lacking, rights_lacking
 from .shipped_drills import steps_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from raftfleet.checks import Judgement
-    from raftfleet.cluster import Control, MissingRight, RaftView
+    from raftfleet.cluster import Control, MissingPrivilege, RaftView
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Host
-    from raftfleet.journal import Journal, Picture
+    from raftfleet.journal import ClusterState, Journal
     from raftfleet.playbook import Playbook
     from raftfleet.systems import Node
 
@@ -116,7 +116,7 @@ class Session:
             options.connection,
             options.transports,
         )
-        self.signals = SignalHandler(self.recorder, at_once=options.read_only)
+        self.signals = SignalHandler(self.recorder, immediately=options.read_only)
         self._codes: list[ExitCode] = []
         self._playing: tuple[Step, Playbook] | None = None
         self._cluster_lock = threading.Lock()
@@ -214,7 +214,7 @@ class Session:
                 break
         return self._finish()
 
-    def rights_lacking(self, playbooks: Sequence[Playbook]) -> list[MissingRight]:
+    def rights_lacking(self, playbooks: Sequence[Playbook]) -> list[MissingPrivilege]:
         """Return what playbooks need to do as root, to nodes that others deployed, and may not."""
         if any(map(_acts_on_cluster, playbooks)) and self.fleet.foreign:
             return rights_lacking(self.control(), playbooks)
@@ -224,7 +224,7 @@ class Session:
         """Return what hosts lack for the faults of drills; see `rights.faults_lacking`."""
         return faults_lacking(self.control, playbooks)
 
-    def check_failover(self, playbooks: Sequence[Playbook]) -> Picture | None:
+    def check_failover(self, playbooks: Sequence[Playbook]) -> ClusterState | None:
         """Raise `TaskError` if drills would strike a cluster that says it would not fail over.
 
         Return what its nodes say, None where there was no need to ask them.
@@ -240,7 +240,7 @@ class Session:
         control.cluster.describe()
         control.look_at_reachable()
         control.check_failover()
-        return self.recorder.picture
+        return self.recorder.cluster_state
 
     def refusals(self) -> list[RaftfleetError]:
         """Return what the nodes would refuse a drill, such as a login."""
@@ -401,8 +401,8 @@ class Session:
 
     @cached_property
     def _control(self) -> Control:
-        from raftfleet.cluster.store_members import stop_store_members  # noqa: PLC0415 - only for a cluster
-        from raftfleet.cluster.store_watch import watching_store  # noqa: PLC0415
+        from raftfleet.cluster.coordinator_members import stop_store_members  # noqa: PLC0415 - only for a cluster
+        from raftfleet.cluster.coordinator_watch import watching_store  # noqa: PLC0415
 
         control = self._control_of(self.fleet, self.recorder)
         control.stop_store = partial(stop_store_members, control, lambda: self._store)
@@ -521,7 +521,7 @@ class Session:
 
     def _foresee(self, view: RaftView) -> None:
         """Refuse a drill that the quorum guard would refuse later: its writers need not begin."""
-        from raftfleet.drills.dry_run import foretells  # noqa: PLC0415 - only for drills
+        from raftfleet.plan.dry_run_cluster import foretells  # noqa: PLC0415 - only for drills
 
         from .dry_run import dry_run  # noqa: PLC0415 - as above
 
@@ -529,7 +529,7 @@ class Session:
             return
         step, playbook = self._playing
         if foretells(playbook.modules):
-            (plan,) = dry_run(self, [step], view, seen=self.recorder.picture)
+            (plan,) = dry_run(self, [step], view, seen=self.recorder.cluster_state)
             if plan.refused:
                 raise plan.refused
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.cluster import LockStatus, refusals
 from raftfleet.errors import ExitCode, worst
-from raftfleet.journal import Standing, in_the_way
+from raftfleet.journal import ProcessState, in_the_way
 from raftfleet.journal.agreement import standing_still
 from raftfleet.journal.values import MemberState
 from raftfleet.record import Record
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import Control
     from raftfleet.errors import RaftfleetError
-    from raftfleet.journal import Picture
+    from raftfleet.journal import ClusterState
 
     from .options import RunOptions
     from .session import Session
@@ -28,11 +28,11 @@ __all__ = ["ClusterStatus", "advice_for_stuck_nodes", "look_at_cluster"]
 class ClusterStatus(Record, frozen=True):
     """What one look showed.
 
-    ``picture`` is None when no node answered. ``errors`` are those of nodes that could not be asked,
+    ``cluster_state`` is None when no node answered. ``errors`` are those of nodes that could not be asked,
     ``notes`` lines about the lock, dead runs and nodes that need help.
     """
 
-    picture: Picture | None
+    cluster_state: ClusterState | None
     errors: tuple[RaftfleetError, ...]
     notes: tuple[str, ...]
     exit_code: ExitCode
@@ -43,28 +43,30 @@ def look_at_cluster(session: Session) -> ClusterStatus:
     control = session.control()
     control.cluster.describe()
     silent = control.look_at_reachable()
-    before = session.recorder.picture
+    before = session.recorder.cluster_state
     trouble = control.waits.disagreement()
     refused = refusals(control.system, control.accesses(), writes=False) if trouble else []
     names = control.cluster.names
     notes = []
-    if len(before.standing_in(Standing.DOWN)) == len(names):
+    if len(before.standing_in(ProcessState.DOWN)) == len(names):
         notes.append(f"no node is up: {_command('up', session.options)} starts them")
     else:
-        notes += in_the_way(session.recorder.picture)
+        notes += in_the_way(session.recorder.cluster_state)
     notes += [*_leftovers(control), *advice_for_stuck_nodes(control, before, session.options)]
-    answered = len(silent) < len(names) and len(before.standing_in(Standing.DOWN)) < len(names)
+    answered = len(silent) < len(names) and len(before.standing_in(ProcessState.DOWN)) < len(names)
     errors = (*silent.values(), *refused)
     code = ExitCode.PASSED if trouble is None else ExitCode.TASK_FAILED
     if silent:
         code = worst(error.exit_code for error in silent.values())
-    picture = session.recorder.picture if answered else None
-    return ClusterStatus(picture, errors, tuple(notes), code)
+    cluster_state = session.recorder.cluster_state if answered else None
+    return ClusterStatus(cluster_state, errors, tuple(notes), code)
 
 
-def advice_for_stuck_nodes(control: Control, before: Picture, options: RunOptions) -> Iterator[str]:
+def advice_for_stuck_nodes(
+    control: Control, before: ClusterState, options: RunOptions
+) -> Iterator[str]:
     """Yield what to do about nodes that have stopped applying what the others have."""
-    for name in standing_still(before, control.recorder.picture, control.cluster.names):
+    for name in standing_still(before, control.recorder.cluster_state, control.cluster.names):
         restart = " && ".join(_command(one, options, "--limit", name) for one in ("down", "up"))
         yield f"{name} lags and applies nothing more; a restart may help: {restart}"
 
@@ -84,7 +86,7 @@ def _leftovers(control: Control) -> Iterator[str]:
     }
     yield from (f"cluster lock: {holder}" for holder in holders.values())
     for one in control.cluster.leftovers()[0]:
-        down = control.recorder.picture.node(one.node).process is Standing.DOWN
+        down = control.recorder.cluster_state.node(one.node).process is ProcessState.DOWN
         now = "raftfleet heal starts it" if down else "it is up again"
         if one.fault:
             now = "raftfleet heal undoes it"

@@ -150,7 +150,7 @@ class Core:
 
     def _stand(self, now: float) -> None:
         vote = Vote(self.vote.term + 1, committed=False, node=self.node)
-        self.observer.standing(self, vote)
+        self.observer.became_candidate(self, vote)
         self._change_vote(vote, now)
         self.granted = {self.node}
         if self.membership.quorum(self.granted):
@@ -184,8 +184,8 @@ class Core:
     def _may_follow(self, vote: Vote) -> bool:
         if vote <= self.vote:
             return False
-        standing = self.vote.node == self.node and not self.vote.committed
-        return vote.committed or vote.term > self.vote.term or standing
+        is_candidate = self.vote.node == self.node and not self.vote.committed
+        return vote.committed or vote.term > self.vote.term or is_candidate
 
     def vote_answered(self, peer: int, requested: Vote, reply: VoteReply, now: float) -> None:
         """Count a vote, or learn from its refusal."""
@@ -482,7 +482,7 @@ class Observer:
     def timed_out(self) -> None:
         """There was no contact with a leader for too long."""
 
-    def standing(self, core: Core, vote: Vote) -> None:
+    def became_candidate(self, core: Core, vote: Vote) -> None:
         """The node is about to stand for election."""
 
     def vote_changed(self, old: Vote, new: Vote) -> None:

@@ -56,7 +56,7 @@ class RaftLines(Observer):
         self._log.info(CORE, "election timeout passed, check if it is a voter for election")
         self._log.info(CORE, "do trigger election")
 
-    def standing(self, core: Core, vote: Vote) -> None:
+    def became_candidate(self, core: Core, vote: Vote) -> None:
         """The node stands for election."""
         progress = ", ".join(f"{n}: false" for n in sorted(core.membership.voters))
         self._log.info(

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from raftfleet.journal.values import GroupStatus, MayLose, NodeIdentity, Port, Timing
     from raftfleet.transport.protocol import Command
 
-    from .questions import Question, Said
+    from .queries import Query, Response
 
 __all__ = [
     "JOINS",
@@ -42,8 +42,8 @@ __all__ = [
     "Ack",
     "Answer",
     "Artifact",
+    "CasMismatch",
     "Deploy",
-    "Differs",
     "Digests",
     "Discovery",
     "ExitTimes",
@@ -134,7 +134,7 @@ class Unknown:
 
 
 @dataclass(frozen=True, slots=True)
-class Differs:
+class CasMismatch:
     """What was asked for did not happen, because things were not as expected."""
 
 
@@ -187,17 +187,17 @@ class Access(Protocol):
         """
         ...
 
-    def ask(self, question: Question, *, timeout: float) -> Said:
+    def ask(self, question: Query, *, timeout: float) -> Response:
         """Ask once, now, and return the answer; the errors are those of `request`."""
         ...
 
-    def latest(self, questions: Sequence[Question], *, timeout: float) -> Sequence[Said]:
+    def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
         """Return the next answers to questions that the node's host goes on asking, in their order.
 
         The first call starts that. Each further one waits until an answer changes, or until the host
         tells that none did, a few times a second; so no change is missed. Raises `AccessError` when the
         first question had no answer, or nothing came within ``timeout`` seconds. Where another had
-        none, `Said.error` says why.
+        none, `Response.error` says why.
         """
         ...
 
@@ -558,7 +558,7 @@ class Swaps(Protocol):
 
     def swap(
         self, at: Access, key: str, expected: str | None, value: str, *, timeout: float
-    ) -> WriteOutcome | Differs:
+    ) -> WriteOutcome | CasMismatch:
         """Set a register if it has the expected value, None for a missing key; never raise."""
         ...
 
@@ -572,14 +572,16 @@ class Locks(Protocol):
     seconds: float
     """How long a lock is held at least after it was taken or renewed."""
 
-    def take(self, at: Access, lock: str, holder: int, *, timeout: float) -> WriteOutcome | Differs:
-        """Take the lock through this node; `Differs` if another one holds it."""
+    def take(
+        self, at: Access, lock: str, holder: int, *, timeout: float
+    ) -> WriteOutcome | CasMismatch:
+        """Take the lock through this node; `CasMismatch` if another one holds it."""
         ...
 
     def renew(
         self, at: Access, lock: str, holder: int, *, timeout: float
-    ) -> WriteOutcome | Differs:
-        """Renew the lease; `Differs` if it has ended."""
+    ) -> WriteOutcome | CasMismatch:
+        """Renew the lease; `CasMismatch` if it has ended."""
         ...
 
     def release(self, at: Access, lock: str, holder: int, *, timeout: float) -> WriteOutcome:
@@ -815,3 +817,7 @@ class Discovery(Protocol):
         out; `System.check` asks for it by name.
         """
         ...
+
+
+Differs = CasMismatch
+"""The earlier name of `CasMismatch`, which adapters of other packages may import."""

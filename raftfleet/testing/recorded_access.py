@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.systems.protocol import Node
-    from raftfleet.systems.questions import Question, Said
+    from raftfleet.systems.queries import Query, Response
 
 __all__ = ["RecordedAccess"]
 
@@ -29,7 +29,7 @@ class RecordedAccess:
         answers: Mapping[tuple[str, str], Answer | Exception | list[Answer]],
         *,
         over_loopback: bool = True,
-        said: Callable[[Question], Said] | None = None,
+        said: Callable[[Query], Response] | None = None,
     ) -> None:
         self.node = node
         self.answers = answers
@@ -38,7 +38,7 @@ class RecordedAccess:
         self.headers: list[Mapping[str, str]] = []
         self.over_loopback = over_loopback
         self.said = said
-        self.questions: list[Question] = []
+        self.questions: list[Query] = []
 
     def request(
         self,
@@ -61,7 +61,7 @@ class RecordedAccess:
             raise answer
         return answer
 
-    def ask(self, question: Question, *, timeout: float) -> Said:
+    def ask(self, question: Query, *, timeout: float) -> Response:
         """Return what ``said`` does."""
         self.questions.append(question)
         self.timeouts.append(timeout)
@@ -69,6 +69,6 @@ class RecordedAccess:
             raise UnsentError("connection refused")
         return self.said(question)
 
-    def latest(self, questions: Sequence[Question], *, timeout: float) -> Sequence[Said]:
+    def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
         """Ask each question."""
         return [self.ask(one, timeout=timeout) for one in questions]

@@ -40,9 +40,9 @@ def ask_all(
     clock: Clock,
     *,
     timeout: float,
-    at_once: int = FORKS,
+    max_parallel: int = FORKS,
 ) -> Iterator[tuple[str, T | RaftfleetError]]:
-    """Connect to all hosts and ask them, ``at_once`` at a time; yield (host, answer) as they come.
+    """Connect to all hosts and ask them, ``max_parallel`` at a time; yield (host, answer) as they come.
 
     A `RaftfleetError` takes the place of an answer; anything else that is raised is raised here. A
     host that is not reached within ``timeout`` seconds although others are is given up; the attempt
@@ -50,7 +50,7 @@ def ask_all(
     """
     question = _Question(reach, ask, clock, hosts)
     for _ in range(
-        min(at_once, len(hosts))
+        min(max_parallel, len(hosts))
     ):  # daemons, so that the process can end while one still runs
         threading.Thread(target=question.work, name="ask hosts", daemon=True).start()
     while question.open:

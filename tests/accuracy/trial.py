@@ -7,15 +7,15 @@ from dataclasses import dataclass
 from random import Random
 from typing import TYPE_CHECKING
 
-from raftfleet.checks.facts.drill import drills_of
-from raftfleet.checks.facts.run import Run
-from raftfleet.cluster import Rates
+from raftfleet.analysis.drill import drills_of
+from raftfleet.analysis.run import Run
 from raftfleet.journal.events import DrillEnded, DrillStarted
+from raftfleet.workload.traffic import Rates
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from raftfleet.checks.facts.drill import DrillFacts
+    from raftfleet.analysis.drill import DrillFacts
     from raftfleet.journal.values import Incarnation
     from tests.accuracy.bench import Bench
 
@@ -86,11 +86,11 @@ def run(bench: Bench, drawn: Plan, resolve: Callable[[str, Incarnation | None], 
             leader = control.view.leaders["metadata_0"] or ""
             others = [name for name in cluster.names if name != leader]
             victim = leader if drawn.of_leader else others[drawn.number % len(others)]
-            before = resolve(victim, cluster.recorder.picture.node(victim).incarnation)
+            before = resolve(victim, cluster.recorder.cluster_state.node(victim).incarnation)
             cluster.stop(victim, drawn.signal, _GRACE)
             _must(control.waits.failover(victim, _TIMEOUT))
             cluster.start([victim], timeout=_TIMEOUT)
-            after = resolve(victim, cluster.recorder.picture.node(victim).incarnation)
+            after = resolve(victim, cluster.recorder.cluster_state.node(victim).incarnation)
             _must(control.waits.converged(_TIMEOUT, [victim]))
         finally:
             control.writes.end()

@@ -10,7 +10,7 @@ import signal
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from raftfleet.checks.facts.failover_timelines import timelines
+from raftfleet.analysis.failover_timelines import timelines
 from raftfleet.journal.agreement import watermarks
 from raftfleet.journal.events import NodeReady
 from raftfleet.journal.values import Interval

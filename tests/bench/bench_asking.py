@@ -24,15 +24,9 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
-from raftfleet.cluster.api.host_questions import HostQuestions
+from raftfleet.cluster.api.host_queries import HostQueries
 from raftfleet.cluster.api.routes import DirectRoute
-from raftfleet.systems.questions import (
-    MARK,
-    HttpQuestion,
-    ProgramQuestion,
-    Question,
-    TcpQuestion,
-)
+from raftfleet.systems.queries import MARK, HttpQuery, ProgramQuery, Query, TcpQuery
 from raftfleet.testing.running_cluster import free_ports
 from raftfleet.testing.system import toy_node
 from raftfleet.transport import make_transport
@@ -71,7 +65,7 @@ def used(pid: int) -> float:
 
 
 @contextmanager
-def servers() -> Iterator[dict[str, tuple[Question, Question]]]:
+def servers() -> Iterator[dict[str, tuple[Query, Query]]]:
     """Run something to ask; yield questions, with the same answer each time and with others."""
     http, tcp = free_ports(2)
     with ExitStack() as stack:
@@ -79,12 +73,12 @@ def servers() -> Iterator[dict[str, tuple[Question, Question]]]:
         stack.callback(server.wait)
         stack.callback(server.kill)
         shell = ("/bin/sh",)
-        found: dict[str, tuple[Question, Question]] = {
-            "HTTP": (HttpQuestion(http, "/same"), HttpQuestion(http, "/new")),
-            "TCP": (TcpQuestion(tcp, "same\n", "\n"), TcpQuestion(tcp, "new\n", "\n")),
+        found: dict[str, tuple[Query, Query]] = {
+            "HTTP": (HttpQuery(http, "/same"), HttpQuery(http, "/new")),
+            "TCP": (TcpQuery(tcp, "same\n", "\n"), TcpQuery(tcp, "new\n", "\n")),
             "shell": (
-                ProgramQuestion(shell, "echo same", f"echo {MARK}"),
-                ProgramQuestion(shell, "echo $((n = n + 1))", f"echo {MARK}"),
+                ProgramQuery(shell, "echo same", f"echo {MARK}"),
+                ProgramQuery(shell, "echo $((n = n + 1))", f"echo {MARK}"),
             ),
         }
         if programs := sorted(POSTGRES.glob("*/bin/initdb")):
@@ -92,8 +86,8 @@ def servers() -> Iterator[dict[str, tuple[Question, Question]]]:
             psql = ("psql", "-XAtq", "-h", where, "-U", "postgres", "postgres")
             mark = rf"\echo {MARK}"
             found["psql"] = (
-                ProgramQuestion(psql, "SELECT pg_is_in_recovery();", mark),
-                ProgramQuestion(psql, "SELECT clock_timestamp();", mark),
+                ProgramQuery(psql, "SELECT pg_is_in_recovery();", mark),
+                ProgramQuery(psql, "SELECT clock_timestamp();", mark),
             )
         yield found
 
@@ -119,9 +113,9 @@ def postgres(programs: Path) -> Iterator[str]:
         shutil.rmtree(folder)
 
 
-def measure(node: HostQuestions, question: Question, seconds: float) -> tuple[float, float, float]:
+def measure(node: HostQueries, question: Query, seconds: float) -> tuple[float, float, float]:
     """Return what is used of a core while a question is asked: there, by its program, and here."""
-    shell = ProgramQuestion(("/bin/sh",), "echo $PPID", f"echo {MARK}")
+    shell = ProgramQuery(("/bin/sh",), "echo $PPID", f"echo {MARK}")
     asker = int(node.ask(shell, timeout=10).text)
     node.latest([question], timeout=10)
     over = threading.Event()
@@ -161,7 +155,7 @@ def main() -> int:
         for _ in range(arguments.rounds):
             for way, questions in asked.items():
                 for kind, question in zip(("same", "new"), questions, strict=True):
-                    node = HostQuestions(toy, transport, DirectRoute("127.0.0.1"), [])
+                    node = HostQueries(toy, transport, DirectRoute("127.0.0.1"), [])
                     found = measure(node, question, arguments.seconds)
                     figures.setdefault((way, kind), []).append(found)
                     node.close()

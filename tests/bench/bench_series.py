@@ -18,16 +18,16 @@ from pathlib import Path
 
 from raftfleet.checks import judge
 from raftfleet.clock import SystemClock
-from raftfleet.drills.sequences import USUAL_KINDS, Limits
 from raftfleet.errors import ExitCode
+from raftfleet.explore.exploration import Exploration
+from raftfleet.explore.sequences import USUAL_KINDS, Limits
+from raftfleet.explore.trials import OutOfTime, Plan, Runs, Trials, begin_exploration
 from raftfleet.journal import read_journal
 from raftfleet.journal.reader import JOURNAL
 from raftfleet.journal.run_folder import REPORT
 from raftfleet.session import RunResult
-from raftfleet.session.explore import Exploration
 from raftfleet.session.exports import write_index
 from raftfleet.session.series import Request, begin_series
-from raftfleet.session.trials import OutOfTime, Plan, Runs, Trials, begin_exploration
 from tests.report.page.browser import offline_browser
 
 RECORDED = Path(__file__).parents[1] / "compatibility/run"

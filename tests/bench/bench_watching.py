@@ -21,8 +21,8 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from raftfleet.cluster import Rates
 from raftfleet.journal.events import CoverageSampled
+from raftfleet.workload.traffic import Rates
 from tests.accuracy.bench import Bench
 from tests.accuracy.kernel import pid_of
 from tests.bench.sandboxes import some_hosts
@@ -95,11 +95,11 @@ def rounds(made: Sandbox, bench: Bench, seconds: float, count: int) -> dict[str,
     control = bench.control({})
     control.cluster.describe()
     control.look()
-    picture = control.cluster.recorder.picture
+    cluster_state = control.cluster.recorder.cluster_state
     pids = {
         host.name: pid_of(host, process.pid)
         for host in made.hosts
-        if (process := picture.node(host.name).incarnation) is not None
+        if (process := cluster_state.node(host.name).incarnation) is not None
     }
     found: dict[str, list[Figures]] = {"nobody watches": [], "watched": [], "drilled": []}
     for _ in range(count):

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Protocol
 
 import pytest
 
+from raftfleet.analysis.drill import drills_of
+from raftfleet.analysis.run import Run
 from raftfleet.checks import CHECKS, Finding, Severity
-from raftfleet.checks.facts.drill import drills_of
-from raftfleet.checks.facts.run import Run
 
 if TYPE_CHECKING:
     from raftfleet.journal import Journal

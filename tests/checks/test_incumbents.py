@@ -166,7 +166,7 @@ def test_s8_the_exit_of_another_process_is_not_the_nodes() -> None:
     stranger = Incarnation(4711, 99, 1)
     at = Interval(cluster.now, cluster.now)
     cluster.record(ev.NodeExited(node="n2", incarnation=stranger, at=at, status=0))
-    assert cluster.recorder.picture.standing("n2") == "alive"
+    assert cluster.recorder.cluster_state.process_state("n2") == "alive"
     assert verdict(cluster.let(1)) is Verdict.PASS
 
 

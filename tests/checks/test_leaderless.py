@@ -24,7 +24,7 @@ class Peers(Story):
 
     def __init__(self, votes: Votes | None = None) -> None:
         super().__init__()
-        described = self.recorder.picture.cluster
+        described = self.recorder.cluster_state.cluster
         assert described
         unsaid = (*described.inapplicable, "leaders", "terms")
         self.record(replace(described, inapplicable=unsaid, votes=votes or Votes()))

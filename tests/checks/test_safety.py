@@ -90,9 +90,9 @@ def test_two_leaders_by_one_vote_are_found_there_too(ask: Ask) -> None:
 def test_a_leader_may_be_followed_in_its_own_term() -> None:
     cluster = Story(vote_order=VoteOrder.TERM_AND_NODE).running().drill("leader-moves")
     cluster.fault("partition", "n1", peers=["n2", "n3"]).let(5).elect("n3", term=1).let(1)
-    picture = cluster.recorder.picture
-    assert picture.leader("data") == Leader("n3", 1)
-    assert failover(picture, "n1", {"data": 1}).moved == {"data": Leader("n3", 1)}
+    cluster_state = cluster.recorder.cluster_state
+    assert cluster_state.leader("data") == Leader("n3", 1)
+    assert failover(cluster_state, "n1", {"data": 1}).moved == {"data": Leader("n3", 1)}
     (one,) = judge(cluster.end().journal()).failovers
     assert (one.outcome, one.new_leader, one.elections) == (Outcome.ELECTED, "n3", 1)
 
@@ -255,17 +255,17 @@ def test_indices_that_are_not_known_are_passed_over(ask: Ask) -> None:
     assert [f.severity for f in ask("applied-within-log", journal)] == [Severity.GAP]
 
 
-def all_emptied(*, at_once: bool) -> Story:
+def all_emptied(*, concurrently: bool) -> Story:
     """Somebody else empties every node: all while they are down, or one after the other."""
     cluster = (
         Story().running().drill("one-leader-per-term", "terms-monotonic", "membership-unchanged")
     )
     empty = GroupStatus(term=0, role=Role.LEARNER, last_log=0, last_applied=0, voters=())
-    if at_once:
+    if concurrently:
         for name in cluster.nodes:
             cluster.stop(name)
     for name in cluster.nodes:
-        if not at_once:
+        if not concurrently:
             cluster.let(1).stop(name)
         cluster.spawn(name, lines=["joining"]).let(0.5)
         cluster.views[name, "data"] = empty
@@ -277,19 +277,19 @@ def all_emptied(*, at_once: bool) -> Story:
 
 
 def test_a_cluster_that_somebody_else_emptied_begins_its_terms_anew() -> None:
-    (drill,) = judge(all_emptied(at_once=True).let(9).end().journal()).drills
+    (drill,) = judge(all_emptied(concurrently=True).let(9).end().journal()).drills
     assert drill.of(Severity.VIOLATION) == ()
     assert any("the data of all nodes was emptied" in f.message for f in drill.of(Severity.GAP))
 
 
 def test_two_leaders_after_a_cluster_was_emptied_are_found(ask: Ask) -> None:
-    cluster = all_emptied(at_once=True)
+    cluster = all_emptied(concurrently=True)
     cluster.say("n3", role=Role.LEADER, leader="n3", term=1)
     (found,) = ask("one-leader-per-term", cluster.let(9).end().journal(), Severity.VIOLATION)
     assert found.message == "data: n2 and n3 both led term 1"
 
 
 def test_nodes_that_were_emptied_one_after_the_other_are_still_the_same_cluster(ask: Ask) -> None:
-    journal = all_emptied(at_once=False).let(9).end().journal()
+    journal = all_emptied(concurrently=False).let(9).end().journal()
     (found,) = ask("one-leader-per-term", journal, Severity.VIOLATION)
     assert found.message == "data: n1 and n2 both led term 1"

@@ -22,7 +22,7 @@ LONG = 8.0
 
 def story(votes: Votes, *expects: str, nodes: tuple[str, ...] = ("n1", "n2")) -> Story:
     told = Story(nodes)
-    described = told.recorder.picture.cluster
+    described = told.recorder.cluster_state.cluster
     assert described
     told.record(replace(described, votes=votes))
     return told.running().drill(*(expects or ("leader-moves",)), evidence={"failovers": 1})
@@ -83,7 +83,7 @@ def test_a_failover_may_take_as_much_longer_as_the_store_needs_for_its_own(
 ) -> None:
     """The told system promises 6.75 s at most, 2 of them for the store: which had a leader after 5."""
     cluster = story(STORE, "failover-in-interval")
-    described = cluster.recorder.picture.cluster
+    described = cluster.recorder.cluster_state.cluster
     assert described
     assert described.timing
     cluster.record(replace(described, timing=replace(described.timing, store_within=2.0)))

@@ -12,8 +12,8 @@ import pytest
 from raftfleet.checks import judge
 from raftfleet.checks.evidence import EVIDENCE
 from raftfleet.cli import run
-from raftfleet.drills.sequences import Limits
 from raftfleet.errors import ExitCode
+from raftfleet.explore.sequences import Limits
 from raftfleet.journal import list_runs, read_journal
 from raftfleet.session import RunResult
 from raftfleet.session.series import read_series
@@ -52,8 +52,8 @@ def words(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[str]:
     inventory.write_text("all: {children: {raft: {hosts: {n1: {}, n2: {}, n3: {}}}}}")
     limits = Limits(3, 1, ("stop", "freeze"), 500)
     monkeypatch.setattr("raftfleet.session.Session.control", lambda _: None)
-    monkeypatch.setattr("raftfleet.session.explorable.possible", lambda *_, **__: (limits, []))
-    monkeypatch.setattr("raftfleet.session.explorable.settings_in_words", lambda _: "3 nodes")
+    monkeypatch.setattr("raftfleet.explore.applicability.possible", lambda *_, **__: (limits, []))
+    monkeypatch.setattr("raftfleet.explore.applicability.settings_in_words", lambda _: "3 nodes")
     return ["explore", "--for", "1h", "-i", str(inventory)]
 
 

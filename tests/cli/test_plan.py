@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.cli import run
-from raftfleet.drills.sequence_playbook import playbook
-from raftfleet.drills.sequences import KINDS, Limits, in_words, proposed
+from raftfleet.explore.sequence_playbook import playbook
+from raftfleet.explore.sequences import KINDS, Limits, in_words, proposed
 from raftfleet.report.text import cells
 from raftfleet.session import Session
 from raftfleet.session.shipped_drills import FULL, drills

@@ -15,7 +15,7 @@ from raftfleet.cluster import Cluster, Ending, Stopped
 from raftfleet.cluster.api.dialogue import EVERY
 from raftfleet.cluster.waits import Waits
 from raftfleet.errors import NodeError, UnreachableError, UsageError
-from raftfleet.journal import Recorder, Standing
+from raftfleet.journal import ProcessState, Recorder
 from raftfleet.journal.events import (
     ClusterDescribed,
     ClusterGeneration,
@@ -182,7 +182,7 @@ def test_every_process_is_looked_at_again_when_logs_are_collected(bench: Bench) 
     cluster.collect_logs()
     (found,) = [event for event in bench.all(NodeFound) if event.seq > acted]
     assert found.node == "n2"
-    assert found.incarnation == cluster.recorder.picture.node("n2").incarnation
+    assert found.incarnation == cluster.recorder.cluster_state.node("n2").incarnation
     assert {event.node for event in bench.all(LogCollected)} == {"n1", "n2"}
 
 
@@ -271,13 +271,13 @@ def test_a_life_on_a_host_from_start_to_last_log_line(fleet: Fleet) -> None:
 def test_nodes_outlive_the_connection_that_started_them(fleet: Fleet) -> None:
     cluster = fleet.cluster
     cluster.start(["n1"])
-    running = cluster.recorder.picture.node("n1").incarnation
+    running = cluster.recorder.cluster_state.node("n1").incarnation
     fleet.ssh["n1"].close()
     other = Recorder(None, SystemClock())
     again = Cluster("raft", cluster.system, cluster.nodes, fleet.ssh, other, SystemClock())
     assert again.find() == {}
-    assert other.picture.node("n1").incarnation == running
-    assert other.picture.node("n2").process is Standing.DOWN
+    assert other.cluster_state.node("n1").incarnation == running
+    assert other.cluster_state.node("n2").process is ProcessState.DOWN
 
 
 @pytest.mark.hosts
@@ -285,8 +285,8 @@ def test_a_crash_on_a_host_is_found_out_with_status_and_time(fleet: Fleet) -> No
     cluster, recorder = fleet.cluster, fleet.recorder
     cluster.start(cluster.names)
     with cluster.observing():
-        until(lambda: cluster.recorder.picture.live() == ("n1", "n2", "n3"), "all answer")
-        running = cluster.recorder.picture.node("n3").incarnation
+        until(lambda: cluster.recorder.cluster_state.live() == ("n1", "n2", "n3"), "all answer")
+        running = cluster.recorder.cluster_state.node("n3").incarnation
         assert running is not None
         earliest = time.monotonic()
         fleet.ssh["n3"].run(Command(f"kill -SEGV {running.pid}"), timeout=TIMEOUT)

@@ -96,7 +96,7 @@ def test_the_quorum_guard_does_not_wait_for_a_node_that_is_down(looking: Looking
 
 def say_also(scene: Scene, **more: object) -> None:
     for name in NAMES:
-        status = replace(scene.recorder.picture.status(name, "main"), **more)
+        status = replace(scene.recorder.cluster_state.status(name, "main"), **more)
         scene.recorder.record(
             StatusSeen(node=name, since=scene.clock.monotonic(), groups={"main": status})
         )
@@ -187,7 +187,7 @@ def test_the_groups_are_those_that_nodes_show_the_one_that_matters_most_first(
     looking: Looking,
 ) -> None:
     looking.control.cluster.system.groups = ("main", "gone")
-    view = looking.scene.recorder.picture.status("n1", "main")
+    view = looking.scene.recorder.cluster_state.status("n1", "main")
     assert view is not None
     looking.scene.recorder.record(StatusSeen(node="n1", since=0, groups={"another": view}))
     assert looking.control.view.groups == ("main", "another")

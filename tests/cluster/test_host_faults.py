@@ -105,7 +105,9 @@ def test_what_is_to_happen_at_once_does_so_within_10_ms(
     struck = {"n1": (5.0, 5.002), "n2": (5.001, 5.003), "n3": (last, last + 0.001)}
     replies = {f"inject_{node}": f"struck {lo} {hi}" for node, (lo, hi) in struck.items()}
     hosts = Hosts(recorder, **replies)
-    assert hosts.faults.inject(msgspec.structs.replace(plan(), at_once=True)) is not bool(failed)
+    assert hosts.faults.inject(msgspec.structs.replace(plan(), concurrently=True)) is not bool(
+        failed
+    )
     assert [one.reason for one in events_of(recorder, ev.FaultFailed)] == [failed] * bool(failed)
     for confirmed in events_of(recorder, ev.FaultConfirmed):
         assert confirmed.struck == {node: Interval(*at) for node, at in struck.items()}
@@ -185,7 +187,7 @@ def test_a_right_that_sudo_does_not_give_is_named_with_its_line(
     )
 
 
-def standing(bench: Bench, functions: str) -> tuple[HostFaults, FaultPlan, int]:
+def active_fault(bench: Bench, functions: str) -> tuple[HostFaults, FaultPlan, int]:
     """Start a real process on this machine; return it with a fault for it."""
     process = bench.process(SLEEPS)
     process.start()
@@ -208,7 +210,7 @@ def state_of(pid: int) -> str:
 
 
 def test_the_host_undoes_it_when_nobody_holds_the_lock(bench: Bench) -> None:
-    faults, fault, pid = standing(bench, functions_of("node_processes", "pause"))
+    faults, fault, pid = active_fault(bench, functions_of("node_processes", "pause"))
     faults.inject(fault)  # before the deadman looks, or after that: then nothing is done any more
     until(lambda: not list((bench.records() / "armed").iterdir()), "the deadman's work")
     until(lambda: state_of(pid) == "S", "the process running")
@@ -217,7 +219,7 @@ def test_the_host_undoes_it_when_nobody_holds_the_lock(bench: Bench) -> None:
 
 
 def test_a_pause_that_silently_does_nothing_is_not_believed(bench: Bench) -> None:
-    faults, fault, pid = standing(
+    faults, fault, pid = active_fault(
         bench, functions_of("node_processes", "pause") + "\nfault_inject() { :; }"
     )
     assert not faults.inject(fault)

@@ -16,7 +16,7 @@ from raftfleet.cluster import logs
 from raftfleet.cluster.host_clocks import HostClocks
 from raftfleet.cluster.host_shell import HostShell
 from raftfleet.cluster.logs import NodeLogs, _below
-from raftfleet.cluster.supervisors import foreign_supervisor
+from raftfleet.cluster.supervisors import external_supervisor
 from raftfleet.errors import UnreachableError
 from raftfleet.journal.events import (
     FaultIntent,
@@ -407,7 +407,7 @@ def test_logs_of_others_are_read_in_the_local_time_of_their_host(
     assert zones == []
     commands = {"start": "true", "pid": "true"}
     node = replace(ours.node, variables={**ours.node.variables, "raft_commands": commands})
-    theirs = foreign_supervisor(system, node, "bench")
+    theirs = external_supervisor(system, node, "bench")
     shell = HostShell(node, "bench", ours.transport, root=str(bench.state), supervisor=theirs)
     NodeLogs(shell, system, bench.recorder, HostClocks(bench.recorder, bench.clock)).remember()
     assert zones == [timezone(-timedelta(hours=3, minutes=30))]

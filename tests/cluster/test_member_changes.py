@@ -12,7 +12,7 @@ from raftfleet.cluster import Holder
 from raftfleet.cluster.members import Members as Membership
 from raftfleet.cluster.waits import Waits
 from raftfleet.errors import InterruptedRun, NodeError, TaskError
-from raftfleet.journal import Standing
+from raftfleet.journal import ProcessState
 from raftfleet.journal.events import (
     MemberChanged,
     MemberChangeFailed,
@@ -115,7 +115,7 @@ def test_a_change_is_asked_of_the_leader_until_it_is_accepted_and_shows(
     intent, changed = bench.only(MemberChangeIntent), bench.only(MemberChanged)
     assert (intent.node, intent.to, changed.node, changed.to) == ("n3", ABSENT, "n3", ABSENT)
     assert intent.t <= changed.at.hi <= changed.t
-    assert bench.recorder.picture.removed == ("n3",)
+    assert bench.recorder.cluster_state.removed == ("n3",)
 
 
 def test_one_that_does_not_pass_is_the_reason_and_leaves_nothing_to_undo(
@@ -125,7 +125,7 @@ def test_one_that_does_not_pass_is_the_reason_and_leaves_nothing_to_undo(
     with pytest.raises(TaskError, match=r"n3 was not removed within 0\.2 s: only two"):
         cluster.change_member("n3", ABSENT, timeout=0.2, heals=True)
     assert bench.only(MemberChangeFailed).refused
-    assert bench.recorder.picture.removed == ()
+    assert bench.recorder.cluster_state.removed == ()
     assert cluster.leftovers() == ([], {})
 
 
@@ -136,7 +136,7 @@ def test_what_may_have_been_done_is_to_be_undone(
     with pytest.raises(TaskError, match="timed out"):
         cluster.change_member("n3", ABSENT, timeout=0.2, heals=True)
     assert not bench.only(MemberChangeFailed).refused
-    assert bench.recorder.picture.removed == ("n3",)
+    assert bench.recorder.cluster_state.removed == ("n3",)
     (left,), _ = cluster.leftovers()
     assert (left.node, left.by.run, left.removed) == ("n3", "the-run", True)
 
@@ -158,9 +158,9 @@ def test_a_node_is_put_back_from_any_state(bench: Bench, system: Members, cluste
         system.states["3"] = state
         put_back(cluster, "n3")
         assert system.states["3"] is VOTER
-        picture = bench.recorder.picture
-        assert (picture.removed, picture.node("n3").process) == ((), Standing.ALIVE)
-        assert picture.node("n3").ready
+        cluster_state = bench.recorder.cluster_state
+        assert (cluster_state.removed, cluster_state.node("n3").process) == ((), ProcessState.ALIVE)
+        assert cluster_state.node("n3").ready
         assert cluster.leftovers() == ([], {})
         anew = state is ABSENT or (state is LEARNER and down)
         assert len(bench.all(NodeWiped)) - wiped == anew
@@ -189,7 +189,7 @@ def test_without_a_leader_a_node_is_left_as_it_is(
     system.leads, cluster.settings.wait_timeout = "", 0.2
     with pytest.raises(NodeError, match="which has no leader"):
         put_back(cluster, "n3")
-    assert bench.recorder.picture.node("n3").process is Standing.ALIVE
+    assert bench.recorder.cluster_state.node("n3").process is ProcessState.ALIVE
     assert system.asked == []
 
 

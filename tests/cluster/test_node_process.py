@@ -13,7 +13,7 @@ import pytest
 from raftfleet.cluster.processes import find, latest_process
 from raftfleet.cluster.stop import Ending
 from raftfleet.errors import NodeError, UnreachableError, UsageError
-from raftfleet.journal import Standing
+from raftfleet.journal import ProcessState
 from raftfleet.journal.events import (
     HostLost,
     NodeExited,
@@ -55,7 +55,7 @@ def test_a_start_is_written_as_intent_and_result(bench: Bench) -> None:
     with open(sleep, "rb") as file:  # noqa: PTH123
         assert started.executable == hashlib.file_digest(file, "sha256").hexdigest()
     assert int(started.sigign, 16) == 0
-    assert bench.recorder.picture.node("n1").process is Standing.ALIVE
+    assert bench.recorder.cluster_state.node("n1").process is ProcessState.ALIVE
 
 
 def test_a_node_that_runs_is_not_started_again(bench: Bench) -> None:
@@ -74,7 +74,7 @@ def test_a_node_that_somebody_else_started_is_found_by_its_start(bench: Bench) -
     other = bench.process("exec sleep 60")
     bench.recorder.record(NodeFound(node="n1", incarnation=None))
     assert not other.start()
-    assert bench.recorder.picture.node("n1").process is Standing.ALIVE
+    assert bench.recorder.cluster_state.node("n1").process is ProcessState.ALIVE
 
 
 def test_a_node_that_runs_another_program_than_deployed_is_refused(bench: Bench) -> None:

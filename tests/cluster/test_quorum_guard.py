@@ -9,9 +9,9 @@ import pytest
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
 
-from raftfleet.cluster.quorum_guard import LAG, check_strike, may_remove, may_stop
+from raftfleet.cluster.quorum_guard import LAG, check_fault_allowed, may_remove, may_stop
 from raftfleet.errors import TaskError
-from raftfleet.journal import Picture
+from raftfleet.journal import ClusterState
 from raftfleet.journal.events import (
     ClusterDescribed,
     Event,
@@ -39,12 +39,12 @@ BY_MAJORITY = Votes()
 LIVE, DOWN, SILENT, STOPPING = "live", "down", "silent", "stopping"
 
 
-def picture(
+def cluster_state(
     states: dict[str, str],
     voters: dict[str, Sets | None],
     logs: dict[str, int | None] | None = None,
     votes: Votes = BY_MAJORITY,
-) -> Picture:
+) -> ClusterState:
     """Return a picture of nodes in these states that all show these voters, and these logs."""
     told: list[Event] = [
         ClusterDescribed(
@@ -114,7 +114,7 @@ def test_it_refuses_exactly_what_costs_a_quorum() -> None:
     for number, (states, sets) in enumerate(clusters()):
         if number % 7:  # every seventh is plenty, and the pattern of seven meets all kinds
             continue
-        shown = picture(states, {"main": sets})
+        shown = cluster_state(states, {"main": sets})
         for victim, state in states.items():
             refusal = may_stop(shown, victim)
             expected = state == DOWN or quorum_stays(states, sets, victim)
@@ -128,17 +128,17 @@ ALL_UP = dict.fromkeys(("n1", "n2", "n3"), LIVE)
 
 
 def test_one_of_three_may_go() -> None:
-    assert may_stop(picture(ALL_UP, {"main": TRIO}), "n1") is None
+    assert may_stop(cluster_state(ALL_UP, {"main": TRIO}), "n1") is None
 
 
 @pytest.mark.parametrize("state", [DOWN, SILENT, STOPPING])
 def test_a_second_one_may_not(state: str) -> None:
-    refusal = may_stop(picture({**ALL_UP, "n3": state}, {"main": TRIO}), "n2")
+    refusal = may_stop(cluster_state({**ALL_UP, "n3": state}, {"main": TRIO}), "n2")
     assert refusal == "main would keep 1 (n1) of its voters n1, n2, n3, and 2 make a quorum"
 
 
 def test_every_group_counts() -> None:
-    shown = picture(ALL_UP, {"main": TRIO, "other": (("n1", "n2"),)})
+    shown = cluster_state(ALL_UP, {"main": TRIO, "other": (("n1", "n2"),)})
     assert may_stop(shown, "n3") is None
     refusal = may_stop(shown, "n2")
     assert refusal is not None
@@ -146,13 +146,13 @@ def test_every_group_counts() -> None:
 
 
 def test_both_sets_of_a_joint_change_count() -> None:
-    shown = picture(ALL_UP, {"main": (("n1", "n2", "n3"), ("n1", "n2"))})
+    shown = cluster_state(ALL_UP, {"main": (("n1", "n2", "n3"), ("n1", "n2"))})
     assert may_stop(shown, "n3") is None
     assert may_stop(shown, "n2") is not None
 
 
 def test_the_last_voter_keeps_none() -> None:
-    refusal = may_stop(picture({"n1": LIVE}, {"main": (("n1",),)}), "n1")
+    refusal = may_stop(cluster_state({"n1": LIVE}, {"main": (("n1",),)}), "n1")
     assert refusal == "main would keep none of its voters n1, and 1 make a quorum"
 
 
@@ -172,7 +172,7 @@ def test_it_agrees_with_trying_every_subset_of_those_that_stay(
     states: tuple[str, ...], sets: Sets, logs: tuple[int | None, ...], victim: str
 ) -> None:
     known, lengths = dict(zip(NODES, states, strict=True)), dict(zip(NODES, logs, strict=True))
-    refusal = may_stop(picture(known, {"main": sets}, lengths), victim)
+    refusal = may_stop(cluster_state(known, {"main": sets}, lengths), victim)
     event(f"refused: {refusal is not None}, joint: {len(sets) > 1}")
     if known[victim] == DOWN:
         assert refusal is None
@@ -204,47 +204,49 @@ def some_quorum_stays(
 
 def test_one_that_lags_does_not_count_and_is_named() -> None:
     logs: dict[str, int | None] = {"n1": 5000, "n2": 5000, "n3": 3000}
-    refusal = may_stop(picture(ALL_UP, {"main": TRIO}, logs), "n2")
+    refusal = may_stop(cluster_state(ALL_UP, {"main": TRIO}, logs), "n2")
     assert refusal == (
         "main would keep 1 (n1) of its voters n1, n2, n3, and 2 make a quorum "
         "(n3 is 2000 entries behind)"
     )
-    assert may_stop(picture(ALL_UP, {"main": TRIO}, logs), "n3") is None
-    unknown = may_stop(picture(ALL_UP, {"main": TRIO}, {**logs, "n3": None}), "n2")
+    assert may_stop(cluster_state(ALL_UP, {"main": TRIO}, logs), "n3") is None
+    unknown = may_stop(cluster_state(ALL_UP, {"main": TRIO}, {**logs, "n3": None}), "n2")
     assert unknown is not None
     assert unknown.endswith("(n3 is an unknown number of entries behind)")
 
 
 def test_what_is_down_may_be_stopped_again() -> None:
     states = {"n1": LIVE, "n2": DOWN, "n3": DOWN}
-    assert may_stop(picture(states, {"main": TRIO}), "n2") is None
+    assert may_stop(cluster_state(states, {"main": TRIO}), "n2") is None
 
 
 def test_a_voter_may_be_removed_if_the_others_are_a_quorum_of_themselves() -> None:
-    assert may_remove(picture(ALL_UP, {"main": TRIO}), "n3") is None
-    assert may_remove(picture({**ALL_UP, "n3": DOWN}, {"main": TRIO}), "n3") is None
+    assert may_remove(cluster_state(ALL_UP, {"main": TRIO}), "n3") is None
+    assert may_remove(cluster_state({**ALL_UP, "n3": DOWN}, {"main": TRIO}), "n3") is None
     four = {**ALL_UP, "n4": DOWN}
-    assert may_remove(picture(four, {"main": (tuple(four),)}), "n3") is None
-    assert may_remove(picture({**ALL_UP, "n2": DOWN}, {"main": TRIO}), "n3") == (
+    assert may_remove(cluster_state(four, {"main": (tuple(four),)}), "n3") is None
+    assert may_remove(cluster_state({**ALL_UP, "n2": DOWN}, {"main": TRIO}), "n3") == (
         "main would have 1 (n1) of its remaining voters n1, n2, and 2 make a quorum"
     )
-    lagging = picture(ALL_UP, {"main": TRIO}, {"n1": 5000, "n2": 3000, "n3": 5000})
+    lagging = cluster_state(ALL_UP, {"main": TRIO}, {"n1": 5000, "n2": 3000, "n3": 5000})
     assert (may_remove(lagging, "n3") or "").endswith("(n2 is 2000 entries behind)")
-    joint = picture(ALL_UP, {"main": (("n1", "n2", "n3"), ("n1", "n2"))})
+    joint = cluster_state(ALL_UP, {"main": (("n1", "n2", "n3"), ("n1", "n2"))})
     assert may_remove(joint, "n1") == "the voters of main are being changed already"
 
 
 def test_the_last_voter_is_never_removed() -> None:
-    assert may_remove(picture({"n1": LIVE}, {"main": (("n1",),)}), "n1") is not None
+    assert may_remove(cluster_state({"n1": LIVE}, {"main": (("n1",),)}), "n1") is not None
 
 
 def test_unknown_voters_and_groups_are_reasons() -> None:
-    assert may_stop(picture(ALL_UP, {"main": None}), "n1") == "the voters of main are not known"
-    assert may_stop(Picture(), "n1") == "no node has shown any group yet"
+    assert (
+        may_stop(cluster_state(ALL_UP, {"main": None}), "n1") == "the voters of main are not known"
+    )
+    assert may_stop(ClusterState(), "n1") == "no node has shown any group yet"
 
 
 def test_a_picture_that_has_grown_old_counts_as_unknown() -> None:
-    shown = picture(ALL_UP, {"main": TRIO})
+    shown = cluster_state(ALL_UP, {"main": TRIO})
     assert may_stop(shown, "n1", now=2.0) is None
     assert may_stop(shown, "n1", now=60.0) is not None
 
@@ -252,19 +254,19 @@ def test_a_picture_that_has_grown_old_counts_as_unknown() -> None:
 @pytest.mark.parametrize("chooser", [Chooser.STORE, Chooser.WATCHERS])
 def test_one_of_two_may_go_where_others_choose_the_leader(chooser: Chooser) -> None:
     duo = {"n1": LIVE, "n2": LIVE}
-    alone = picture(duo, {"main": (("n1", "n2"),)}, votes=Votes(chooser, replicas=0))
+    alone = cluster_state(duo, {"main": (("n1", "n2"),)}, votes=Votes(chooser, replicas=0))
     assert may_stop(alone, "n1") is None
     assert may_stop(alone, "n1", "n2") == (
         "main would keep none of its nodes n1, n2, and it needs a leader"
     )
-    waiting = picture(duo, {"main": (("n1", "n2"),)}, votes=Votes(chooser, replicas=1))
+    waiting = cluster_state(duo, {"main": (("n1", "n2"),)}, votes=Votes(chooser, replicas=1))
     assert may_stop(waiting, "n1") == (
         "main would keep 1 (n2) of its nodes n1, n2, and it needs a leader and 1 that a write waits for"
     )
 
 
 def test_nodes_that_are_taken_away_together_are_counted_together() -> None:
-    five = picture(
+    five = cluster_state(
         {f"n{i}": LIVE for i in range(1, 6)}, {"main": (("n1", "n2", "n3", "n4", "n5"),)}
     )
     assert may_stop(five, "n1", "n2") is None
@@ -275,5 +277,7 @@ def test_nodes_that_are_all_silent_are_not_called_down() -> None:
     """A host that is busy answers late: nothing needs to be started then."""
     voters = {"g": (("n1", "n2", "n3"),)}
     with pytest.raises(TaskError, match="no node answers") as raised:
-        check_strike(picture(dict.fromkeys(("n1", "n2", "n3"), SILENT), voters), ["n1"])
+        check_fault_allowed(
+            cluster_state(dict.fromkeys(("n1", "n2", "n3"), SILENT), voters), ["n1"]
+        )
     assert "start" not in raised.value.hint

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from raftfleet.cluster.quorum_guard import lacks_quorum
 from raftfleet.cluster.waits import Waits
 from raftfleet.errors import InterruptedRun, NodeError
-from raftfleet.journal import Standing
+from raftfleet.journal import ProcessState
+from raftfleet.journal.agreement import awaits_quorum
 from raftfleet.journal.events import (
     ClusterDescribed,
     NodeExited,
@@ -33,7 +33,7 @@ from tests.cluster.bench import until
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.journal import Picture
+    from raftfleet.journal import ClusterState
     from raftfleet.systems.protocol import Node
     from tests.cluster.bench import Bench
 
@@ -115,7 +115,7 @@ def test_a_node_that_exits_at_once_shows_status_and_last_lines(bench: Bench) -> 
     assert exited.latency is None
     assert bench.all(NodeReady) == []
     assert not bench.all(WaitEnded)[-1].met
-    assert bench.recorder.picture.standing("n1") is Standing.DOWN
+    assert bench.recorder.cluster_state.process_state("n1") is ProcessState.DOWN
 
 
 @pytest.fixture
@@ -247,7 +247,9 @@ def test_a_node_that_dies_later_in_its_start_is_told_from_one_that_is_late(bench
     assert "signal 9" in str(failure[0])
 
 
-def picture(views: dict[str, tuple[tuple[str, ...], ...]], down: tuple[str, ...] = ()) -> Picture:
+def cluster_state(
+    views: dict[str, tuple[tuple[str, ...], ...]], down: tuple[str, ...] = ()
+) -> ClusterState:
     """Return a picture in which these nodes answer with these voters."""
     names = sorted({*views, *down})
     told: list[ClusterDescribed | NodeFound | StatusSeen] = [
@@ -291,8 +293,8 @@ def test_a_node_waits_for_others_when_its_voters_are_down(
     views: dict[str, tuple[tuple[str, ...], ...]], lacking: bool
 ) -> None:
     down = tuple(name for name in ("n2", "n3") if name not in views)
-    assert lacks_quorum(picture(views, down), "n1") is lacking
+    assert awaits_quorum(cluster_state(views, down), "n1") is lacking
 
 
 def test_of_a_node_that_does_not_answer_nothing_is_known() -> None:
-    assert not lacks_quorum(picture({"n2": TRIO}, ("n1", "n3")), "n1")
+    assert not awaits_quorum(cluster_state({"n2": TRIO}, ("n1", "n3")), "n1")

@@ -18,7 +18,7 @@ from raftfleet.cluster.host_shell import HostShell, host_script
 from raftfleet.cluster.processes import find
 from raftfleet.cluster.stop import Ending, Stopped, signal_number
 from raftfleet.errors import UnreachableError, UsageError
-from raftfleet.journal import Standing
+from raftfleet.journal import ProcessState
 from raftfleet.journal.events import (
     Event,
     HostLost,
@@ -133,7 +133,7 @@ def test_everything_is_recorded_in_order(bench: Bench) -> None:
     assert signalled.incarnation == exited.incarnation == running
     assert signalled.at.lo >= intent.t - 0.05
     assert exited.signal == "TERM"
-    assert bench.recorder.picture.standing("n1") is Standing.DOWN
+    assert bench.recorder.cluster_state.process_state("n1") is ProcessState.DOWN
 
 
 @pytest.mark.parametrize("way", METHODS)

@@ -14,6 +14,7 @@ from raftfleet.cluster import failover
 from raftfleet.cluster.waits import Waits
 from raftfleet.errors import InterruptedRun
 from raftfleet.journal import Recorder
+from raftfleet.journal.cluster_state import ClusterState, Leader
 from raftfleet.journal.events import (
     CoverageSampled,
     Event,
@@ -24,7 +25,6 @@ from raftfleet.journal.events import (
     WaitEnded,
 )
 from raftfleet.journal.fold import fold
-from raftfleet.journal.picture import Leader, Picture
 from raftfleet.journal.values import GroupStatus, Incarnation, Interval, Role
 from tests.cluster.bench import events_of
 
@@ -164,7 +164,7 @@ def test_a_failover_is_waited_for_and_returned(scene: Scene) -> None:
     scene.after(4, lambda: scene.say("n3", 2, names=("n2", "n3")))
     before = scene.clock.monotonic()
     assert scene.waits.failover("n1", timeout=60) is None
-    assert scene.recorder.picture.leaders() == {"main": "n3"}
+    assert scene.recorder.cluster_state.leaders() == {"main": "n3"}
     assert scene.clock.monotonic() - before == pytest.approx(4)
     assert scene.ended.met
 
@@ -245,7 +245,7 @@ def seen(node: str, t: float, **leaders: tuple[str | None, int]) -> StatusSeen:
     return StatusSeen(node=node, since=t - 0.02, t=t, groups=groups)
 
 
-def told(*events: Event) -> Picture:
+def told(*events: Event) -> ClusterState:
     """All three run and follow n1, which is gone at 2; then these events."""
     begin: list[Event] = [
         NodeFound(node=f"n{i}", incarnation=Incarnation(i, 1, 1), t=1) for i in (1, 2, 3)
@@ -266,16 +266,16 @@ def test_survivors_that_name_the_dead_leader_have_not_moved() -> None:
 
 
 def test_groups_move_one_by_one() -> None:
-    picture = told(*(seen(n, 3.0, main=("n2", 2), other=("n1", 1)) for n in ("n2", "n3")))
-    state = failover(picture, "n1", LED)
+    cluster_state = told(*(seen(n, 3.0, main=("n2", 2), other=("n1", 1)) for n in ("n2", "n3")))
+    state = failover(cluster_state, "n1", LED)
     assert state.moved == {"main": Leader("n2", 2)}
     assert set(state.waiting) == {"other"}
     assert "nobody leads other after term 1" in str(state.lacks)
 
 
 def test_all_groups_moved_is_all() -> None:
-    picture = told(*(seen(n, 3.0, main=("n2", 2), other=("n3", 5)) for n in ("n2", "n3")))
-    state = failover(picture, "n1", LED)
+    cluster_state = told(*(seen(n, 3.0, main=("n2", 2), other=("n3", 5)) for n in ("n2", "n3")))
+    state = failover(cluster_state, "n1", LED)
     assert state.moved == {"main": Leader("n2", 2), "other": Leader("n3", 5)}
     assert state.lacks is None
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from raftfleet.cluster import access_to
-from raftfleet.systems.questions import MARK, ProgramQuestion
+from raftfleet.systems.queries import MARK, ProgramQuery
 from raftfleet.testing.system import toy_node
 from raftfleet.transport import SshOptions, make_transport
 from tests.cluster.bench import TIMEOUT
@@ -122,7 +122,7 @@ def test_programs_of_a_node_run_in_its_container_and_end_with_us(containers: Fle
     access = access_to(node, [], make_transport("n1", options))
     text = 'echo "$ETCD_NAME" "$(id -un)"'
     for user, name in (("", "root"), ("nobody", "nobody")):
-        question = ProgramQuestion(("/bin/sh",), text, f"echo {MARK}", user)
+        question = ProgramQuery(("/bin/sh",), text, f"echo {MARK}", user)
         assert access.ask(question, timeout=TIMEOUT).text == f"n1 {name}\n"
     shells = "podman top etcd comm | grep -cx sh"
     assert on(containers, "n1", shells).endswith("2")

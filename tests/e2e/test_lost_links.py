@@ -17,7 +17,7 @@ import pytest
 from raftfleet.cluster import access_to
 from raftfleet.sandbox import state
 from raftfleet.systems.protocol import AccessError
-from raftfleet.systems.questions import MARK, ProgramQuestion
+from raftfleet.systems.queries import MARK, ProgramQuery
 from raftfleet.testing.system import toy_node
 from raftfleet.transport import make_transport
 from tests.accuracy.kernel import pid_of
@@ -72,7 +72,7 @@ def test_what_asks_a_node_on_its_host_is_gone_when_we_are_cut_off(fleet: Fleet) 
     host = made.host("n1")
     transport = make_transport("n1", options(made)["n1"])
     node = access_to(toy_node("n1", 1, PurePosixPath("/"), 1), [], transport)
-    question = ProgramQuestion(("/bin/sh",), "echo $$ $PPID", f"echo {MARK}")
+    question = ProgramQuery(("/bin/sh",), "echo $$ $PPID", f"echo {MARK}")
     pids = node.ask(question, timeout=TIMEOUT).text.split()
     there = [Path(f"/proc/{pid_of(host, int(pid))}") for pid in pids]
     node.latest([question], timeout=TIMEOUT)

@@ -37,7 +37,7 @@ from raftfleet.playbook.module import ModuleContext, Status
 from raftfleet.systems import Node
 from raftfleet.testing.journal import Story
 from tests.cluster.test_host_faults import Hosts
-from tests.drill.test_run import Scene
+from tests.drills.test_run import Scene
 from tests.faults.test_clock_jump import Dated
 from tests.faults.test_partition import Links
 
@@ -93,7 +93,7 @@ class Idle(Scene):
 
     def give_up(self, reason: str) -> bool:
         self.given_up = reason
-        return self.recorder.picture.drill is not None
+        return self.recorder.cluster_state.drill is not None
 
 
 def toy(number: int) -> Node:

@@ -77,12 +77,12 @@ def test_a_playbook_dir_given_at_once_is_the_same_as_one_given_later(tmp_path: P
     (tmp_path / "hosts.yml").write_text("a: {hosts: {n: }}")
     (tmp_path / "book/group_vars").mkdir(parents=True)
     (tmp_path / "book/group_vars/a.yml").write_text("v: book")
-    at_once = load_inventory([tmp_path / "hosts.yml"], playbook_dir=tmp_path / "book")
+    concurrently = load_inventory([tmp_path / "hosts.yml"], playbook_dir=tmp_path / "book")
     later = load_inventory([tmp_path / "hosts.yml"])
     assert "v" not in later.hosts["n"].variables
     assert later.beside(tmp_path / "book").hosts["n"].variables == {"v": "book"}
-    assert at_once.hosts["n"].variables == {"v": "book"}
-    assert "v" not in at_once.beside(tmp_path).hosts["n"].variables
+    assert concurrently.hosts["n"].variables == {"v": "book"}
+    assert "v" not in concurrently.beside(tmp_path).hosts["n"].variables
 
 
 class TestHostsThatJoin:

@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-from raftfleet.journal import Picture, disagreement
+from raftfleet.journal import ClusterState, disagreement
 from raftfleet.journal.agreement import behind, describe_views, minority, standing_still
-from raftfleet.journal.picture import SETTLES
+from raftfleet.journal.cluster_state import SETTLES
 from raftfleet.journal.values import Role
 from raftfleet.testing.journal import POLL, Story
 
 
-def picture(cluster: Story) -> Picture:
-    return cluster.recorder.picture
+def cluster_state(cluster: Story) -> ClusterState:
+    return cluster.recorder.cluster_state
 
 
 def said(cluster: Story) -> str:
-    return disagreement(picture(cluster)) or ""
+    return disagreement(cluster_state(cluster)) or ""
 
 
 def two_groups() -> Story:
@@ -57,10 +57,10 @@ def test_a_former_leader_that_waits_for_a_copy_has_not_caught_up() -> None:
         cluster.say(node, last_log=20, last_applied=20, history="new")
     cluster.say("n3", last_log=90, last_applied=90, history="old")
     assert said(cluster) == "data: n3 still without a copy of what n1 has"
-    assert behind(picture(cluster), {"data": 20}, cluster.nodes).keys() == {"n3"}
+    assert behind(cluster_state(cluster), {"data": 20}, cluster.nodes).keys() == {"n3"}
     cluster.say("n3", last_log=20, last_applied=20, history="new")
     assert said(cluster) == ""
-    assert behind(picture(cluster), {"data": 20}, cluster.nodes) == {}
+    assert behind(cluster_state(cluster), {"data": 20}, cluster.nodes) == {}
 
 
 def test_a_former_leader_s_position_is_none_that_others_must_reach() -> None:
@@ -135,7 +135,7 @@ def test_a_follower_that_a_node_would_not_let_take_over_is_named() -> None:
     assert said(cluster.say("n2", sees=("n2", "n3"))) == ""
     cluster.say("n1", sees=()).say("n2", sees=("n2",))
     assert said(cluster) == "data: n1 does not see n2 and n3; data: n2 does not see n3"
-    assert disagreement(picture(cluster.say("n1", sees=("n2",))), nodes=["n1", "n2"]) is None
+    assert disagreement(cluster_state(cluster.say("n1", sees=("n2",))), nodes=["n1", "n2"]) is None
 
 
 def test_without_a_majority_nobody_deviates() -> None:
@@ -147,19 +147,19 @@ def test_without_a_majority_nobody_deviates() -> None:
 
 def test_a_node_behind_in_two_groups_is_told_of_both() -> None:
     cluster = two_groups().say("n3", role=Role.FOLLOWER, last_applied=1)
-    lacks = behind(picture(cluster), {"data": 5, "meta": 9}, ["n3"])
+    lacks = behind(cluster_state(cluster), {"data": 5, "meta": 9}, ["n3"])
     assert lacks == {"n3": "data at 1 of 5, meta at 1 of 9"}
 
 
 def test_a_node_that_lags_and_moves_no_more_stands_still() -> None:
     cluster = grown(two_groups(), 40, "n1", "n2")
-    before = picture(cluster)
-    assert standing_still(before, picture(cluster), cluster.nodes) == (), "it may still come"
+    before = cluster_state(cluster)
+    assert standing_still(before, cluster_state(cluster), cluster.nodes) == (), "it may still come"
     cluster.let(SETTLES + 1)
-    assert standing_still(before, picture(cluster), cluster.nodes) == ("n3",)
+    assert standing_still(before, cluster_state(cluster), cluster.nodes) == ("n3",)
     grown(cluster, 20, "n3")
-    assert standing_still(before, picture(cluster), cluster.nodes) == (), "it is on its way"
+    assert standing_still(before, cluster_state(cluster), cluster.nodes) == (), "it is on its way"
     grown(cluster, 40, "n3").let(SETTLES + 1)
-    assert standing_still(picture(cluster), picture(cluster), cluster.nodes) == (), (
+    assert standing_still(cluster_state(cluster), cluster_state(cluster), cluster.nodes) == (), (
         "it has caught up"
     )

@@ -15,8 +15,8 @@ if TYPE_CHECKING:
 
 def seen(name: str, cluster: Story) -> Callable[[], set[str]]:
     """Return a function that tells of which nodes a condition holds, looked at from now on."""
-    condition = Condition(name, cluster.recorder.picture)
-    return lambda: set(condition.holds_of(cluster.recorder.picture))
+    condition = Condition(name, cluster.recorder.cluster_state)
+    return lambda: set(condition.holds_of(cluster.recorder.cluster_state))
 
 
 def test_a_node_is_newly_elected_if_it_did_not_lead_in_this_term_before() -> None:
@@ -66,9 +66,9 @@ def test_what_was_over_before_anybody_looked_has_come_all_the_same() -> None:
             cluster.record(NodeActivity(node="n3", activity=name, begins=begins, at=at))
 
     takes()
-    condition = Condition(name, cluster.recorder.picture)
-    assert condition.came_to(cluster.recorder.picture) == {}, "that was before"
+    condition = Condition(name, cluster.recorder.cluster_state)
+    assert condition.came_to(cluster.recorder.cluster_state) == {}, "that was before"
     at = Interval(cluster.now + 1, cluster.now + 1)
     takes()
-    assert condition.holds_of(cluster.recorder.picture) == {}
-    assert condition.came_to(cluster.recorder.picture) == {"n3": at}
+    assert condition.holds_of(cluster.recorder.cluster_state) == {}
+    assert condition.came_to(cluster.recorder.cluster_state) == {"n3": at}

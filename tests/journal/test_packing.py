@@ -9,7 +9,7 @@ import pytest
 
 from raftfleet.errors import JournalError
 from raftfleet.journal import read_journal
-from raftfleet.journal.packing import pack
+from raftfleet.journal.compression import pack
 from raftfleet.journal.reader import JOURNAL
 
 RUN = Path(__file__).parents[1] / "compatibility/run"

@@ -167,6 +167,6 @@ def test_the_folded_picture_is_that_of_the_last_poll_once_flushed() -> None:
     for index in range(11, 100):
         polls.poll(last_log=index + 1, last_applied=index)
     polls.recorder.flush()
-    status = polls.recorder.picture.status("n1", "data")
+    status = polls.recorder.cluster_state.status("n1", "data")
     assert status is not None
     assert (status.last_log, status.last_applied) == (100, 99)

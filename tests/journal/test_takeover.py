@@ -7,23 +7,23 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.journal import Picture, in_the_way, no_failover, no_successor
+from raftfleet.journal import ClusterState, in_the_way, no_failover, no_successor
 from raftfleet.journal.values import Chooser, Votes
 from raftfleet.testing.journal import Story
 
 STORE = Votes(Chooser.STORE, replicas=0, max_lag=100)
 
 
-def told(votes: Votes = STORE, **said: dict[str, Any]) -> Picture:
+def told(votes: Votes = STORE, **said: dict[str, Any]) -> ClusterState:
     """Return what nodes show that say this; n1 leads."""
     story = Story(("n1", "n2", "n3"))
-    described = story.recorder.picture.cluster
+    described = story.recorder.cluster_state.cluster
     assert described
     story.record(replace(described, votes=votes))
     story.running()
     for node, changes in said.items():
         story.say(node, **changes)
-    return story.recorder.picture
+    return story.recorder.cluster_state
 
 
 def test_a_paused_cluster_would_not_fail_over() -> None:
@@ -77,9 +77,9 @@ def test_where_nodes_vote_too_few_are_the_matter_of_the_quorum_guard() -> None:
 def test_who_is_missing_for_an_election_is_said() -> None:
     story = Story(("n1", "n2", "n3"))
     story.running()
-    assert list(in_the_way(story.recorder.picture)) == []
+    assert list(in_the_way(story.recorder.cluster_state)) == []
     story.stop("n1")
     story.stop("n2")
-    assert list(in_the_way(story.recorder.picture)) == [
+    assert list(in_the_way(story.recorder.cluster_state)) == [
         "nobody leads data: it takes 2 of n1, n2, n3, so start n1 or n2"
     ]

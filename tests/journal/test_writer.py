@@ -19,7 +19,7 @@ from raftfleet.journal.values import GroupStatus, Role
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from raftfleet.journal import Picture
+    from raftfleet.journal import ClusterState
 
 LEADS = GroupStatus(term=1, role=Role.LEADER, leader="n1", last_applied=1, last_log=1)
 
@@ -80,7 +80,7 @@ def test_a_full_disk_does_not_keep_a_run_from_healing_and_is_named_at_its_end(
     recorder.record(ev.PlayEnded(play="a"))
     FullDisk(monkeypatch, left=20)
     recorder.record(ev.NodeStopIntent(node="n1", signal="INT", grace=1))
-    assert recorder.picture.stopped_by_us == ("n1",)
+    assert recorder.cluster_state.stopped_by_us == ("n1",)
     assert [event.seq for event in recorder.journal().events] == [1, 2]
     with pytest.raises(JournalError, match="lacks its end: No space left on device"):
         recorder.close()
@@ -245,13 +245,13 @@ def test_a_listener_that_hangs_holds_up_no_other_thread() -> None:
 # --- waits -----------------------------------------------------------------------------------
 
 
-def led(picture: Picture) -> str | None:
-    leader = picture.claimant("data")
+def led(cluster_state: ClusterState) -> str | None:
+    leader = cluster_state.claimant("data")
     return leader.node if leader else None
 
 
-def last_seen(picture: Picture) -> str:
-    return f"{len(picture.nodes)} nodes"
+def last_seen(cluster_state: ClusterState) -> str:
+    return f"{len(cluster_state.nodes)} nodes"
 
 
 def test_a_wait_that_is_met_returns_what_it_found() -> None:
@@ -303,9 +303,9 @@ def test_a_stop_ends_a_wait_within_a_tick_even_when_nobody_wakes_it() -> None:
     recorder = Recorder(None, clock)
     looks = 0
 
-    def never(picture: Picture) -> str | None:
+    def never(cluster_state: ClusterState) -> str | None:
         nonlocal looks
-        del picture
+        del cluster_state
         looks += 1
         if looks == 3:
             stop.set()
@@ -322,8 +322,8 @@ def test_what_met_a_wait_is_in_the_journal_before_its_end() -> None:
     held = GroupStatus(term=1, role=Role.LEADER, leader="n1", last_applied=7, last_log=7)
     status_recorder.saw("n1", {"data": held}, 1000.0, 1000.02)
 
-    def reached(picture: Picture) -> bool | None:
-        status = picture.status("n1", "data")
+    def reached(cluster_state: ClusterState) -> bool | None:
+        status = cluster_state.status("n1", "data")
         return True if status and status.last_applied == 7 else None
 
     assert recorder.wait_for(reached, what="7", timeout=5, last_seen=last_seen)
@@ -355,5 +355,5 @@ def test_who_watches_without_end_keeps_only_the_newest_of_events_and_terms() -> 
         leads = GroupStatus(term=term, role=Role.LEADER, leader="n1")
         recorder.record(ev.StatusSeen(node="n1", since=0.5, groups={"g": leads}))
     assert [event.seq for event in recorder.journal().events] == [95, 96, 97, 98, 99]
-    assert 5 <= len(recorder.picture.claims["g"]) <= 10
-    assert max(recorder.picture.claims["g"]) == recorder.picture.terms["g"] == 99
+    assert 5 <= len(recorder.cluster_state.claims["g"]) <= 10
+    assert max(recorder.cluster_state.claims["g"]) == recorder.cluster_state.terms["g"] == 99

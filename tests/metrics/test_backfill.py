@@ -60,13 +60,13 @@ def test_a_block_shows_terms_and_leaders_at_every_second(tmp_path: Path) -> None
         broken = server.range('raftfleet_drill_phase{phase="broken"} == 1', seconds[0], seconds[-1])
     led: set[str] = set()
     for second in seconds:
-        picture = fold(event for event in journal.events if event.t <= second - offset)
+        cluster_state = fold(event for event in journal.events if event.t <= second - offset)
         for node in ("n1", "n2", "n3"):
             shown = terms[key(cluster="raft", group="data", node=node)].get(second, math.nan)
-            answers = node in picture.answering(second - offset)
-            status = picture.status(node, "data") if answers else None
+            answers = node in cluster_state.answering(second - offset)
+            status = cluster_state.status(node, "data") if answers else None
             assert shown == status.term if status else math.isnan(shown)
-        leader = picture.leader("data", second - offset)
+        leader = cluster_state.leader("data", second - offset)
         assert has[key(cluster="raft", group="data")][second] == (leader is not None)
         shown_to_lead = {
             dict(labels)["node"] for labels, series in leaders.items() if series.get(second) == 1

@@ -44,7 +44,7 @@ def watched() -> tuple[Story, Live]:
 
 def test_before_a_cluster_is_known_only_we_are() -> None:
     story = Story()
-    story.recorder._picture = replace(story.recorder.picture, cluster=None)
+    story.recorder._picture = replace(story.recorder.cluster_state, cluster=None)
     figures = Live(story.recorder, story.clock).figures()
     assert figures.values.keys() == {"raftfleet_build"}
 
@@ -100,7 +100,7 @@ def test_an_observer_that_stopped_covers_nothing() -> None:
 def test_a_node_that_was_removed_is_gone_at_once() -> None:
     story, live = watched()
     story.running().let(1)
-    described = story.recorder.picture.cluster
+    described = story.recorder.cluster_state.cluster
     assert described is not None
     story.record(replace(described, seq=0, t=0.0, wall=0.0, nodes=described.nodes[:2]))
     figures = live.figures()
@@ -226,7 +226,7 @@ def test_scrapes_leave_nothing_behind(listener: MetricsServer) -> None:
 
 def test_fifty_nodes_make_a_bounded_number_of_series() -> None:
     story, live = watched()
-    described = story.recorder.picture.cluster
+    described = story.recorder.cluster_state.cluster
     assert described is not None
     names = [f"n{number}" for number in range(1, 51)]
     nodes = tuple(NodeIdentity(name, name[1:], "127.0.0.1", name) for name in names)

@@ -67,9 +67,9 @@ def test_a_run_that_does_not_fit_is_written_like_one_that_does(
 ) -> None:
     journal = failed_over()
     judgement = judge(journal)
-    at_once = write_openmetrics(judgement, journal, tmp_path / "at-once.om").read_bytes()
+    concurrently = write_openmetrics(judgement, journal, tmp_path / "at-once.om").read_bytes()
     monkeypatch.setattr(backfill, "Spool", lambda folder: Spool(folder, 5))
-    assert write_openmetrics(judgement, journal, tmp_path / "bits.om").read_bytes() == at_once
+    assert write_openmetrics(judgement, journal, tmp_path / "bits.om").read_bytes() == concurrently
     assert {path.name for path in tmp_path.iterdir()} == {"at-once.om", "bits.om"}
 
 

@@ -15,12 +15,12 @@ from raftfleet import sandbox
 from raftfleet.checks import judge
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal import Journal, read_journal
-from raftfleet.report.at_a_glance import at_a_glance
+from raftfleet.report.verdict_summary import summarize_verdict
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.report.at_a_glance import DrillAnswers
+    from raftfleet.report.verdict_summary import DrillAnswers
 
     from .expectations import Expected
 
@@ -67,7 +67,7 @@ class Drilled(NamedTuple):
 
 def judged(journal: Journal) -> DrillAnswers:
     """Judge the run of one drill."""
-    return at_a_glance(judge(journal), journal).whole
+    return summarize_verdict(judge(journal), journal).whole
 
 
 class Cluster:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from raftfleet.checks import Finding
-    from raftfleet.report.at_a_glance import DrillAnswers
+    from raftfleet.report.verdict_summary import DrillAnswers
 
 __all__ = ["FILE", "Expected", "chosen", "read_expected"]
 

@@ -9,7 +9,7 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from raftfleet.report.answers_in_words import row_in_words
+from raftfleet.report.verdict_lines import row_in_words
 
 from .recorded import recorded_answers, recorded_drills
 

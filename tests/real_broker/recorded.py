@@ -24,7 +24,7 @@ from .cluster import judged
 from .expectations import Expected, read_expected
 
 if TYPE_CHECKING:
-    from raftfleet.report.at_a_glance import DrillAnswers
+    from raftfleet.report.verdict_summary import DrillAnswers
 
 __all__ = ["FINDINGS", "found", "record", "recorded_answers", "recorded_drills", "write_findings"]
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.report.answers_in_words import row_in_words
 from raftfleet.report.text import aligned, one_line, shortened
+from raftfleet.report.verdict_lines import row_in_words
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

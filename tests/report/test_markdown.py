@@ -8,12 +8,12 @@ from msgspec.structs import replace
 
 from raftfleet.checks import Finding, Severity, judge
 from raftfleet.journal import read_journal
-from raftfleet.report.answers_in_words import answers_in_words
-from raftfleet.report.at_a_glance import at_a_glance
 from raftfleet.report.markdown import markdown
+from raftfleet.report.verdict_lines import answers_in_words
+from raftfleet.report.verdict_summary import summarize_verdict
 
 JOURNAL = read_journal(Path(__file__).parents[1] / "compatibility/run")
-GLANCE = at_a_glance(judge(JOURNAL), JOURNAL)
+GLANCE = summarize_verdict(judge(JOURNAL), JOURNAL)
 
 
 def test_it_has_the_answers_of_the_terminal() -> None:

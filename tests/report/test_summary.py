@@ -150,7 +150,7 @@ def test_the_picture_shows_every_nodes_own_view(
     cluster = Story().running()
     if not agree:
         cluster.stop("n1").let(1).say("n2", role=Role.CANDIDATE, leader=None, term=2)
-    show_picture(cluster.recorder.picture, terminal)
+    show_picture(cluster.recorder.cluster_state, terminal)
     rows = [line.split() for line in paper.getvalue().splitlines()]
     assert rows[0] == [
         "node",

@@ -10,7 +10,7 @@ import pytest
 
 from raftfleet.clock import SystemClock
 from raftfleet.errors import AuthenticationError, LockLostError, UnreachableError
-from raftfleet.journal import Recorder, Standing
+from raftfleet.journal import ProcessState, Recorder
 from raftfleet.journal.events import StatusMissed
 from raftfleet.serve.self_metrics import SelfMetrics
 from raftfleet.serve.watch import KEPT, Watch
@@ -105,10 +105,10 @@ def test_a_whole_cluster_is_steady_and_watched(watch: Watch) -> None:
 
 
 def test_a_node_that_dies_and_comes_back(watch: Watch, trio: Cluster, lines: io.StringIO) -> None:
-    running = watch.picture.node("n3").incarnation
+    running = watch.cluster_state.node("n3").incarnation
     assert running is not None
     os.kill(running.pid, signal.SIGKILL)
-    until(lambda: watch.picture.standing("n3") is Standing.DOWN, "the end of it")
+    until(lambda: watch.cluster_state.process_state("n3") is ProcessState.DOWN, "the end of it")
     assert own_of(watch).figures().value("raftfleet_cluster_steady", "bench") == 0
     assert watch.live.figures().value("raftfleet_raft_term", "bench", "main", "n3") is None
     assert "n3" in str(watch.unsteady())
@@ -172,7 +172,7 @@ def test_the_lock_of_another_controller_is_seen(watch: Watch, bench: Bench, trio
 def test_a_watch_cannot_change_anything(watch: Watch) -> None:
     with pytest.raises(LockLostError):
         watch.cluster.stop("n1", "KILL", 1)
-    assert watch.picture.standing("n1") is Standing.ALIVE
+    assert watch.cluster_state.process_state("n1") is ProcessState.ALIVE
 
 
 def test_its_journal_keeps_only_the_newest(watch: Watch) -> None:
@@ -183,9 +183,9 @@ def test_its_journal_keeps_only_the_newest(watch: Watch) -> None:
 
 def test_hosts_are_not_checked_while_a_drill_runs(watch: Watch, gates: dict[str, Gate]) -> None:
     watch.paused.set()
-    ticks = watch.recorder.picture.t
-    until(lambda: watch.recorder.picture.t > ticks + 1, "a tick, after what was under way")
+    ticks = watch.recorder.cluster_state.t
+    until(lambda: watch.recorder.cluster_state.t > ticks + 1, "a tick, after what was under way")
     knocks = gates["n1"].knocks
-    ticks = watch.recorder.picture.t
-    until(lambda: watch.recorder.picture.t > ticks + 1, "another tick")
+    ticks = watch.recorder.cluster_state.t
+    until(lambda: watch.recorder.cluster_state.t > ticks + 1, "another tick")
     assert gates["n1"].knocks == knocks

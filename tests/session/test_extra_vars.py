@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from raftfleet.discovery.attach import _from_anywhere
 from raftfleet.errors import UsageError
-from raftfleet.session.attach import _from_anywhere
 from raftfleet.session.extra_vars import extra_variables
 
 if TYPE_CHECKING:

@@ -286,7 +286,7 @@ def assert_ended_since(before: set[threading.Thread], timeout: float = 5) -> Non
     assert not [thread for thread in begun if thread.is_alive()]
 
 
-def at_once(count: int, work: object) -> list[object]:
+def concurrently(count: int, work: object) -> list[object]:
     """Call something from several threads that start together."""
     results: list[object] = [None] * count
     barrier = threading.Barrier(count)

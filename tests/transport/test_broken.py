@@ -16,7 +16,7 @@ import pytest
 from raftfleet.errors import TaskError, UnreachableError
 from raftfleet.transport import Command, Exited, Lost, TimedOut
 from raftfleet.transport.resumable_command import Records
-from tests.transport.lab import at_once
+from tests.transport.lab import concurrently
 from tests.transport.proxy import Proxy
 
 if TYPE_CHECKING:
@@ -263,7 +263,7 @@ def test_several_threads_have_records_of_their_own(ssh: MakeTransport) -> None:
         command = Command(f"sleep 0.1; echo {number}; cat", resumable=True)
         return transport.run(command, timeout=TIMEOUT, stdin=b"%d" % number).out
 
-    assert at_once(12, work) == [f"{number}\n{number}" for number in range(12)]
+    assert concurrently(12, work) == [f"{number}\n{number}" for number in range(12)]
 
 
 # Files
@@ -307,7 +307,7 @@ def test_two_names_of_one_machine_whose_connections_break_do_not_mix_their_parts
             router.reset()
 
     router.watch = cut
-    results = at_once(
+    results = concurrently(
         3, lambda number: transports[number].put(data, target, mode=0o600, timeout=TIMEOUT).size
     )
     assert results == [8_000_000] * 3

@@ -21,7 +21,7 @@ from raftfleet.errors import (
 from raftfleet.transport import Command
 from raftfleet.transport.connect import connect
 from raftfleet.transport.ssh import SshTransport
-from tests.transport.lab import at_once
+from tests.transport.lab import concurrently
 from tests.transport.sshd import Sshd, free_port, new_key
 
 if TYPE_CHECKING:
@@ -49,7 +49,7 @@ def test_hosts_that_meet_for_the_first_time_at_once_write_one_line(
     sshd: Sshd, ssh: MakeTransport
 ) -> None:
     transports = [ssh(f"h{number}") for number in range(12)]
-    results = at_once(12, lambda number: transports[number].connect(timeout=60))
+    results = concurrently(12, lambda number: transports[number].connect(timeout=60))
     assert results == [None] * 12
     assert len(sshd.known_hosts.read_text().splitlines()) == 1
 
@@ -292,7 +292,7 @@ def test_the_connect_timeout_of_the_options_bounds_every_call(ssh: MakeTransport
 def test_more_connect_at_once_than_sshd_takes(sshd: Sshd, ssh: MakeTransport) -> None:
     # sshd drops some of more than ten that have not logged in (MaxStartups 10:30:100).
     transports = [ssh(f"h{number}") for number in range(40)]
-    results = at_once(40, lambda number: transports[number].run(TRUE, timeout=120).ok)
+    results = concurrently(40, lambda number: transports[number].run(TRUE, timeout=120).ok)
     assert results == [True] * 40
     assert sshd.known_hosts.exists()
 
@@ -315,7 +315,7 @@ def test_no_more_than_eight_knock_at_one_door_at_once(ssh: MakeTransport) -> Non
         early: list[int] = []
         look = threading.Timer(1.0, lambda: early.append(len(knocking)))
         look.start()
-        results = at_once(20, lambda number: transports[number].connect(timeout=3.0))
+        results = concurrently(20, lambda number: transports[number].connect(timeout=3.0))
         look.join()
         done.set()
         waiting.join(TIMEOUT)

@@ -20,7 +20,7 @@ from raftfleet.errors import SandboxError, TaskError, UnreachableError
 from raftfleet.sandbox.tools import require_machine
 from raftfleet.transport import Command, Exited, SshOptions, TimedOut, make_transport
 from raftfleet.transport.probe import concerns, probe
-from tests.transport.lab import at_once
+from tests.transport.lab import concurrently
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -369,7 +369,7 @@ def test_one_session_at_a_time_is_enough(odd: Odd, strange_sshd: int) -> None:
     assert not probe(odd.transport("root"), become=None).one_session
     # Others wait for their turn.
     command = Command("sleep 0.2; echo two")
-    assert at_once(4, lambda _: transport.run(command, timeout=TIMEOUT).out) == ["two\n"] * 4
+    assert concurrently(4, lambda _: transport.run(command, timeout=TIMEOUT).out) == ["two\n"] * 4
     assert transport.run(Command("echo x; exit 5", resumable=True), timeout=TIMEOUT).out == "x\n"
 
 

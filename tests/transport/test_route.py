@@ -13,7 +13,7 @@ import pytest
 
 from raftfleet.errors import AuthenticationError, HostKeyError, UnreachableError, UsageError
 from raftfleet.transport import Command, make_transport, options_from_variables, route
-from tests.transport.lab import assert_ended_since, at_once
+from tests.transport.lab import assert_ended_since, concurrently
 from tests.transport.sshd import Sshd, free_port, missing, new_key, processes
 
 if TYPE_CHECKING:
@@ -133,7 +133,9 @@ def test_hosts_share_the_connection_to_their_jump(
     servers: tuple[Sshd, Sshd, Sshd], reach: Reach
 ) -> None:
     transports = [reach(f"h{number}", "-J b1", ansible_host="target") for number in range(12)]
-    assert at_once(12, lambda number: transports[number].run(TRUE, timeout=60).ok) == [True] * 12
+    assert (
+        concurrently(12, lambda number: transports[number].run(TRUE, timeout=60).ok) == [True] * 12
+    )
     assert logins(servers[1]) == 1
     assert logins(servers[0]) == 12
     for transport in transports[1:]:
@@ -171,7 +173,7 @@ def test_those_who_wait_for_a_jump_that_fails_all_hear_of_it(reach: Reach, confi
         config.write_text(f"Host b1\n  HostName 127.0.0.1\n  Port {mute.getsockname()[1]}\n")
         transports = [reach(f"h{number}", "-J b1 -p 9") for number in range(10)]
         began = time.monotonic()
-        results = at_once(10, lambda number: transports[number].connect(timeout=1.5))
+        results = concurrently(10, lambda number: transports[number].connect(timeout=1.5))
         assert time.monotonic() - began < 10
     for number, result in enumerate(results):
         assert isinstance(result, UnreachableError)

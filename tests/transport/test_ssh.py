@@ -21,7 +21,7 @@ from raftfleet.errors import (
 from raftfleet.transport import Command, Exited, Signalled, TimedOut
 from raftfleet.transport.ssh import SshTransport
 from raftfleet.transport.ssh_connection import SshConnection
-from tests.transport.lab import assert_ended_since, at_once
+from tests.transport.lab import assert_ended_since, concurrently
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -52,7 +52,7 @@ def test_one_connection_serves_more_threads_than_it_has_sessions(ssh: MakeTransp
     def work(number: int) -> bytes:
         return transport.run(Command(f"sleep 0.1; echo {number}"), timeout=60).stdout
 
-    assert at_once(24, work) == [f"{number}\n".encode() for number in range(24)]
+    assert concurrently(24, work) == [f"{number}\n".encode() for number in range(24)]
 
 
 def test_several_threads_send_and_fetch_at_once(ssh: MakeTransport, folder: Path) -> None:
@@ -65,7 +65,7 @@ def test_several_threads_send_and_fetch_at_once(ssh: MakeTransport, folder: Path
         transport.get(target, folder / f"back{number}", timeout=60)
         return (folder / f"back{number}").read_bytes() == data
 
-    assert at_once(12, work) == [True] * 12
+    assert concurrently(12, work) == [True] * 12
 
 
 def busy(transport: SshTransport, folder: Path, seconds: float) -> list[object]:
@@ -90,7 +90,7 @@ def busy(transport: SshTransport, folder: Path, seconds: float) -> list[object]:
                     return outcome
         return None
 
-    return [result for result in at_once(5, work) if result is not None]
+    return [result for result in concurrently(5, work) if result is not None]
 
 
 def test_short_commands_beside_long_transfers_keep_the_connection(
@@ -137,7 +137,7 @@ def test_two_names_of_one_machine_can_send_the_same_file_at_once(
     data = os.urandom(5_000_000)
     transports = [ssh(f"h{number}") for number in range(4)]
     target = PurePosixPath(folder / "file")
-    results = at_once(
+    results = concurrently(
         4, lambda number: transports[number].put(data, target, mode=0o600, timeout=60).size
     )
     assert results == [5_000_000] * 4

@@ -21,7 +21,7 @@ from raftfleet.transport import (
     resolve,
     ssh_config,
 )
-from tests.transport.lab import at_once
+from tests.transport.lab import concurrently
 from tests.transport.sshd import new_key
 
 if TYPE_CHECKING:
@@ -215,7 +215,7 @@ def test_what_does_not_matter_is_ignored(config: Path) -> None:
 
 def test_a_question_is_asked_once_however_many_want_to_know(config: Path, tmp_path: Path) -> None:
     config.write_text(f'Match exec "echo asked >> {tmp_path}/asked"\n  Port 7\n')
-    assert at_once(8, lambda _: resolved(config).port) == [7] * 8
+    assert concurrently(8, lambda _: resolved(config).port) == [7] * 8
     assert (tmp_path / "asked").read_text() == "asked\n"
     assert resolved(config, ansible_user="else").port == 7
     assert (tmp_path / "asked").read_text() == "asked\nasked\n"

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import CertificateError, ForwardingError, UnreachableError
 from raftfleet.systems.protocol import AccessError, Answer, UnsentError
-from raftfleet.systems.questions import HttpQuestion
+from raftfleet.systems.queries import HttpQuery
 from raftfleet.transport.deadline_socket import left
 
 from .exchange import AnswerError, exchange, request
@@ -25,11 +25,11 @@ if TYPE_CHECKING:
 
     from raftfleet.journal.values import Port
     from raftfleet.systems.protocol import Node
-    from raftfleet.systems.questions import Question, Said
+    from raftfleet.systems.queries import Query, Response
     from raftfleet.transport.protocol import Tunnel
 
     from .exchange import Exchanged
-    from .host_questions import HostQuestions
+    from .host_queries import HostQueries
     from .routes import Route
 
 __all__ = ["NodeAccess"]
@@ -46,7 +46,7 @@ class NodeAccess:
         node: Node,
         ports: Mapping[str, Port],
         route: Route | None = None,
-        questions: HostQuestions | None = None,
+        questions: HostQueries | None = None,
         on_host: Collection[str] = (),
     ) -> None:
         self.node = node
@@ -80,7 +80,7 @@ class NodeAccess:
         """
         if port in self._ports_on_host:
             given = tuple((headers or {}).items())
-            question = HttpQuestion(self._ports[port].number, path, method, body.decode(), given)
+            question = HttpQuery(self._ports[port].number, path, method, body.decode(), given)
             said = self._on_host.ask(question, timeout=timeout)
             return Answer(said.status, {}, said.text.encode())
         until = time.monotonic() + timeout
@@ -105,11 +105,11 @@ class NodeAccess:
         self._keep(port, connection)
         return answer
 
-    def ask(self, question: Question, *, timeout: float) -> Said:
+    def ask(self, question: Query, *, timeout: float) -> Response:
         """Ask once on the node's host, now."""
         return self._on_host.ask(question, timeout=timeout)
 
-    def latest(self, questions: Sequence[Question], *, timeout: float) -> Sequence[Said]:
+    def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
         """Return the next answers to what the node's host goes on asking."""
         return self._on_host.latest(questions, timeout=timeout)
 
@@ -119,7 +119,7 @@ class NodeAccess:
             self._questions.renew()
 
     @property
-    def _on_host(self) -> HostQuestions:
+    def _on_host(self) -> HostQueries:
         if self._questions is None:
             raise UnsentError(f"nobody asks on the host of {self.node.name}")
         return self._questions

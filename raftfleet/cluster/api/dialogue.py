@@ -21,7 +21,7 @@ from raftfleet.cluster.host_clocks import combined
 from raftfleet.cluster.host_shell import host_script, plain
 from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
 from raftfleet.systems.protocol import AccessError, UnsentError
-from raftfleet.systems.questions import Said
+from raftfleet.systems.queries import Response
 from raftfleet.transport.old_python import for_old_python
 from raftfleet.transport.protocol import Command, Exited, TimedOut
 
@@ -90,10 +90,10 @@ class Watch:
 
     def __init__(self) -> None:
         self._answers: Sequence[_Message] = ()
-        self._rounds: queue.SimpleQueue[Sequence[Said] | str] = queue.SimpleQueue()
+        self._rounds: queue.SimpleQueue[Sequence[Response] | str] = queue.SimpleQueue()
         self.over = False
 
-    def next(self, timeout: float) -> Sequence[Said]:
+    def next(self, timeout: float) -> Sequence[Response]:
         """Wait for a round that was not returned yet; raise `AccessError` if it had no answer."""
         try:
             found = self._rounds.get(timeout=timeout)
@@ -115,7 +115,7 @@ class Watch:
         """Add a round: the answers known, given at these times."""
         self._put(
             [
-                Said(
+                Response(
                     one.get("text", ""),
                     one.get("status", 0),
                     *clock.ours(at["began"], at["ended"], received),
@@ -125,7 +125,7 @@ class Watch:
             ]
         )
 
-    def _put(self, found: Sequence[Said] | str) -> None:
+    def _put(self, found: Sequence[Response] | str) -> None:
         if self._rounds.qsize() >= _UNTAKEN:
             with suppress(queue.Empty):
                 self._rounds.get_nowait()
@@ -167,7 +167,7 @@ class Dialogue:
         """Whether the process is gone; another dialogue may have more luck."""
         return bool(self._end)
 
-    def ask(self, question: Mapping[str, object], *, timeout: float) -> Said:
+    def ask(self, question: Mapping[str, object], *, timeout: float) -> Response:
         """Ask once, now.
 
         Raises `UnsentError` when the node got nothing of the question, else `AccessError`, and a
@@ -178,7 +178,7 @@ class Dialogue:
             raise (UnsentError if answer["unsent"] else AccessError)(answer["error"])
         self._learn(sent, answer, received)
         times = self._clock.ours(answer["began"], answer["ended"], received)
-        return Said(answer["text"], answer["status"], *times)
+        return Response(answer["text"], answer["status"], *times)
 
     def hear(
         self, question: Mapping[str, object], *, timeout: float

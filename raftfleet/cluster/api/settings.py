@@ -17,7 +17,7 @@ from raftfleet.record import Record
 from raftfleet.transport import UnreachableTransport
 
 from .connections import NodeAccess
-from .host_questions import HostQuestions
+from .host_queries import HostQueries
 from .routes import DirectRoute, HostRoute, Route, TlsRoute
 
 if TYPE_CHECKING:
@@ -142,7 +142,7 @@ def access_to(node: Node, ports: Sequence[Port], transport: Transport) -> NodeAc
     tls = _tls_on_host(node, settings) if ports_under_tls else {}
     secured = {named[name].number: tls for name in ports_under_tls}
     as_root = secured.keys() if settings.asks_on_host else ()
-    questions = HostQuestions(node, transport, route, ports, secured, as_root)
+    questions = HostQueries(node, transport, route, ports, secured, as_root)
     return NodeAccess(
         node, named, route, questions, ports_under_tls if settings.asks_on_host else ()
     )

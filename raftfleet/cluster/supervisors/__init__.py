@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 from raftfleet.errors import UsageError, nearest
 
-from .foreign_commands import ForeignCommands
-from .foreign_container import ForeignContainer
-from .foreign_pod import ForeignPod
-from .foreign_unit import ForeignUnit
+from .external_commands import ExternalCommands
+from .external_container import ExternalContainer
+from .external_pod import ExternalPod
+from .external_unit import ExternalUnit
 from .systemd import SystemdUnit
 from .waiter import Waiter
 
@@ -25,18 +25,18 @@ if TYPE_CHECKING:
 
     from raftfleet.systems.protocol import Node, System
 
-    from .foreign import Foreign
+    from .external import ExternalSupervisor
 
 __all__ = [
     "FOREIGN",
     "MANAGER",
     "SUPERVISORS",
-    "ForeignCommands",
-    "ForeignContainer",
-    "ForeignPod",
-    "ForeignUnit",
+    "ExternalCommands",
+    "ExternalContainer",
+    "ExternalPod",
+    "ExternalUnit",
     "Supervisor",
-    "foreign_supervisor",
+    "external_supervisor",
     "is_foreign",
     "manager_of",
     "supervisor_of",
@@ -74,8 +74,8 @@ class Supervisor(Protocol):
 SUPERVISORS: dict[str, type[Supervisor]] = {"none": Waiter, "systemd": SystemdUnit}
 """The supervisors by their name in `raft_service_manager`; none: raftfleet itself."""
 
-FOREIGN: dict[str, type[Foreign]] = {
-    one.variable: one for one in (ForeignUnit, ForeignContainer, ForeignPod, ForeignCommands)
+FOREIGN: dict[str, type[ExternalSupervisor]] = {
+    one.variable: one for one in (ExternalUnit, ExternalContainer, ExternalPod, ExternalCommands)
 }
 """The supervisors of nodes that others deployed, by the inventory variable that names theirs."""
 
@@ -85,7 +85,9 @@ def is_foreign(variables: Mapping[str, object]) -> bool:
     return any(variables.get(name) for name in FOREIGN)
 
 
-def foreign_supervisor(system: System, node: Node, cluster: str, root: str = "") -> Foreign | None:
+def external_supervisor(
+    system: System, node: Node, cluster: str, root: str = ""
+) -> ExternalSupervisor | None:
     """Return what runs a node that others deployed; None for one of ours.
 
     Raises `UsageError` when the inventory names several.
@@ -101,7 +103,7 @@ def foreign_supervisor(system: System, node: Node, cluster: str, root: str = "")
 
 def supervisor_of(system: System, node: Node, cluster: str, root: str = "") -> Supervisor:
     """Return the supervisor of a node; raise `UsageError` for an unknown one."""
-    if foreign := foreign_supervisor(system, node, cluster, root):
+    if foreign := external_supervisor(system, node, cluster, root):
         return foreign
     return SUPERVISORS[manager_of(node)](system, node, cluster, root)
 

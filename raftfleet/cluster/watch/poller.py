@@ -9,7 +9,7 @@ import msgspec
 
 from raftfleet.cluster.api.connections import NodeAccess
 from raftfleet.errors import AuthenticationError, RaftfleetError
-from raftfleet.journal.picture import Standing
+from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.systems.protocol import AccessError, SeenStatus
 
 if TYPE_CHECKING:
@@ -119,7 +119,7 @@ class Poller:
         self._pace = 0.0
         self._password_rejected = False
         self._told = False
-        self._process = recorder.picture.node(self.name).incarnation
+        self._process = recorder.cluster_state.node(self.name).incarnation
         self._renewed = 0.0
         self._settled = True
         self._said: Mapping[str, GroupStatus] = {}
@@ -137,10 +137,10 @@ class Poller:
     @property
     def suspicious(self) -> bool:
         """Whether the node's answers contradict what is known about its process."""
-        process = self._recorder.picture.node(self.name).process
+        process = self._recorder.cluster_state.node(self.name).process
         if self.missing:
-            return process is not Standing.DOWN
-        return process not in {Standing.ALIVE, Standing.STOPPING}
+            return process is not ProcessState.DOWN
+        return process not in {ProcessState.ALIVE, ProcessState.STOPPING}
 
     def begin(self) -> None:
         """Start a new schedule and new counts; keep the last status."""
@@ -171,7 +171,7 @@ class Poller:
 
         Some go on for ever without the connection that they had.
         """
-        process = self._recorder.picture.node(self.name).incarnation
+        process = self._recorder.cluster_state.node(self.name).incarnation
         changed = process is not None and self._process not in {None, process}
         self._process = process or self._process
         if changed or not (self._settled or now - self._renewed < _RENEW):
@@ -208,7 +208,7 @@ class Poller:
 
         For a new process it is not earlier than the end of the previous process.
         """
-        gone = self._recorder.picture.node(self.name).gone
+        gone = self._recorder.cluster_state.node(self.name).gone
         return (
             gone if gone is not None and self._last_request < gone <= began else self._last_request
         )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.cluster.supervisors import foreign_supervisor
+from raftfleet.cluster.supervisors import external_supervisor
 from raftfleet.errors import TaskError
 from raftfleet.modules.base import TaskModule
 from raftfleet.playbook.module import Result, Status
@@ -60,7 +60,7 @@ class RaftModule(TaskModule):
         """
         control = self.control_as(context)
         for node in control.nodes:
-            if others := foreign_supervisor(control.system, node, ""):
+            if others := external_supervisor(control.system, node, ""):
                 raise TaskError(
                     f"{self.name}: others deployed {node.name} ({others}), so raftfleet changes none of "
                     "its files",

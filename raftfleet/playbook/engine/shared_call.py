@@ -30,15 +30,15 @@ class _Call(Record, eq=False):
 
 
 class SharedCall:
-    """Collects the calls of one task's hosts; at most ``at_once`` of their threads run at a time.
+    """Collects the calls of one task's hosts; at most ``max_parallel`` of their threads run at a time.
 
     A call waits for every other host that may still call: one whose condition does not hold, or
     whose loop has ended, leaves. The last one to come or go lets them all begin.
     """
 
-    def __init__(self, hosts: int, at_once: int) -> None:
+    def __init__(self, hosts: int, max_parallel: int) -> None:
         self._expected = hosts
-        self._at_once = at_once
+        self._at_once = max_parallel
         self._present = 0
         self._waiting: list[_Call] = []
         self._work: list[threading.Thread] = []

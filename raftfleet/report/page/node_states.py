@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.checks.facts.absences import fault_spans
-from raftfleet.checks.facts.exits import plain_signal
-from raftfleet.checks.facts.processes import processes_of
-from raftfleet.checks.facts.rejoins import ready_at
+from raftfleet.analysis.absences import fault_spans
+from raftfleet.analysis.exits import plain_signal
+from raftfleet.analysis.processes import processes_of
+from raftfleet.analysis.rejoins import ready_at
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
 
@@ -16,8 +16,8 @@ from .marks import Mark, in_rows
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.checks.facts.absences import FaultSpan
-    from raftfleet.checks.facts.processes import NodeProcess
+    from raftfleet.analysis.absences import FaultSpan
+    from raftfleet.analysis.processes import NodeProcess
     from raftfleet.journal.reader import Journal
 
 __all__ = ["NodeStates"]

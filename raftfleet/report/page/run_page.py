@@ -9,8 +9,8 @@ from urllib.parse import quote
 
 from raftfleet.checks import Severity
 from raftfleet.journal import events as ev
-from raftfleet.report.answers_in_words import answers_in_words, headline, row_in_words
-from raftfleet.report.at_a_glance import at_a_glance
+from raftfleet.report.verdict_lines import answers_in_words, headline, row_in_words
+from raftfleet.report.verdict_summary import summarize_verdict
 
 from .failover_rows import failover_rows
 from .render import render
@@ -42,7 +42,7 @@ _LEGEND: Final = (
 
 def run_page(judgement: Judgement, journal: Journal) -> str:
     """Return the page of a run that was judged; a pure function of its journal."""
-    glance = at_a_glance(judgement, journal)
+    glance = summarize_verdict(judgement, journal)
     drawn = timeline(judgement, journal)
     rows = failover_rows(judgement)
     run = next(iter(journal.of(ev.RunStarted)), None)

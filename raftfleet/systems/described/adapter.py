@@ -12,7 +12,7 @@ from raftfleet.journal.values import MayLose, Votes
 from raftfleet.playbook.engine.secrets import HIDDEN, secret_values
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.systems.protocol import UNUSED_KEY, AccessError, Ack, SeenStatus, System
-from raftfleet.systems.questions import Said
+from raftfleet.systems.queries import Response
 from raftfleet.systems.setting_errors import setting_error
 
 from .conversation import Conversation, heard
@@ -199,7 +199,7 @@ class Described(System):
             return {}
         until, talk = time.monotonic() + timeout, self._talk_to(at)
 
-        def said(ask: Ask) -> Said:
+        def said(ask: Ask) -> Response:
             return at.ask(talk.question(ask), timeout=max(0.001, until - time.monotonic()))
 
         first, also = said(part.ask), {}
@@ -245,7 +245,7 @@ class Described(System):
             try:
                 said.append(at.ask(question, timeout=max(0.001, until - time.monotonic())))
             except AccessError as error:
-                said.append(Said("", 0, said[0].asked, time.monotonic(), str(error)))
+                said.append(Response("", 0, said[0].asked, time.monotonic(), str(error)))
         return {self.name: view.understand(said)}
 
     def latest_status(self, at: Access, *, timeout: float) -> SeenStatus | None:

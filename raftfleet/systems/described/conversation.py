@@ -12,17 +12,17 @@ from raftfleet.inventory.marked import MarkedStr
 from raftfleet.playbook.templating import Scope, TemplatingError
 from raftfleet.playbook.templating.values import is_text_template
 from raftfleet.systems.protocol import AccessError
-from raftfleet.systems.questions import MARK, HttpQuestion, ProgramQuestion, TcpQuestion
+from raftfleet.systems.queries import MARK, HttpQuery, ProgramQuery, TcpQuery
 
-from .answers import Heard
 from .quotes import QUOTES
+from .responses import Heard
 from .settings import hosts_in, ports_of, settings_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.systems.protocol import Access
-    from raftfleet.systems.questions import Question, Said
+    from raftfleet.systems.queries import Query, Response
 
     from .description import Ask, Description
 
@@ -126,7 +126,7 @@ class Conversation:
         self._variables = settings_of(description, at.node)
         self._ports = {port.name: port.number for port in ports_of(description, at.node)}
 
-    def question(self, ask: Ask, values: Values | None = None) -> Question:
+    def question(self, ask: Ask, values: Values | None = None) -> Query:
         """Return a question that holds these values, quoted."""
         values, way = values or {}, ask.way
         if way.kind == "http":
@@ -136,13 +136,13 @@ class Conversation:
         if way.kind == "tcp":
             hosts = hosts_in(way.hosts, self._variables)
             if not way.until:
-                return TcpQuestion(self._ports[way.port], text, hosts=hosts)
+                return TcpQuery(self._ports[way.port], text, hosts=hosts)
             login = self._filled(way.login)
             # Who goes on talking waits for the end of a line.
             text, login = (f"{one}\n" if one and one[-1] != "\n" else one for one in (text, login))
             greeting = way.greeting
-            return TcpQuestion(self._ports[way.port], text, way.until, login, hosts, greeting)
-        return ProgramQuestion(
+            return TcpQuery(self._ports[way.port], text, way.until, login, hosts, greeting)
+        return ProgramQuery(
             tuple(self._filled(word) for word in way.program),
             text,
             self._filled(way.mark, {"mark": MARK}),
@@ -150,7 +150,7 @@ class Conversation:
             self._filled(way.login),
         )
 
-    def _request(self, ask: Ask, values: Values) -> HttpQuestion:
+    def _request(self, ask: Ask, values: Values) -> HttpQuery:
         in_url = _written(values, QUOTES["url"])
         body = ask.body
         if isinstance(body, dict | list):
@@ -160,7 +160,7 @@ class Conversation:
         else:
             write = QUOTES[ask.way.quotes or "json"]
             text = self._filled(body or "", _written(values, write))
-        return HttpQuestion(
+        return HttpQuery(
             self._ports[ask.way.port],
             self._filled(ask.text, in_url),
             ask.method,
@@ -184,7 +184,7 @@ class Conversation:
     def understood(
         self,
         ask: Ask,
-        said: Said,
+        said: Response,
         more: Mapping[str, Any] | None = None,
     ) -> Expressions:
         """Return what expressions see of an answer; ``more`` are further variables."""
@@ -225,6 +225,6 @@ def _written(values: Values, write: Callable[[str], str]) -> Values:
     return {name: write(one) if isinstance(one, str) else one for name, one in values.items()}
 
 
-def heard(ask: Ask, said: Said) -> Heard:
+def heard(ask: Ask, said: Response) -> Heard:
     """Return an answer as variables."""
     return Heard(said, exact=ask.way.kind == "http")

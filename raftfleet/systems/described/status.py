@@ -12,7 +12,7 @@ from .conversation import heard
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from raftfleet.systems.questions import Question, Said
+    from raftfleet.systems.queries import Query, Response
 
     from .conversation import Conversation, Expressions
     from .description import Description
@@ -33,9 +33,9 @@ class StatusView:
         self._members = members
         self._latest = latest
         self._asks = (self._part.ask, *self._part.also.values())
-        self.questions: Sequence[Question] = tuple(talk.question(ask) for ask in self._asks)
+        self.questions: Sequence[Query] = tuple(talk.question(ask) for ask in self._asks)
 
-    def understand(self, said: Sequence[Said]) -> GroupStatus:
+    def understand(self, said: Sequence[Response]) -> GroupStatus:
         """Return what the answers to the questions mean; raise `AccessError` if they make no sense."""
         part, node = self._part, self._talk.at.node.identity
         if said[0].error:

@@ -13,7 +13,7 @@ from raftfleet.inventory import mark_of
 from raftfleet.journal.values import Role
 from raftfleet.record import Record
 from raftfleet.systems.protocol import AccessError, Ack, Refused
-from raftfleet.systems.questions import HttpQuestion
+from raftfleet.systems.queries import HttpQuery
 
 from .conversation import Conversation, SenselessAnswerError
 from .writes import UNPREPARED
@@ -191,7 +191,7 @@ def _sent(system: Described, at: Access, key: str) -> str:
     asked = Conversation(system.description, at).question(
         part.write.ask, {"key": key, "value": VALUE}
     )
-    sent = f"{asked.method} {asked.path}" if isinstance(asked, HttpQuestion) else asked.send
+    sent = f"{asked.method} {asked.path}" if isinstance(asked, HttpQuery) else asked.send
     return f"it was sent {sent!r}"
 
 

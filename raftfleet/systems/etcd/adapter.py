@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import (
         Access,
         Artifact,
-        Differs,
+        CasMismatch,
         ExitTimes,
         Node,
         StoreDigest,
@@ -167,7 +167,7 @@ class _Swaps:
 
     def swap(
         self, at: Access, key: str, expected: str | None, value: str, *, timeout: float
-    ) -> WriteOutcome | Differs:
+    ) -> WriteOutcome | CasMismatch:
         return swap(at, key, expected, value, timeout=timeout)
 
 

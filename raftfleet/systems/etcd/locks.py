@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from raftfleet.systems.protocol import Ack, Differs
+from raftfleet.systems.protocol import Ack, CasMismatch
 
 from .store import ask_for_change, create_with_lease
 
@@ -30,7 +30,9 @@ class Locks:
 
     seconds = 20.0
 
-    def take(self, at: Access, lock: str, holder: int, *, timeout: float) -> WriteOutcome | Differs:
+    def take(
+        self, at: Access, lock: str, holder: int, *, timeout: float
+    ) -> WriteOutcome | CasMismatch:
         """Make a lease, and with it the key, if there is none."""
         until = time.monotonic() + timeout
         lease = {"ID": str(holder), "TTL": str(int(self.seconds))}
@@ -38,19 +40,19 @@ class Locks:
         if not isinstance(made, msgspec.Raw):
             return made
         taken = create_with_lease(at, lock, holder, timeout=max(0.001, until - time.monotonic()))
-        if isinstance(taken, Differs):
+        if isinstance(taken, CasMismatch):
             self.release(at, lock, holder, timeout=max(0.001, until - time.monotonic()))
         return taken
 
     def renew(
         self, at: Access, lock: str, holder: int, *, timeout: float
-    ) -> WriteOutcome | Differs:
+    ) -> WriteOutcome | CasMismatch:
         """Renew the lease."""
         del lock
         said = ask_for_change(at, "lease/keepalive", {"ID": str(holder)}, _Answer, timeout)
         if not isinstance(said, _Answer):
             return said
-        return Ack() if said.result.seconds else Differs()
+        return Ack() if said.result.seconds else CasMismatch()
 
     def release(self, at: Access, lock: str, holder: int, *, timeout: float) -> WriteOutcome:
         """End the lease: its key goes with it."""

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 import msgspec
 
-from raftfleet.systems.protocol import AccessError, Ack, Differs, Refused, Unknown, UnsentError
+from raftfleet.systems.protocol import AccessError, Ack, CasMismatch, Refused, Unknown, UnsentError
 
 from .gateway import GatewayError, call
 
@@ -80,7 +80,7 @@ def write_nothing(at: Access, key: str, *, timeout: float) -> None:
 
 def swap(
     at: Access, key: str, expected: str | None, value: str, *, timeout: float
-) -> WriteOutcome | Differs:
+) -> WriteOutcome | CasMismatch:
     """Set a key if it has the expected value, or is not there; either happens as a whole."""
     if expected is None:
         return _put_if(at, _absent(key), {"value": _encoded(value)}, timeout)
@@ -90,7 +90,7 @@ def swap(
 
 def create_with_lease(
     at: Access, key: str, lease: int, *, timeout: float
-) -> WriteOutcome | Differs:
+) -> WriteOutcome | CasMismatch:
     """Create a key that is there as long as a lease, if it is not there."""
     return _put_if(at, _absent(key), {"lease": str(lease)}, timeout)
 
@@ -101,7 +101,7 @@ def _absent(key: str) -> dict[str, str]:
 
 def _put_if(
     at: Access, condition: dict[str, str], put_it: dict[str, str], timeout: float
-) -> WriteOutcome | Differs:
+) -> WriteOutcome | CasMismatch:
     body = {
         "compare": [{**condition, "result": "EQUAL"}],
         "success": [{"request_put": {"key": condition["key"], **put_it}}],
@@ -109,7 +109,7 @@ def _put_if(
     answer = ask_for_change(at, "kv/txn", body, _Compared, timeout)
     if not isinstance(answer, _Compared):
         return answer
-    return Ack() if answer.succeeded else Differs()
+    return Ack() if answer.succeeded else CasMismatch()
 
 
 def _write(at: Access, path: str, body: dict[str, object], timeout: float) -> WriteOutcome:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from raftfleet.systems.protocol import Answer, Node, System
-    from raftfleet.systems.questions import Question, Said
+    from raftfleet.systems.queries import Query, Response
 
 __all__ = ["ANSWERS", "SILENCE", "MeasuredAccess", "broken_node"]
 
@@ -73,13 +73,13 @@ class MeasuredAccess:
         self.sent.append(path.encode() + body)
         return self.inner.request(port, method, path, timeout=timeout, body=body, headers=headers)
 
-    def ask(self, question: Question, *, timeout: float) -> Said:
+    def ask(self, question: Query, *, timeout: float) -> Response:
         """Ask the server."""
         self.timeouts.append(timeout)
         self.sent.append(repr(question).encode())
         return self.inner.ask(question, timeout=timeout)
 
-    def latest(self, questions: Sequence[Question], *, timeout: float) -> Sequence[Said]:
+    def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
         """Ask the server, now."""
         return [self.ask(one, timeout=timeout) for one in questions]
 

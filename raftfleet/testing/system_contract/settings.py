@@ -110,7 +110,7 @@ class SettingsContract(ContractBase):
         if cluster.cluster is None or cluster.folder is None:
             pytest.skip("the nodes were not started here")
         for node in cluster.nodes:
-            incarnation = cluster.cluster.recorder.picture.node(node.name).incarnation
+            incarnation = cluster.cluster.recorder.cluster_state.node(node.name).incarnation
             if incarnation is None:
                 pytest.skip(f"{node.name} does not run")
             host = Path("/proc", str(incarnation.pid))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import secrets
 
-from raftfleet.systems.protocol import Ack, Differs
+from raftfleet.systems.protocol import Ack, CasMismatch
 
 from .base import TIMEOUT, ContractBase, awake, breach, part
 from .writes import Entries, WriteContract
@@ -44,11 +44,15 @@ class SharedUseContract(ContractBase):
         one, *_, other = accesses.values()
         steps = [
             ("the first client takes it", locks.take(one, lock, first, timeout=TIMEOUT), Ack),
-            ("another one is refused", locks.take(other, lock, second, timeout=TIMEOUT), Differs),
+            (
+                "another one is refused",
+                locks.take(other, lock, second, timeout=TIMEOUT),
+                CasMismatch,
+            ),
             ("the first renews it", locks.renew(other, lock, first, timeout=TIMEOUT), Ack),
             ("the first gives it back", locks.release(other, lock, first, timeout=TIMEOUT), Ack),
             ("the other one takes it", locks.take(other, lock, second, timeout=TIMEOUT), Ack),
-            ("the first has lost it", locks.renew(one, lock, first, timeout=TIMEOUT), Differs),
+            ("the first has lost it", locks.renew(one, lock, first, timeout=TIMEOUT), CasMismatch),
             ("the other gives it back", locks.release(one, lock, second, timeout=TIMEOUT), Ack),
         ]
         for what, said, wanted in steps:

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.clock import SystemClock
-from raftfleet.cluster.writes.client import WriteClient, write_timeout
 from raftfleet.systems.protocol import AccessError, Refused
+from raftfleet.workload.client import WriteClient, write_timeout
 
 from .base import TIMEOUT, ContractBase, awake, breach, part, settled, statuses
 

@@ -21,7 +21,7 @@ from raftfleet.cluster.api.settings import access_to, route_to
 from raftfleet.errors import CertificateError, ForwardingError, UnreachableError, UsageError
 from raftfleet.journal.values import Port
 from raftfleet.systems.protocol import AccessError, UnsentError
-from raftfleet.systems.questions import HttpQuestion, TcpQuestion
+from raftfleet.systems.queries import HttpQuery, TcpQuery
 from raftfleet.testing.system import toy_node
 from raftfleet.testing.transport import FakeTransport
 from raftfleet.transport import LocalOptions, UnreachableTransport, make_transport
@@ -31,7 +31,7 @@ from tests.transport.sshd import Sshd
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.systems.questions import Question
+    from raftfleet.systems.queries import Query
 
 DNS = x509.DNSName
 HERE = x509.IPAddress(ipaddress.ip_address("127.0.0.1"))
@@ -103,13 +103,13 @@ def access(port: int, transport: object = None, **variables: object) -> NodeAcce
     return NodeAccess(node, {"status": Port("status", port)}, route)
 
 
-def ask_on_host(port: int, question: Question | None = None, **variables: object) -> str:
+def ask_on_host(port: int, question: Query | None = None, **variables: object) -> str:
     """Return what the host of a node got from it."""
     node = toy_node("n1", 1, PurePosixPath("/opt/toy"), port)
     node.variables.update(variables)  # type: ignore[attr-defined]
     one = access_to(node, [Port("status", port)], make_transport("n1", LocalOptions()))
     try:
-        return one.ask(question or HttpQuestion(port, "/"), timeout=TIMEOUT).text
+        return one.ask(question or HttpQuery(port, "/"), timeout=TIMEOUT).text
     finally:
         one.close()
 
@@ -190,7 +190,7 @@ def test_tls_may_begin_after_a_greeting(tmp_path: Path) -> None:
         thread = threading.Thread(target=greet, args=(listening,))
         thread.start()
         given = {"api_scheme": "https", "api_ca_file": str(tmp_path / "ca.pem")}
-        question = TcpQuestion(port, "PING\r\n", r"\r\n", greeting=r"\r\n")
+        question = TcpQuery(port, "PING\r\n", r"\r\n", greeting=r"\r\n")
         assert ask_on_host(port, question, **given) == "you said PING\r\n"
         thread.join()
 

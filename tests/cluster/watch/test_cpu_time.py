@@ -68,7 +68,7 @@ def test_samples_follow_each_other_and_name_the_process(bench: Bench) -> None:
     for before, after in pairwise(samples):
         assert abs(before.t - after.since) < 1e-5
         assert after.since < after.t
-    pid = bench.recorder.picture.node("n1").incarnation
+    pid = bench.recorder.cluster_state.node("n1").incarnation
     assert pid is not None
     assert {one.incarnation.pid for one in samples} == {pid.pid}
 
@@ -79,7 +79,7 @@ def test_the_state_of_the_process_is_told(bench: Bench) -> None:
     watching = CpuTimeSampler({"n1": process.shell}, bench.recorder, bench.clock)
     watching.start()
     until(lambda: [e for e in bench.all(NodeBusy) if e.state == "S"], "a sample of a sleeper")
-    incarnation = bench.recorder.picture.node("n1").incarnation
+    incarnation = bench.recorder.cluster_state.node("n1").incarnation
     assert incarnation is not None
     os.kill(incarnation.pid, signal.SIGSTOP)
     until(lambda: [e for e in bench.all(NodeBusy) if e.state == "T"], "a sample of one stopped")

@@ -15,7 +15,7 @@ import pytest
 from raftfleet.cluster import Observer
 from raftfleet.cluster.api.connections import NodeAccess
 from raftfleet.errors import JournalError, UnreachableError
-from raftfleet.journal import Recorder, Standing
+from raftfleet.journal import ProcessState, Recorder
 from raftfleet.journal.events import (
     CoverageSampled,
     NodeExited,
@@ -62,11 +62,14 @@ def pair(bench: Bench) -> Cluster:
 
 def test_a_change_at_a_known_time_lies_in_its_interval(bench: Bench, pair: Cluster) -> None:
     with pair.observing():
-        until(lambda: pair.recorder.picture.live() == ("n1", "n2"), "both answer")
+        until(lambda: pair.recorder.cluster_state.live() == ("n1", "n2"), "both answer")
         told = {}
         for term in range(2, 8):
             told[term] = tell(pair.nodes[0], "/status", view(term))
-            until(lambda term=term: pair.recorder.picture.terms.get("main") == term, "the change")  # type: ignore[misc]
+            until(
+                lambda term=term: pair.recorder.cluster_state.terms.get("main") == term,
+                "the change",
+            )  # type: ignore[misc]
     seen = {
         event.groups["main"].term: event
         for event in reversed(bench.all(StatusSeen))
@@ -80,17 +83,17 @@ def test_a_change_at_a_known_time_lies_in_its_interval(bench: Bench, pair: Clust
 
 def test_another_look_shows_what_was_there_when_it_began(pair: Cluster) -> None:
     with pair.observing():
-        until(lambda: pair.recorder.picture.live() == ("n1", "n2"), "both answer")
+        until(lambda: pair.recorder.cluster_state.live() == ("n1", "n2"), "both answer")
         for term in range(2, 12):
             tell(pair.nodes[0], "/status", view(term))
             pair.look_again()
-            assert pair.recorder.picture.terms.get("main") == term
+            assert pair.recorder.cluster_state.terms.get("main") == term
 
 
 def test_pollers_share_one_processor_and_leave_all_to_the_rest(pair: Cluster) -> None:
     allowed = os.sched_getaffinity(0)
     with pair.observing():
-        until(lambda: pair.recorder.picture.live() == ("n1", "n2"), "both answer")
+        until(lambda: pair.recorder.cluster_state.live() == ("n1", "n2"), "both answer")
         pollers = [one for one in threading.enumerate() if one.name.startswith("observe: poll")]
         used = set().union(*(os.sched_getaffinity(one.native_id) for one in pollers))
         assert (len(pollers), len(used)) == (2, 1)
@@ -99,7 +102,7 @@ def test_pollers_share_one_processor_and_leave_all_to_the_rest(pair: Cluster) ->
 
 def test_nothing_is_written_while_nothing_changes(bench: Bench, pair: Cluster) -> None:
     with pair.observing():
-        until(lambda: pair.recorder.picture.live() == ("n1", "n2"), "both answer")
+        until(lambda: pair.recorder.cluster_state.live() == ("n1", "n2"), "both answer")
         before = len(bench.all(StatusSeen))
         ticks = len(bench.all(CoverageSampled))
         until(lambda: len(bench.all(CoverageSampled)) >= ticks + 2, "two ticks")
@@ -114,18 +117,24 @@ def test_a_stalled_node_is_a_miss_within_its_deadline_and_stops_no_other(
     bench: Bench, pair: Cluster
 ) -> None:
     with pair.observing():
-        until(lambda: pair.recorder.picture.live() == ("n1", "n2"), "both answer")
+        until(lambda: pair.recorder.cluster_state.live() == ("n1", "n2"), "both answer")
         tell(pair.nodes[0], "/stall", "3600")
         began = time.monotonic()
-        until(lambda: pair.recorder.picture.standing("n1") is Standing.UNKNOWN, "the silence")
+        until(
+            lambda: pair.recorder.cluster_state.process_state("n1") is ProcessState.UNKNOWN,
+            "the silence",
+        )
         # Meanwhile the other one goes on changing, and is seen to.
         for term in (5, 6, 7):
             earliest, latest = tell(pair.nodes[1], "/status", view(term, leader=2))
-            until(lambda term=term: pair.recorder.picture.terms.get("main") == term, "the change")  # type: ignore[misc]
+            until(
+                lambda term=term: pair.recorder.cluster_state.terms.get("main") == term,
+                "the change",
+            )  # type: ignore[misc]
             seen = [event for event in bench.all(StatusSeen) if event.node == "n2"][-1]
             assert seen.since <= latest
             assert seen.t >= earliest
-        assert pair.recorder.picture.live() == ("n2",)
+        assert pair.recorder.cluster_state.live() == ("n2",)
     (missed,) = [
         event for event in bench.all(StatusMissed) if event.node == "n1" and event.t > began
     ]
@@ -134,8 +143,8 @@ def test_a_stalled_node_is_a_miss_within_its_deadline_and_stops_no_other(
 
 def test_a_crash_nobody_asked_for_is_found_out(bench: Bench, pair: Cluster) -> None:
     with pair.observing():
-        until(lambda: pair.recorder.picture.live() == ("n1", "n2"), "both answer")
-        running = pair.recorder.picture.node("n2").incarnation
+        until(lambda: pair.recorder.cluster_state.live() == ("n1", "n2"), "both answer")
+        running = pair.recorder.cluster_state.node("n2").incarnation
         assert running is not None
         earliest = time.monotonic()
         os.kill(running.pid, signal.SIGKILL)
@@ -155,17 +164,19 @@ def test_a_crash_nobody_asked_for_is_found_out(bench: Bench, pair: Cluster) -> N
 def test_a_node_somebody_else_starts_is_found_out(bench: Bench, pair: Cluster) -> None:
     with pair.observing():
         pair.stop("n2", "KILL")
-        until(lambda: pair.recorder.picture.standing("n2") is Standing.DOWN, "the end")
+        until(
+            lambda: pair.recorder.cluster_state.process_state("n2") is ProcessState.DOWN, "the end"
+        )
         other = Recorder(None, bench.clock)
         shell = pair.process("n2").shell
         type(pair.process("n2"))(shell, pair.system, other, pair.clocks).start()
 
         def counter() -> int:
-            running = pair.recorder.picture.node("n2").incarnation
+            running = pair.recorder.cluster_state.node("n2").incarnation
             return running.counter if running else 0
 
         until(lambda: counter() == 2, "the new life")
-        assert pair.recorder.picture.node("n2").process is Standing.ALIVE
+        assert pair.recorder.cluster_state.node("n2").process is ProcessState.ALIVE
     found = [event for event in bench.all(NodeFound) if event.node == "n2"][-1]
     assert found.incarnation is not None
     assert found.incarnation.counter == 2
@@ -173,7 +184,7 @@ def test_a_node_somebody_else_starts_is_found_out(bench: Bench, pair: Cluster) -
 
 def test_our_own_stop_is_not_taken_for_a_crash(bench: Bench, pair: Cluster) -> None:
     with pair.observing():
-        until(lambda: pair.recorder.picture.live() == ("n1", "n2"), "both answer")
+        until(lambda: pair.recorder.cluster_state.live() == ("n1", "n2"), "both answer")
         pair.stop("n2", "TERM", 20)
         ticks = len(bench.all(CoverageSampled))
         until(lambda: len(bench.all(CoverageSampled)) > ticks + 1, "a tick")
@@ -184,7 +195,7 @@ def test_watching_can_be_nested_and_repeated(bench: Bench, pair: Cluster) -> Non
     for _ in range(2):
         with pair.observing():
             with pair.observing():
-                until(lambda: pair.recorder.picture.live() == ("n1", "n2"), "both answer")
+                until(lambda: pair.recorder.cluster_state.live() == ("n1", "n2"), "both answer")
             assert any(t.name == "observe: poll n1" for t in threading.enumerate())
         assert not any(t.name.startswith("observe") for t in threading.enumerate())
     assert bench.all(CoverageSampled)
@@ -257,7 +268,10 @@ def test_a_host_that_cannot_be_asked_is_asked_again(bench: Bench) -> None:
     bench.recorder.record(NodeFound(node="n1", incarnation=None))
     with watcher:
         until(lambda: len(asked) >= 3, "three questions")
-        until(lambda: bench.recorder.picture.standing("n1") is Standing.ALIVE, "the answer")
+        until(
+            lambda: bench.recorder.cluster_state.process_state("n1") is ProcessState.ALIVE,
+            "the answer",
+        )
     assert len(asked) == 3, "what fits is not asked about"
 
 

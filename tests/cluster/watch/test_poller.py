@@ -13,7 +13,7 @@ from raftfleet.clock import FakeClock
 from raftfleet.cluster.api.connections import NodeAccess
 from raftfleet.cluster.watch.poller import Poller, Tally, with_node_names
 from raftfleet.errors import AuthenticationError
-from raftfleet.journal import Recorder, Standing
+from raftfleet.journal import ProcessState, Recorder
 from raftfleet.journal.events import (
     Event,
     NodeExited,
@@ -180,7 +180,7 @@ def test_a_new_process_has_no_past_before_the_end_of_the_old_one(watched: Watche
     seen = watched.all(StatusSeen)[-1]
     assert gone <= seen.since <= started <= seen.t
     watched.record(NodeStarted(node="n1", incarnation=new, at=Interval(started, started + 0.001)))
-    status = watched.recorder.picture.status("n1", "main")
+    status = watched.recorder.cluster_state.status("n1", "main")
     assert status is not None
     assert status.term == 2
 
@@ -203,7 +203,7 @@ def test_an_answer_to_an_old_question_is_not_the_new_processes(watched: Watched)
     assert isinstance(system, FakeSystem)
     system.answers["n1"] = answer
     watched.polls(1)
-    assert watched.recorder.picture.standing("n1") is Standing.DOWN
+    assert watched.recorder.cluster_state.process_state("n1") is ProcessState.DOWN
 
 
 def test_silence_is_written_once_from_the_last_answer(watched: Watched) -> None:

@@ -190,17 +190,17 @@ class TestRedirects:
 
 
 class TestCredentials:
-    @pytest.mark.parametrize("at_once", [True, False])
-    def test_a_login(self, bench: Bench, web: HttpClient, at_once: bool) -> None:
+    @pytest.mark.parametrize("preemptive", [True, False])
+    def test_a_login(self, bench: Bench, web: HttpClient, preemptive: bool) -> None:
         result = bench.run(
             "uri",
             url=f"{web.url}/login",
             url_username="u",
             url_password="p:w",
-            force_basic_auth=at_once,
+            force_basic_auth=preemptive,
             return_content=True,
         )
-        assert (result.values["content"], len(web.seen)) == ("in", 1 if at_once else 2)
+        assert (result.values["content"], len(web.seen)) == ("in", 1 if preemptive else 2)
         assert "p:w" not in json.dumps(dict(result.values)) + result.msg
 
     def test_a_digest_instead_of_the_password(self, bench: Bench, web: HttpClient) -> None:

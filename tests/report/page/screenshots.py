@@ -13,10 +13,10 @@ from pathlib import Path
 
 from raftfleet.checks import judge
 from raftfleet.journal import read_journal
-from raftfleet.report.at_a_glance import at_a_glance
-from raftfleet.report.first_screen import show_first_screen
 from raftfleet.report.page import run_page
 from raftfleet.report.terminal import Terminal
+from raftfleet.report.verdict_screen import show_verdict_screen
+from raftfleet.report.verdict_summary import summarize_verdict
 
 from .browser import offline_browser
 
@@ -51,9 +51,11 @@ def main() -> None:
     """Write a picture of the same run: on the terminal, and its page for light and dark screens."""
     IMAGES.mkdir(exist_ok=True)
     journal = read_journal(RUN)
-    glance = at_a_glance(judge(journal), journal)
+    glance = summarize_verdict(judge(journal), journal)
     shown = io.StringIO()
-    show_first_screen(Terminal(shown, colour=True), glance, Path("runs", glance.run, "report.html"))
+    show_verdict_screen(
+        Terminal(shown, colour=True), glance, Path("runs", glance.run, "report.html")
+    )
     with tempfile.TemporaryDirectory() as folder, offline_browser() as browser:
         page = Path(folder) / "report.html"
         page.write_text(run_page(judge(journal), journal))

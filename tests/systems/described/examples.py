@@ -9,7 +9,7 @@ from raftfleet.inventory import load_yaml
 from raftfleet.journal.values import NodeIdentity
 from raftfleet.systems import Node
 from raftfleet.systems.described import Described, read_description
-from raftfleet.systems.questions import Question, Said
+from raftfleet.systems.queries import Query, Response
 from raftfleet.testing.recorded_access import RecordedAccess
 
 if TYPE_CHECKING:
@@ -47,14 +47,14 @@ def node(name: str, **variables: Any) -> Node:
 
 
 def saying(
-    who: Node, answer: str | Exception | Callable[[Question], str], status: int = 0
+    who: Node, answer: str | Exception | Callable[[Query], str], status: int = 0
 ) -> RecordedAccess:
     """Return a node that gives this answer to everything."""
 
-    def said(question: Question) -> Said:
+    def said(question: Query) -> Response:
         if isinstance(answer, Exception):
             raise answer
         text = answer if isinstance(answer, str) else answer(question)
-        return Said(text, status, 1.0, 2.0)
+        return Response(text, status, 1.0, 2.0)
 
     return RecordedAccess(who, {}, said=said)

@@ -16,7 +16,7 @@ from raftfleet.systems.protocol import OUTPUT, ExitTimes
 from tests.systems.described.examples import STORE, described, node, saying
 
 if TYPE_CHECKING:
-    from raftfleet.systems.questions import Question
+    from raftfleet.systems.queries import Query
 
 LEADER = "# info\r\nrole:master\r\nepoch:7\r\noffset:0/3000148\r\n"
 FOLLOWER = "role:slave\nepoch:7\noffset:12\nmaster:10.0.0.1\n"
@@ -157,7 +157,7 @@ def test_a_question_without_an_answer_costs_only_what_it_would_tell() -> None:
     told = "settings:\n  ask: {cli: A}\n  also: {b: {cli: B}}\n  store_timeout: answer\n  store_port: b.answer\n"
     system = described(STORE.replace("status:\n", f"{told}status:\n"))
 
-    def say(asked: Question) -> str:
+    def say(asked: Query) -> str:
         if "'B" in repr(asked):
             raise AccessError("no answer")
         return "9"

@@ -10,7 +10,7 @@ import pytest
 
 from raftfleet.journal.values import Interval, Role
 from raftfleet.systems import AccessError, Ack, Refused, Unknown, system_named
-from raftfleet.systems.questions import TcpQuestion
+from raftfleet.systems.queries import TcpQuery
 from tests.systems.described.examples import node, saying
 
 if TYPE_CHECKING:
@@ -61,7 +61,7 @@ def test_answers_to_writes_are_told_apart(said: str, outcome: type[WriteOutcome]
     at = saying(node("n1"), INFO + said)
     assert isinstance(writes.write(at, "register", "k", 'a "b"', timeout=1), outcome)
     (question,) = at.questions
-    assert isinstance(question, TcpQuestion)
+    assert isinstance(question, TcpQuery)
     sent = r"CONNECT .*\nUNSUB 1\r\nSUB (\S+) 1\r\nPUB raftfleet\.k \1 11\r\na%20%22b%22\r\n"
     assert re.fullmatch(sent, question.send)
 

@@ -9,7 +9,7 @@ import pytest
 
 from raftfleet.journal.log_rules import LogVerdict
 from raftfleet.systems import system_named
-from raftfleet.systems.questions import HttpQuestion, Question
+from raftfleet.systems.queries import HttpQuery, Query
 from tests.systems.described.examples import node, saying
 
 SPOKE = 1_797_780_900
@@ -35,8 +35,8 @@ def test_a_leader_sees_nobody_until_its_standby_is_confirmed(
     patroni.check([node("n1"), node("n2")])
     own = {"role": "master", "state": "running", "timeline": 2, "dcs_last_seen": SPOKE}
 
-    def answer(question: Question) -> str:
-        return json.dumps(own) if isinstance(question, HttpQuestion) else since
+    def answer(question: Query) -> str:
+        return json.dumps(own) if isinstance(question, HttpQuery) else since
 
     at = saying(node("n1"), answer, status)
     assert patroni.status(at, timeout=1)["patroni"].sees == sees
@@ -61,7 +61,7 @@ def test_a_replica_says_what_is_in_the_way_of_a_failover(
     patroni.check([node("n1"), node("n2")])
     own = {"role": "replica", "state": "running", "timeline": 2, **said}
     at = saying(
-        node("n2"), lambda asked: json.dumps(own) if isinstance(asked, HttpQuestion) else "0", 503
+        node("n2"), lambda asked: json.dumps(own) if isinstance(asked, HttpQuery) else "0", 503
     )
     seen = patroni.status(at, timeout=1)["patroni"]
     assert (seen.no_failover, seen.cannot_lead) == (no_failover, cannot_lead)

@@ -11,12 +11,12 @@ from raftfleet.errors import UsageError
 from raftfleet.journal.values import Role
 from raftfleet.systems import system_named
 from raftfleet.systems.protocol import AccessError
-from raftfleet.systems.questions import TcpQuestion
+from raftfleet.systems.queries import TcpQuery
 from tests.systems.described.examples import node, saying
 
 if TYPE_CHECKING:
     from raftfleet.journal.values import GroupStatus
-    from raftfleet.systems.questions import Question
+    from raftfleet.systems.queries import Query
 
 SERVER = (
     "$99\r\n# Replication\r\nrole:slave\r\nmaster_host:10.0.0.1\r\nmaster_repl_offset:7\r\n\r\n"
@@ -47,7 +47,7 @@ def status(
         f"*2\r\n$8\r\n10.0.0.1\r\n$4\r\n6379\r\n*{len(replicas)}\r\n{''.join(replicas)}{master}"
     )
 
-    def answer(asked: Question) -> str:
+    def answer(asked: Query) -> str:
         if "CKQUORUM" in repr(asked):
             return quorum
         return sentinel if "SENTINEL" in repr(asked) else server
@@ -59,7 +59,7 @@ def test_while_no_sentinel_answers_the_word_of_a_server_counts() -> None:
     redis = system_named("redis")
     redis.check([node("n1"), node("n2")])
 
-    def answer(asked: Question) -> str:
+    def answer(asked: Query) -> str:
         if "SENTINEL" in repr(asked):
             raise AccessError("refused")
         return "$9\r\nrole:master\r\nmaster_repl_offset:9\r\n"
@@ -71,17 +71,17 @@ def test_while_no_sentinel_answers_the_word_of_a_server_counts() -> None:
 
 def test_sentinels_elsewhere_are_asked_there() -> None:
     redis = system_named("redis")
-    asked: list[Question] = []
+    asked: list[Query] = []
     apart = node("n1", redis_sentinels=["10.0.0.8", "10.0.0.9"])
     assert redis.votes(apart).hosts == ("10.0.0.8", "10.0.0.9")
 
-    def answer(question: Question) -> str:
+    def answer(question: Query) -> str:
         asked.append(question)
         return SERVER
 
     with suppress(AccessError):  # which makes no sense of it
         redis.status(saying(apart, answer), timeout=1)
-    hosts = {one.hosts for one in asked if isinstance(one, TcpQuestion) and "SENTINEL" in one.send}
+    hosts = {one.hosts for one in asked if isinstance(one, TcpQuery) and "SENTINEL" in one.send}
     assert hosts == {("10.0.0.8", "10.0.0.9")}
     with pytest.raises(UsageError, match=r"wants a list of addresses, not '10\.0\.0\.8'"):
         redis.votes(node("n1", redis_sentinels="10.0.0.8"))

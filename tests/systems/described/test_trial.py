@@ -19,7 +19,7 @@ from raftfleet.systems.described.trial import (
     try_timing,
     try_writes,
 )
-from raftfleet.systems.questions import ProgramQuestion, Question
+from raftfleet.systems.queries import ProgramQuery, Query
 from tests.systems.described.examples import STORE, described, node, saying
 
 if TYPE_CHECKING:
@@ -30,8 +30,8 @@ def store_of_two() -> dict[str, RecordedAccess]:
     """Two nodes with one store; n1 leads."""
     held: dict[str, str] = {}
 
-    def answer(name: str, question: Question) -> str:
-        assert isinstance(question, ProgramQuestion)
+    def answer(name: str, question: Query) -> str:
+        assert isinstance(question, ProgramQuery)
         word, *quoted = re.findall(r'^\w+|"(?:[^"\\]|\\.)*"|\S+', question.send)
         values = [ast.literal_eval(one) if one[0] == '"' else one for one in quoted]
         if word == "INFO":

@@ -15,7 +15,7 @@ import pytest
 
 from raftfleet.systems import Ack
 from raftfleet.systems.described.quotes import QUOTES
-from raftfleet.systems.questions import HttpQuestion, ProgramQuestion, TcpQuestion
+from raftfleet.systems.queries import HttpQuery, ProgramQuery, TcpQuery
 from tests.systems.described.examples import STORE, described, node, saying
 
 if TYPE_CHECKING:
@@ -54,7 +54,7 @@ def test_a_value_stays_one_word_of_a_program_s_question() -> None:
     assert writes
     writes.write(at, "register", "a key", VALUE, timeout=1)
     (question,) = at.questions
-    assert isinstance(question, ProgramQuestion)
+    assert isinstance(question, ProgramQuery)
     assert "\n" not in question.send
     assert shlex.split(question.send.partition("{{")[0] + '"')[:2] == ["SET", "a key"]
     assert question.send == f"SET {QUOTES['backslash']('a key')} {QUOTES['backslash'](VALUE)}"
@@ -78,7 +78,7 @@ def test_a_value_is_a_parameter_of_an_http_request(body: str, sent: str) -> None
     writes = described(text).writes
     assert writes
     writes.write(at, "register", "a/../b?c", VALUE, timeout=1)
-    assert at.questions == [HttpQuestion(7000, "/kv/a%2F..%2Fb%3Fc", "PUT", sent)]
+    assert at.questions == [HttpQuery(7000, "/kv/a%2F..%2Fb%3Fc", "PUT", sent)]
 
 
 COUNTED = STORE.replace(
@@ -97,4 +97,4 @@ def test_line_ends_are_sent_and_understood_as_they_are_written(expression: str) 
     writes = described(COUNTED % json.dumps(expression)).writes
     assert writes
     assert writes.write(at, "register", "k", "ü", timeout=1) == Ack()
-    assert at.questions == [TcpQuestion(7000, "SET aw== 4\r\nw7w=\r\n", r"\r\n$")]
+    assert at.questions == [TcpQuery(7000, "SET aw== 4\r\nw7w=\r\n", r"\r\n$")]

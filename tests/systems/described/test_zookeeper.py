@@ -14,7 +14,7 @@ from raftfleet.systems.protocol import StoreDigest
 from tests.systems.described.examples import node, saying
 
 if TYPE_CHECKING:
-    from raftfleet.systems.questions import Question
+    from raftfleet.systems.queries import Query
 
 SRVR = """Zookeeper version: 3.8.0-${mvngit.commit.id}, built on 2024-12-29 17:54 UTC
 Latency min/avg/max: 0/0.0/0
@@ -39,7 +39,7 @@ HASH = "200000080: 118421817000\n200000100: 261905793985\n\n"
     ],
 )
 def test_servers_say_their_role_and_epoch(said: str, epoch: int, status: GroupStatus) -> None:
-    def say(question: Question) -> str:
+    def say(question: Query) -> str:
         return said if "srvr" in repr(question) else f"{epoch}\n"
 
     found = system_named("zookeeper").status(saying(node("n1"), say), timeout=1)["zookeeper"]
@@ -54,7 +54,7 @@ def test_an_observer_has_no_vote() -> None:
     system.check(nodes)
 
     def status(who: int, mode: str) -> GroupStatus:
-        def answer(question: Question) -> str:
+        def answer(question: Query) -> str:
             return SRVR % mode if "srvr" in repr(question) else "2\n"
 
         return system.status(saying(nodes[who], answer), timeout=1)["zookeeper"]

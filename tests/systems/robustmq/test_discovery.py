@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace as replace_id
 
-from raftfleet.cluster import foreign_supervisor, make_nodes
+from raftfleet.cluster import external_supervisor, make_nodes
 from raftfleet.errors import UsageError
 from raftfleet.systems import system_named
 from raftfleet.systems.protocol import RunningProcess
@@ -69,4 +69,4 @@ def test_what_runs_a_node_is_known_before_its_id_is(make_node: MakeNode) -> None
     commands = {"start": "start-mq", "pid": "/run/mq.pid"}
     node = make_node(raft_commands=commands)
     unread = replace(node, identity=replace_id(node.identity, id=node.name))
-    assert foreign_supervisor(SYSTEM, unread, "raft")
+    assert external_supervisor(SYSTEM, unread, "raft")

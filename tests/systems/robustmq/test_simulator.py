@@ -24,7 +24,7 @@ from raftfleet.systems.robustmq.logs import MARKERS
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from raftfleet.systems.questions import Question, Said
+    from raftfleet.systems.queries import Query, Response
 
 SYSTEM = RobustMQ()
 SECONDS = 60
@@ -61,10 +61,10 @@ class LocalAccess:
         finally:
             connection.close()
 
-    def ask(self, question: Question, *, timeout: float) -> Said:
+    def ask(self, question: Query, *, timeout: float) -> Response:
         raise AccessError(f"{question} is not asked here within {timeout} s")
 
-    def latest(self, questions: Sequence[Question], *, timeout: float) -> Sequence[Said]:
+    def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
         return [self.ask(one, timeout=timeout) for one in questions]
 
 

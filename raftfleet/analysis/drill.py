@@ -1,0 +1,130 @@
+"""The facts of a drill: everything its checks ask, worked out once and only when it is asked."""
+
+from __future__ import annotations
+
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from raftfleet.journal.cluster_state import ClusterState
+from raftfleet.journal.fold import fold
+
+from .allowed_losses import AllowedLosses
+from .data_resets import Emptied, emptied, unrecorded_generations
+from .failovers import leadership_changes
+from .kubernetes_writes import AppliedChanges, applied_changes
+from .log_lines import LogLines, log_lines
+from .lost_writes import StoresChecked, check_stores
+from .observation_gaps import ObservationGaps
+from .outages import Outage, outages
+from .rejoins import catch_ups
+from .replica_reads import ReadRound, rounds
+from .takeovers import Takeover, takeovers
+from .upgrades import Upgrades, upgrades
+from .window import Window
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from raftfleet.journal.reader import Span
+    from raftfleet.journal.values import Interval
+
+    from .failovers import LeadershipChanges
+    from .run import Run
+
+__all__ = ["DrillFacts", "drills_of"]
+
+
+class DrillFacts(Window, frozen=True, dict=True, weakref=True):
+    """What happened in one drill."""
+
+    @cached_property
+    def blind_spots(self) -> ObservationGaps:
+        """When nodes were not seen, though nothing says that they were away."""
+        return ObservationGaps(self)
+
+    @cached_property
+    def outages(self) -> tuple[Outage, ...]:
+        """When no write was acknowledged, through each node and through any."""
+        return tuple(outages(self, self.blind_spots))
+
+    @cached_property
+    def applied_changes(self) -> tuple[AppliedChanges, ...]:
+        """What became of changes through the API servers of Kubernetes."""
+        return tuple(applied_changes(self))
+
+    @cached_property
+    def emptied(self) -> tuple[Emptied, ...]:
+        """The nodes that began with empty data in the drill."""
+        return tuple(emptied(self))
+
+    @cached_property
+    def leadership_changes(self) -> LeadershipChanges:
+        """What happened to leadership."""
+        return leadership_changes(self, self.blind_spots)
+
+    @cached_property
+    def caught_up(self) -> Mapping[int, Interval]:
+        """When each process had caught up that was ready in the drill, by its index."""
+        return catch_ups(self)
+
+    @cached_property
+    def upgrades(self) -> Upgrades:
+        """The nodes that were given another program or other settings."""
+        return upgrades(self, self.outages)
+
+    @cached_property
+    def read_rounds(self) -> list[ReadRound]:
+        """What was read of the nodes' stores, round by round."""
+        return rounds(self)
+
+    @cached_property
+    def log_lines(self) -> Sequence[LogLines]:
+        """What the nodes logged, by kinds of lines."""
+        return tuple(log_lines(self))
+
+    @cached_property
+    def allowed_losses(self) -> AllowedLosses:
+        """The acknowledged writes that the system may lose, as it is configured."""
+        may_lose = self.cluster.may_lose if self.cluster else None
+        changes = takeovers(self, self.leadership_changes) if may_lose else []
+        may_forget = self.cluster.may_forget if self.cluster else None
+        power_cuts = [
+            Takeover("", ", ".join(one.targets), "", one.confirmed, one.confirmed.hi)
+            for one in self.faults
+            if one.kind == "power-off" and one.confirmed
+        ]
+        return AllowedLosses(may_lose, changes, may_forget, power_cuts)
+
+    @cached_property
+    def stores_checked(self) -> StoresChecked:
+        """What the nodes' stores lack of all that was written until the drill's end."""
+        return check_stores(self, self.read_rounds, self.run.writes, self.allowed_losses)
+
+
+def drills_of(run: Run, first: int = 0, until: int | None = None) -> Iterator[DrillFacts]:
+    """Yield the drills of a run in order, or those from one number to another, each event folded once.
+
+    Judge one before the next: `Run.writes` grows over the run and stands as
+    it was at the drill's end only until then.
+    """
+    events, cluster_state, position = run.journal.events, ClusterState(), 0
+    for number, span in enumerate(run.journal.spans[:until]):
+        between = events[position : span.start]
+        run.writes.add(between)
+        facts = _facts(run, span, fold(between, cluster_state))
+        run.writes.add(facts.events)
+        if number < first:
+            cluster_state = fold(facts.events, facts.before)
+        else:
+            yield facts
+            cluster_state = facts.after
+        run.writes.add(facts.afterwards)
+        cluster_state, position = fold(facts.afterwards, cluster_state), span.until
+        del facts  # or two drills would be in memory at once
+
+
+def _facts(run: Run, span: Span, before: ClusterState) -> DrillFacts:
+    recorded = run.journal.events[span.start : span.until]
+    facts = DrillFacts(run, span, recorded, before)
+    generations = unrecorded_generations(facts, facts.emptied)
+    return DrillFacts(run, span, recorded, before, generations) if generations else facts

@@ -1,0 +1,78 @@
+"""When a node that runs can reach no majority for certain: what it acknowledges then, it has alone.
+
+Only what is certain counts: a process is down from the moment it was gone until the next one began,
+and a pause or partition holds from the moment it was seen to until its undoing began.
+"""
+
+from __future__ import annotations
+
+import math
+from itertools import pairwise
+from typing import TYPE_CHECKING
+
+from raftfleet.journal.cluster_state import STANDSTILLS
+
+from .spans import joined, without
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from .spans import TimeSpan
+    from .window import Window
+
+__all__ = ["times_without_majority"]
+
+
+def times_without_majority(window: Window) -> Mapping[str, list[TimeSpan]]:
+    """Return when in the drill each node ran and could not reach a majority of any voters there were."""
+    nodes = sorted(window.after.nodes)
+    absent = {node: _down(window, node) for node in nodes}
+    cut: dict[tuple[str, str], list[TimeSpan]] = {}
+    for fault in window.faults:
+        if not fault.isolates or fault.confirmed is None or fault.undone is None:
+            continue
+        span = (fault.confirmed.hi, fault.undone.lo)
+        for target in fault.targets:
+            if fault.kind in STANDSTILLS:
+                absent[target].append(span)
+                continue
+            for other in fault.peers:
+                cut.setdefault((target, other), []).append(span)
+                cut.setdefault((other, target), []).append(span)
+    needed = _smallest_majority(window)
+    other_drills = [(-math.inf, window.start), (window.end, math.inf)]
+    found = {}
+    for node in nodes:
+        others = [[*absent[o], *cut.get((node, o), ())] for o in nodes if o != node]
+        found[node] = without(_fewer_than(needed - 1, others), [*absent[node], *other_drills])
+    return found
+
+
+def _down(window: Window, node: str) -> list[TimeSpan]:
+    """Return when no process of a node existed during the drill, and it still counted among the voters."""
+    processes = window.processes.get(node, [])
+    leave = window.after.votes.stopped_leave
+    ends = [*(process.began for process in processes[1:]), window.end]
+    return [
+        (process.exited.at.hi, end)
+        for process, end in zip(processes, ends, strict=False)
+        if process.exited is not None and process.exited.at.hi < window.end and end > window.start
+        if not (leave and process.asked_to_stop)
+    ]
+
+
+def _fewer_than(least: int, others: Sequence[Sequence[TimeSpan]]) -> list[TimeSpan]:
+    """Return when fewer than ``least`` others were there; each comes with when it was not."""
+    ends = sorted({end for spans in others for span in spans for end in span})
+    return joined(
+        (lo, hi)
+        for lo, hi in pairwise(ends)
+        if sum(not any(a <= lo and hi <= b for a, b in spans) for spans in others) < least
+    )
+
+
+def _smallest_majority(window: Window) -> int:
+    """Return the majority of the smallest set of voters that any node showed."""
+    views = (*window.opening, *window.turns)
+    sizes = {len(part) for view in views for part in view.status.voters or ()}
+    return window.after.votes.to_write(min(sizes, default=len(window.after.nodes)))

@@ -1,0 +1,175 @@
+"""When nodes were not seen: what happened to them then is unknown, and no violation rests on it.
+
+When a node does not answer, the node, its host or our own link to it may be down. So a silence
+counts only while nothing explains it: a node that was stopped, paused or cut off is away, not
+unseen.
+"""
+
+from __future__ import annotations
+
+import math
+from functools import cached_property
+from itertools import pairwise
+from typing import TYPE_CHECKING
+from weakref import proxy
+
+from raftfleet.journal import events as ev
+from raftfleet.journal.cluster_state import ProcessState
+from raftfleet.journal.values import WriteRequest, majority
+
+from .spans import TimeSpan, longer, overlapping, without
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from raftfleet.journal.cluster_state import NodeState
+
+    from .window import Window
+
+__all__ = ["TICKS_LATE", "ObservationGaps"]
+
+_Spans = dict[str, list[TimeSpan]]
+
+TICKS_LATE = 3.0
+"""Seconds without a tick after which the observer itself did not run."""
+_SAMPLES_LATE = 1.5
+"""Seconds without a sample of a process, which come each second, after which its host is silent."""
+
+
+class ObservationGaps:
+    """The silences of one drill, by node, none shorter than what makes a node unknown."""
+
+    def __init__(self, window: Window) -> None:
+        self._window = proxy(window)  # which holds this: so both go when the drill is judged
+        self._silent = _silences(window)
+        self._away: _Spans = {name: [] for name in window.after.nodes}
+        first = min([window.start, *(lo for spans in self._silent.values() for lo, _ in spans)])
+        for one in window.absences:
+            if one.hi > first and one.lo <= window.end:
+                self._away.setdefault(one.node, []).append((one.lo, one.hi))
+
+    @cached_property
+    def nodes(self) -> Mapping[str, list[TimeSpan]]:
+        """When a node answered no poll, though it was not known to be away."""
+        return self._unexplained(self._silent, self._window.after.silence)
+
+    @cached_property
+    def hosts(self) -> Mapping[str, list[TimeSpan]]:
+        """Of that, when its host said nothing of its process either: it may be our own link."""
+        return self._unexplained(self._silent_hosts, self._window.after.silence)
+
+    def _unexplained(self, spans: _Spans, least: float) -> _Spans:
+        return {n: longer(least, without(own, self._away[n])) for n, own in spans.items()}
+
+    @cached_property
+    def _silent_hosts(self) -> _Spans:
+        heard: _Spans = {}
+        for sample in self._window.of(ev.NodeBusy):
+            if sample.t - sample.since <= _SAMPLES_LATE:
+                heard.setdefault(sample.node, []).append((sample.since, sample.t))
+        return {
+            name: without(spans, heard[name]) if name in heard else self._unrefused(name, spans)
+            for name, spans in self._silent.items()
+        }
+
+    def _unrefused(self, node: str, spans: list[TimeSpan]) -> list[TimeSpan]:
+        """Where no process was sampled, as in recordings: a host that refuses connections is up."""
+        refused = [
+            miss.t
+            for miss in self._window.of(ev.StatusMissed)
+            if miss.node == node and "refused" in miss.reason.lower()
+        ]
+        return [(lo, hi) for lo, hi in spans if not any(lo <= t <= hi for t in refused)]
+
+    def lost(self, node: str, since: float, until: float = math.inf) -> bool:
+        """Whether its host was out of reach at some time since then."""
+        silent = longer(_SAMPLES_LATE, self._silent_hosts.get(node, ()))
+        return any(lo < until and hi > since for lo, hi in silent) or any(
+            event.host == node and since <= event.t <= until
+            for event in self._window.of(ev.HostLost)
+        )
+
+    def at_end(self, node: str) -> bool:
+        """Whether nobody knew what a node said when the drill ended, away or not."""
+        cluster_state = self._window.after
+        if _silent_since(cluster_state.node(node)) is not None:
+            return True
+        if not cluster_state.node(node).groups and self.lost(node, self._window.start):
+            return True
+        return any(hi >= self._window.end for _, hi in self._silent.get(node, ()))
+
+    def last_full_view(self, *, but: str) -> float:
+        """Return the last moment at which all others that were not away were seen at once."""
+        others = [span for name, spans in self.nodes.items() if name != but for span in spans]
+        whole = [(self._window.start, self._window.end)]
+        return max((hi for _, hi in without(whole, others)), default=self._window.start)
+
+    def unsent(self, via: str = "") -> list[TimeSpan]:
+        """Return when writes did not get through to the cluster because of us.
+
+        Nobody acknowledges what never arrived. Without ``via``: through too few of the nodes that
+        were there to say that none took writes.
+        """
+        if via:
+            return self._unsent(via)
+        whole = [(self._window.start, self._window.end)]
+        vias = self._window.writes_via
+        there = {name: without(whole, self._away.get(name, ())) for name in vias}
+        tried = {name: without(there[name], self._unsent(name)) for name in vias}
+        size, votes = len(self._window.after.nodes), self._window.after.votes
+        enough = max(majority(size), size + 1 - votes.to_go_on(size))  # the others alone took none
+        ends = {t for spans in (*there.values(), *tried.values()) for span in spans for t in span}
+        return [
+            (lo, hi)
+            for lo, hi in pairwise(sorted(ends))
+            if len(overlapping(tried, lo, hi)) < min(enough, len(overlapping(there, lo, hi)))
+        ]
+
+    def _unsent(self, via: str) -> list[TimeSpan]:
+        """A node that leads nothing sends a write on to the leader, and that may be the one we cannot reach."""
+        found = []
+        for name, spans in self.hosts.items():
+            for lo, hi in spans:
+                ends = [t for sent, t in self._failed.get((via, name), ()) if sent < hi and t > lo]
+                if ends or name == via:
+                    found.append((lo, max(hi, *ends, hi)))
+        return found
+
+    @cached_property
+    def _failed(self) -> Mapping[tuple[str, str], list[TimeSpan]]:
+        """When requests of failed writes were under way, by the node first asked and the one asked."""
+        found: dict[tuple[str, str], list[TimeSpan]] = {}
+        for write in self._window.of(ev.WriteEnded):
+            if write.outcome == "ok":
+                continue
+            for leg in write.legs or (WriteRequest(write.via, write.sent, write.t, write.outcome),):
+                found.setdefault((write.via, leg.via), []).append((leg.sent, leg.answered))
+        return found
+
+
+def _silences(window: Window) -> _Spans:
+    """Return when each node was silent though its process was not known to be down."""
+    found: _Spans = {name: [] for name in window.after.nodes}
+    since: dict[str, float] = {}
+    ticked = window.start
+    for event, before, after, _ in window.notable_steps:
+        if isinstance(event, ev.CoverageSampled):
+            if event.t - ticked > TICKS_LATE:  # the observer itself did not run
+                for spans in found.values():
+                    spans.append((ticked, event.t))
+            ticked = event.t
+        for name, node in after.nodes.items() if after.nodes is not before.nodes else ():
+            began = _silent_since(node)
+            if began is not None:
+                since.setdefault(name, began)
+            elif name in since:
+                found.setdefault(name, []).append((since.pop(name), event.t))
+    for name, began in since.items():
+        found[name].append((began, window.end))
+    return {name: longer(window.after.silence, spans) for name, spans in found.items()}
+
+
+def _silent_since(node: NodeState) -> float | None:
+    if node.silent_since is None or node.process is ProcessState.DOWN:
+        return None
+    return node.silent_since if node.started is None else max(node.silent_since, node.started)

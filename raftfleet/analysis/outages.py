@@ -1,0 +1,322 @@
+"""Outages: from the last acknowledged write to the next, through each node and through any.
+
+A slow write counts from the slot it was due in, and a slot that could not be sent is part of an
+outage, so a writer that was delayed itself cannot hide one. The writers take turns, so that together
+they see shorter outages than each alone.
+"""
+
+from __future__ import annotations
+
+import math
+import statistics
+from bisect import bisect_left, bisect_right
+from functools import cached_property
+from itertools import accumulate, chain
+from operator import attrgetter, sub
+from typing import TYPE_CHECKING, NamedTuple, Self
+
+from raftfleet.journal import events as ev
+from raftfleet.journal.values import Interval
+from raftfleet.record import Record
+
+from .spans import without
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from .observation_gaps import ObservationGaps
+    from .spans import TimeSpan
+    from .window import Window
+
+__all__ = [
+    "PERIODS_SEEN",
+    "SHORTEST_SEEN",
+    "Outage",
+    "Writing",
+    "outages",
+    "seen_throughout",
+    "shortest_seen",
+    "writing",
+]
+
+PERIODS_SEEN = 2
+"""An outage through all nodes is seen if it lasts this many periods of their writers.
+
+With one node left, a write is acknowledged every period, and some take longer.
+"""
+SHORTEST_SEEN = 0.25
+"""Or this many seconds, by which any write may be late on a busy machine."""
+
+_STORELESS = 0.5
+_LONG = 1.0
+"""Seconds without an acknowledged write that are an outage though nothing was refused."""
+_SHORTEST = 0.1
+_PERIODS = 4
+"""Or through one node this many periods, or as many times as long as it usually takes, where that is more."""
+
+
+class Outage(Record, frozen=True):
+    """No write was acknowledged between ``start`` and ``end``, though some were tried.
+
+    ``via`` is the node written through, empty for all of them together. ``ended`` is false when
+    the writers stopped before a write was acknowledged again. ``cause`` is the absence it is
+    put down to: the last that had begun. ``lasted`` is for how many seconds nobody took writes:
+    the service was still there when the last write that it took was sent, and there again before
+    the next was acknowledged; it was not there from the first failure to the last through
+    every node. ``storeless`` is for how many seconds of it the store that chooses the leader had none itself.
+    """
+
+    via: str
+    start: float
+    end: float
+    failed: int
+    lasted: Interval
+    cause: str = ""
+    ended: bool = True
+    storeless: float = 0.0
+
+    @property
+    def seconds(self) -> float:
+        """How long it lasted, at least."""
+        return self.end - self.start
+
+    @property
+    def store_in_words(self) -> str:
+        """Say that the store had no leader, where that was long enough to matter."""
+        if self.storeless < _STORELESS:
+            return ""
+        return (
+            f"the store that chooses the leader had none itself for {self.storeless:.1f} s of that"
+        )
+
+    def overlaps(self, other: Outage) -> bool:
+        """Whether both lasted at some moment."""
+        return self.start < other.end and other.start < self.end
+
+
+class Writing(Record, frozen=True):
+    """A stretch of time in which writers were at work; ``period`` is that of the fastest.
+
+    How long a gap must be to count does not depend on a slow writer beside a fast one.
+    """
+
+    lo: float
+    hi: float
+    period: float
+
+
+def outages(window: Window, blind_spots: ObservationGaps) -> list[Outage]:
+    """Return the outages of a drill, those through each node first."""
+    vias = {event.via for event in window.of(ev.WriteSkipped)}
+    writers = {event.via for event in window.run.journal.of(ev.WriterStarted)}
+    writes = window.writes_via
+    unsent = {name: blind_spots.unsent(name) for name in {"", *vias, *writes, *writers}}
+    nodes = {via: _ThroughNode.of(_arrived(own, unsent[via])) for via, own in writes.items()}
+    found: list[Outage] = []
+    for via in sorted({*vias, *writes}):
+        own = {via: nodes[via]} if via in nodes else {}
+        found += _through(window, via, _Tried(own), unsent)
+    return [*found, *_through(window, "", _Tried(nodes), unsent)]
+
+
+def shortest_seen(window: Window) -> float:
+    """Return how long an outage through all nodes must be to be seen; 0 where nothing was written."""
+    periods = [one.period for one in writing(window) if one.period]
+    return max(SHORTEST_SEEN, PERIODS_SEEN * min(periods)) if periods else 0.0
+
+
+def seen_throughout(window: Window) -> float:
+    """Return the same for the time when writers were slowest, as they are after a long absence."""
+    each = _written(window)
+    periods = [_period(each, (one.lo + one.hi) / 2) for one in each if one.period]
+    return PERIODS_SEEN * max(periods, default=0.0)
+
+
+def writing(window: Window, via: str = "") -> list[Writing]:
+    """Return when writers were at work in a drill, as spans that do not overlap."""
+    return _joined(_written(window, via))
+
+
+def _written(window: Window, via: str = "") -> list[Writing]:
+    """Return when each writer was at work.
+
+    A writer that has stopped sending may still wait for answers; that time does not count.
+    """
+    began: dict[str, ev.WriterStarted] = {}
+    found: list[Writing] = []
+    for index, event in window.run.writer_events:
+        if index > window.last:
+            break
+        if isinstance(event, ev.WriterStarted) and via in {"", event.via}:
+            began[event.writer] = event
+        elif isinstance(event, ev.WriterStopped) and event.writer in began:
+            first = began.pop(event.writer)
+            end = min(event.t, window.last_written.get(event.writer, event.t) + first.period)
+            found.append(Writing(first.t, end, first.period))
+    found += [Writing(first.t, window.end, first.period) for first in began.values()]
+    return [span for span in found if span.hi >= window.start]
+
+
+def _joined(spans: list[Writing]) -> list[Writing]:
+    joined: list[Writing] = []
+    for span in sorted(spans, key=lambda span: span.lo):
+        if joined and span.lo <= joined[-1].hi:
+            last = joined.pop()
+            period = min((p for p in (last.period, span.period) if p), default=0.0)
+            joined.append(Writing(last.lo, max(last.hi, span.hi), period))
+        else:
+            joined.append(span)
+    return joined
+
+
+def _through(
+    window: Window, via: str, tried: _Tried, unsent: Mapping[str, Sequence[TimeSpan]]
+) -> Iterator[Outage]:
+    skipped = [e for e in window.of(ev.WriteSkipped) if via in {"", e.via}]
+    each = [] if via else _written(window)
+    leaderless = window.storeless
+    for span in _seen_writing(window, via, unsent):
+        acked = [
+            times[bisect_left(times, span.lo) : bisect_right(times, span.hi)]
+            for times in tried.taken
+        ]
+        acks = sorted(chain.from_iterable(acked))
+        points = [max(span.lo, window.start), *acks[bisect_right(acks, window.start) :], span.hi]
+        usual = max(span.period, _usual(acked))
+        shortest = _SHORTEST if via else max(SHORTEST_SEEN, PERIODS_SEEN * usual)
+        for position in [at for at, gap in enumerate(_gaps(points)) if gap > shortest]:
+            start, end = points[position : position + 2]
+            failed = tried.failures(start, end)
+            failed += sum(e.count for e in skipped if start < e.until and e.intended < end)
+            if via:
+                long = 0.0 if failed else max(_LONG, _PERIODS * usual)
+            elif failed or any(sent < end - _SHORTEST and t >= end for sent, t in tried.slow):
+                # Writers may have been slower there.
+                long = PERIODS_SEEN * max(_period(each, start), _period(each, end))
+            else:  # nobody tried
+                continue
+            if end - start > long:
+                ended = position < len(points) - 2
+                cause = _cause(window, start, end)
+                lasted = tried.lasted(start, end if ended else math.inf)
+                storeless = sum(
+                    min(hi, end) - max(lo, start)
+                    for lo, hi in leaderless
+                    if lo < end and hi > start
+                )
+                yield Outage(via, start, end, failed, lasted, cause, ended, storeless)
+
+
+def _period(spans: Sequence[Writing], t: float) -> float:
+    """Return the period of the fastest writer at a time."""
+    return min((one.period for one in spans if one.lo <= t <= one.hi and one.period), default=0.0)
+
+
+def _seen_writing(
+    window: Window, via: str, unsent: Mapping[str, Sequence[TimeSpan]]
+) -> list[Writing]:
+    """Return when writers were at work whose writes could arrive."""
+    vias = [via] if via else sorted(unsent.keys() - {""})
+    spans = [span for name in vias for span in _arriving(writing(window, name), unsent[name])]
+    return _joined(spans) if via else _arriving(_joined(spans), unsent[""])
+
+
+def _arriving(spans: Sequence[Writing], unsent: Sequence[TimeSpan]) -> list[Writing]:
+    return [
+        Writing(lo, hi, span.period)
+        for span in spans
+        for lo, hi in without([(span.lo, span.hi)], unsent)
+    ]
+
+
+def _arrived(
+    writes: Sequence[ev.WriteEnded], unsent: Sequence[TimeSpan]
+) -> Sequence[ev.WriteEnded]:
+    """Return the writes but those that failed because of us."""
+    for lo, hi in unsent:
+        writes = [write for write in writes if write.outcome == "ok" or not lo <= write.sent <= hi]
+    return writes
+
+
+class _ThroughNode(NamedTuple):
+    """What was written through one node.
+
+    ``taken`` is when writes were acknowledged, in order. ``slow`` is when those were under way that took long.
+    """
+
+    writes: Sequence[ev.WriteEnded]
+    taken: Sequence[float]
+    slow: Sequence[TimeSpan]
+
+    @classmethod
+    def of(cls, writes: Sequence[ev.WriteEnded]) -> Self:
+        """Sort these writes."""
+        taken = sorted([write.t for write in writes if write.outcome == "ok"])
+        slow = [(write.sent, write.t) for write in writes if write.t - write.sent > _SHORTEST]
+        return cls(writes, taken, slow)
+
+
+class _Tried:
+    """What was written through one node or through all, to tell how long nobody took it."""
+
+    def __init__(self, nodes: Mapping[str, _ThroughNode]) -> None:
+        self.taken = [node.taken for node in nodes.values()]
+        self.slow = [span for node in nodes.values() for span in node.slow]
+        self._writes = {via: node.writes for via, node in nodes.items()}
+
+    @cached_property
+    def _failed(self) -> list[ev.WriteEnded]:
+        writes = chain.from_iterable(self._writes.values())
+        return sorted((one for one in writes if one.outcome != "ok"), key=attrgetter("sent"))
+
+    @cached_property
+    def _last_sent(self) -> tuple[list[float], list[float]]:
+        """When writes were acknowledged, and the latest moment at which any of those until then was sent."""
+        writes = chain.from_iterable(self._writes.values())
+        taken = sorted((write.t, write.sent) for write in writes if write.outcome == "ok")
+        return [t for t, _ in taken], list(accumulate((sent for _, sent in taken), max))
+
+    def failures(self, start: float, end: float) -> int:
+        """Return how many writes failed that were sent in this time: answers may be waited for until long after."""
+        sent = attrgetter("sent")
+        return bisect_right(self._failed, end, key=sent) - bisect_right(
+            self._failed, start, key=sent
+        )
+
+    def lasted(self, start: float, end: float) -> Interval:
+        """Return for how long the service was away that took no write from ``start`` to ``end``."""
+        taken, last_sent = self._last_sent
+        before = bisect_right(taken, start)
+        longest = end - min(last_sent[before - 1] if before else start, start)
+        first: dict[str, float] = {}
+        last = {via: start for via, own in self._writes.items() if own}
+        for write in self._failed:
+            if write.t > start and write.sent < end:
+                first[write.via] = min(write.t, first.get(write.via, math.inf))
+                last[write.via] = max(write.sent, last[write.via])
+        if not first or first.keys() < last.keys():
+            return Interval(0.0, longest)
+        return Interval(max(0.0, min(last.values()) - max(first.values())), longest)
+
+
+def _usual(acked: Sequence[Sequence[float]]) -> float:
+    """Return the usual time from one acknowledged write to the next through the slowest node."""
+    return max((statistics.median(_gaps(times)) for times in acked if len(times) > 1), default=0.0)
+
+
+def _gaps(times: Sequence[float]) -> Iterator[float]:
+    return map(sub, times[1:], times)
+
+
+def _cause(window: Window, start: float, end: float) -> str:
+    begun = [a for a in window.absences if a.hi >= window.start and a.lo <= end and a.known]
+    before = [absence for absence in begun if absence.lo <= start + _LONG] or begun[:1]
+    if before and before[-1].hi > start:
+        return f"{before[-1].kind} of {before[-1].node}"
+    strains = [one for one in window.strains if one.lo <= start + _LONG and one.hi > start]
+    if strains:
+        return f"{strains[-1].kind} of {', '.join(strains[-1].targets)}"
+    if not before:
+        return ""
+    last = before[-1]
+    return f"{last.kind} of {last.node}, over {start - last.hi:.1f} s before"

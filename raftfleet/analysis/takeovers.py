@@ -1,0 +1,140 @@
+"""Who took over from whom, and how far behind its predecessor it was.
+
+A follower has the beginning of what its leader has. So the last index that it showed before it took
+over tells since when it had received nothing: since the old leader first showed a higher one.
+"""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec.structs import replace
+
+from raftfleet.journal.cluster_state import STANDSTILLS
+from raftfleet.journal.values import Chooser, Interval, Role
+from raftfleet.record import Record
+
+from .failovers import Outcome
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from .failovers import LeadershipChanges
+    from .window import View, Window
+
+__all__ = ["Takeover", "takeovers"]
+
+
+class Takeover(Record, frozen=True):
+    """``new`` was first seen to lead a group at ``t``, in place of ``old``, which was ``lost`` then.
+
+    ``alone`` is by when the old one could notice that it had lost the others.
+    ``level`` is when the old leader was last seen to have no more than the new one had received, and
+    ``ahead`` from when on it was seen to have more. ``rejoined`` is when the old one took part again: until
+    then it may have gone on by itself. They are infinite where nothing shows that.
+    """
+
+    group: str
+    old: str
+    new: str
+    lost: Interval
+    t: float
+    alone: float = -math.inf
+    level: float = -math.inf
+    ahead: float = math.inf
+    rejoined: float = math.inf
+
+    @property
+    def behind(self) -> float:
+        """For how many seconds the new leader had received nothing when the old one was lost."""
+        return max(0.0, self.lost.lo - self.ahead)
+
+
+def takeovers(window: Window, changes: LeadershipChanges) -> list[Takeover]:
+    """Return every takeover of a drill, in order."""
+    found = [
+        Takeover(one.group, one.victim, one.new_leader or "", one.counted_from, one.t or window.end)
+        for one in changes.of(Outcome.ELECTED)
+    ]
+    found += [Takeover(one.group, one.old, one.new, one.at, one.at.hi) for one in changes.deposed]
+    views: dict[tuple[str, str], list[View]] = {}
+    for view in (*window.opening, *window.views) if found else ():
+        views.setdefault((view.node, view.group), []).append(view)
+    found = [replace(one, alone=_alone(window, one)) for one in found]
+    compared = [
+        _compared(one, views.get((one.old, one.group), []), views.get((one.new, one.group), []))
+        for one in found
+    ]
+    return sorted(compared, key=lambda one: one.t)
+
+
+def _alone(window: Window, one: Takeover) -> float:
+    """Return by when the old leader could notice that it had lost the others.
+
+    That is when it goes on after it stood still. One that still hears them, but for one that depends on
+    a store, is only left when they follow another.
+    """
+    noticed = one.lost.hi
+    hears = window.after.votes.chosen_by is not Chooser.STORE
+    for fault in window.faults:
+        if one.old in fault.targets and fault.lo <= one.t and fault.hi >= one.lost.lo:
+            if fault.kind in STANDSTILLS and fault.undone is not None:
+                noticed = max(noticed, fault.undone.hi)
+            elif fault.kind == "partition-out" and hears:
+                noticed = max(noticed, one.t)
+    return noticed
+
+
+def _compared(one: Takeover, old: Sequence[View], new: Sequence[View]) -> Takeover:
+    """Add when the old leader took part again, and when the two were level and when not.
+
+    The latter is known only if their indices can be compared.
+    """
+    term = max((view.status.term or 0 for view in old if view.t <= one.t), default=0)
+    back = (view.since for view in old if view.t > one.t and _takes_part(view, term))
+    one = replace(one, rejoined=next(back, math.inf))
+    had = _received(one, new)
+    shown = [view for view in old if view.status.last_applied is not None]
+    last = next((view for view in reversed(shown) if view.t <= one.lost.hi), None)
+    if had is None or last is None or had.history != last.status.history:
+        return one
+    led = (last.status.term, last.status.history)
+    own = [view for view in shown if (view.status.term, view.status.history) == led]
+    level = next((view.since for view in own if _index(view) > had.least), last.t)
+    ahead = next((view.t for view in own if _index(view) > had.most), math.inf)
+    return replace(one, level=level, ahead=ahead)
+
+
+def _takes_part(view: View, term: int) -> bool:
+    """Whether a node follows another, or leads anew since this term."""
+    status = view.status
+    leads_anew = status.role is Role.LEADER and (status.term or 0) > term
+    return leads_anew or status.leader not in {None, view.node}
+
+
+def _index(view: View) -> int:
+    return view.status.last_applied or 0
+
+
+class _Received(NamedTuple):
+    """Up to which index a node had everything, and what that counts in."""
+
+    least: int
+    most: int
+    history: str | None
+
+
+def _received(one: Takeover, new: Sequence[View]) -> _Received | None:
+    """Return what the new leader had when it took over."""
+    before = [view for view in new if view.t <= one.t]
+    for place in range(len(before) - 1, -1, -1):
+        status = before[place].status
+        if status.role is Role.LEADER or status.last_applied is None:
+            continue
+        least = most = status.last_applied
+        if place + 1 == len(before) or before[place + 1].since < one.lost.hi:
+            # It was not asked again after the old leader was lost, and may have received more.
+            most = max(most, before[-1].status.last_applied or most)
+        return _Received(least, most, status.history)
+    return None

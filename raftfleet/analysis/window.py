@@ -1,0 +1,415 @@
+"""One drill's part of the journal: its events, folded once, and who was up or away meanwhile."""
+
+from __future__ import annotations
+
+import math
+from bisect import bisect_left, bisect_right
+from collections import defaultdict
+from functools import cached_property
+from itertools import accumulate, islice, pairwise
+from typing import TYPE_CHECKING, NamedTuple, TypeVar, cast
+
+from msgspec.structs import replace
+
+from raftfleet.journal import events as ev
+from raftfleet.journal.cluster_state import ISOLATING, ProcessState
+from raftfleet.journal.fold import advance
+from raftfleet.record import Record
+
+from .absences import Absence, FaultSpan, absences, fault_spans
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from raftfleet.journal.cluster_state import ClusterState
+    from raftfleet.journal.reader import Span
+    from raftfleet.journal.values import GroupStatus
+
+    from .exits import Exit
+    from .processes import NodeProcess
+    from .run import Run
+    from .spans import TimeSpan
+
+__all__ = ["Step", "View", "Window"]
+
+E = TypeVar("E", bound=ev.Event)
+
+_CAUSED_BY_DRILL = {"stop", "kill", "removal", *ISOLATING}
+_OF_CLIENTS = frozenset({ev.WriteEnded, ev.ReadEnded})
+_JUST_BEFORE = 10.0
+"""Seconds before a drill for which `Window.away` still answers."""
+
+
+class Step(NamedTuple):
+    """An event, with the picture before and after it.
+
+    ``news`` are the groups of which a node said more than that it had received or applied more.
+    """
+
+    event: ev.Event
+    before: ClusterState
+    after: ClusterState
+    news: Sequence[str] = ()
+
+
+class View(NamedTuple):
+    """What a node said of a group; a change lies in ``(since, t]``.
+
+    ``process`` counts the node's processes.
+    """
+
+    node: str
+    group: str
+    since: float
+    t: float
+    status: GroupStatus
+    process: int
+
+
+class Window(Record, frozen=True, eq=False, dict=True):
+    """One drill in a journal.
+
+    ``recorded`` holds its events and those that follow until the next drill, ``before`` is the
+    picture when it began. ``generations`` are generations of the cluster's data that
+    the journal does not record.
+    """
+
+    run: Run
+    span: Span
+    recorded: Sequence[ev.Event]
+    before: ClusterState
+    generations: Sequence[ev.ClusterGeneration] = ()
+
+    @cached_property
+    def drill(self) -> ev.DrillStarted:
+        """What the drill declared."""
+        event = self.recorded[0]
+        assert isinstance(event, ev.DrillStarted)  # noqa: S101 - that is what a span is
+        return event
+
+    @cached_property
+    def ended(self) -> ev.DrillEnded | None:
+        """Its last event, None when the run was cut short before it."""
+        event = self.recorded[self.last - self.span.start]
+        return event if isinstance(event, ev.DrillEnded) else None
+
+    @property
+    def cut(self) -> bool:
+        """Whether it did not run to its end, so that what is missing proves nothing."""
+        return self.ended is None or bool(self.ended.aborted)
+
+    @cached_property
+    def last(self) -> int:
+        """The index of its last event."""
+        return self.span.until - 1 if self.span.end is None else self.span.end
+
+    @cached_property
+    def events(self) -> Sequence[ev.Event]:
+        """Its own events, from `drill.started` to `drill.ended`."""
+        events = list(self.recorded[: self.last - self.span.start + 1])
+        for one in self.generations:
+            position = next((i for i, event in enumerate(events) if event.t >= one.t), len(events))
+            events.insert(max(1, position), one)
+        return events
+
+    @cached_property
+    def notable(self) -> Sequence[tuple[int, ev.Event]]:
+        """Its events but those that fill a journal (`TRAFFIC`), each with its index there."""
+        return self.run.journal.notable_between(self.span.start, self.last + 1)
+
+    @cached_property
+    def logs(self) -> Sequence[ev.LogTally | ev.LogCollected | ev.LogMissing]:
+        """What was collected of the nodes' logs, in the drill and until the next began."""
+        notable = self.run.journal.notable_between(self.span.start, self.span.until)
+        kinds = (ev.LogTally, ev.LogCollected, ev.LogMissing)
+        return [event for _, event in notable if isinstance(event, kinds)]
+
+    @property
+    def afterwards(self) -> Sequence[ev.Event]:
+        """What was recorded after its end and before the next drill: the logs, for one."""
+        return self.recorded[self.last - self.span.start + 1 :]
+
+    @cached_property
+    def start(self) -> float:
+        """When it began."""
+        return self.drill.t
+
+    @cached_property
+    def end(self) -> float:
+        """When it ended, or the last thing known of it."""
+        return self.ended.t if self.ended else max(event.t for event in self.events)
+
+    @cached_property
+    def _folded(self) -> tuple[Sequence[Step], ClusterState]:
+        """Fold its events; writes and reads change only a picture's time, so they are no steps."""
+        steps, cluster_state, now = [], self.before, self.before.t
+        for event in self.events:
+            now = event.t if event.t > now else now  # noqa: FURB136 - `max` takes four times as long
+            if type(event) in _OF_CLIENTS:
+                continue
+            if now > event.t and now > cluster_state.t:
+                cluster_state = replace(cluster_state, t=now)
+            after = advance(cluster_state, event)
+            news = _news(event, cluster_state, after) if isinstance(event, ev.StatusSeen) else ()
+            steps.append(Step(event, cluster_state, after, news))
+            cluster_state = after
+        return steps, cluster_state if now <= cluster_state.t else replace(cluster_state, t=now)
+
+    @property
+    def steps(self) -> Sequence[Step]:
+        """Each event with the picture before and after it, without writes and reads."""
+        return self._folded[0]
+
+    @cached_property
+    def notable_steps(self) -> Sequence[Step]:
+        """The `steps` without those in which a node that was heard before told no news."""
+        return [
+            step
+            for step in self.steps
+            if step.news
+            or not isinstance(step.event, ev.StatusSeen)
+            or step.before.node(step.event.node).silent_since is not None
+        ]
+
+    @property
+    def after(self) -> ClusterState:
+        """The picture at its end, while it was still watched."""
+        return self._folded[1]
+
+    @property
+    def cluster(self) -> ev.ClusterDescribed | None:
+        """The description of the cluster that holds for it."""
+        return self.after.cluster
+
+    def of(self, kind: type[E]) -> Sequence[E]:
+        """Return its events of one kind."""
+        return cast("Sequence[E]", self._kinds.get(kind, ()))
+
+    @cached_property
+    def _kinds(self) -> Mapping[type[ev.Event], Sequence[ev.Event]]:
+        kinds: dict[type[ev.Event], list[ev.Event]] = defaultdict(list)
+        for event in self.events:
+            kinds[type(event)].append(event)
+        return kinds
+
+    @cached_property
+    def writes_via(self) -> Mapping[str, Sequence[ev.WriteEnded]]:
+        """Its writes, by the node that they were sent to."""
+        writes = defaultdict(list)
+        for write in self.of(ev.WriteEnded):
+            writes[write.via].append(write)
+        return dict(writes)
+
+    @cached_property
+    def acknowledged(self) -> Sequence[float]:
+        """When writes were acknowledged, in order."""
+        return sorted([write.t for write in self.of(ev.WriteEnded) if write.outcome == "ok"])
+
+    @cached_property
+    def last_written(self) -> Mapping[str, float]:
+        """When each writer was last at work: its last write was due then, or acknowledged."""
+        last: dict[str, float] = {}
+        for write in self.of(ev.WriteEnded):
+            at = write.t if write.outcome == "ok" else write.intended or write.sent
+            if at > last.get(write.writer, -math.inf):
+                last[write.writer] = at
+        for skipped in self.of(ev.WriteSkipped):
+            last[skipped.writer] = max(skipped.until, last.get(skipped.writer, skipped.until))
+        return last
+
+    def inside(self, index: int) -> bool:
+        """Whether the event at this index of the journal belongs to the drill."""
+        return self.span.start <= index <= self.last
+
+    @cached_property
+    def opening(self) -> tuple[View, ...]:
+        """What the nodes that were up had last said before the drill began."""
+        return tuple(
+            View(
+                name, group, sight.since, sight.t, sight.status, self._process_at(name, sight.seen)
+            )
+            for name, node in sorted(self.before.nodes.items())
+            if node.process is not ProcessState.DOWN
+            for group, sight in sorted(node.groups.items())
+        )
+
+    @cached_property
+    def views(self) -> tuple[View, ...]:
+        """Everything nodes said during the drill, in order, without `opening`."""
+        return tuple(
+            View(event.node, group, event.since, event.t, status, process)
+            for event in self.of(ev.StatusSeen)
+            for process in [self._process_at(event.node, event.t)]
+            for group, status in event.groups.items()
+        )
+
+    @cached_property
+    def turns(self) -> Sequence[View]:
+        """The `views`, but only the first and the last of each row in which nothing but indices rose.
+
+        Most views lie within such a row. What begins, ends or goes back does so at its ends.
+        """
+        said = [(one.event, one.news) for one in self.steps if isinstance(one.event, ev.StatusSeen)]
+        kept: set[tuple[int, str]] = set()
+        rows: dict[tuple[str, int], dict[str, int]] = defaultdict(dict)
+        for place, (event, news) in enumerate(said):
+            last = rows[event.node, self._process_at(event.node, event.t)]
+            for group in event.groups:
+                if group not in last:
+                    kept.add((place, group))
+                elif group in news:
+                    kept |= {(last[group], group), (place, group)}
+                last[group] = place
+        kept |= {(place, group) for last in rows.values() for group, place in last.items()}
+        return [self._view(said[place][0], group) for place, group in sorted(kept)]
+
+    def _view(self, event: ev.StatusSeen, group: str) -> View:
+        process = self._process_at(event.node, event.t)
+        return View(event.node, group, event.since, event.t, event.groups[group], process)
+
+    def views_from(self, t: float) -> Iterator[View]:
+        """Yield what nodes said, in order, from the first view on that is not older than ``t``."""
+        first = bisect_left(self._newest_status, t)
+        for event in islice(self.of(ev.StatusSeen), first, None):
+            yield from (self._view(event, group) for group in event.groups)
+
+    @cached_property
+    def _newest_status(self) -> Sequence[float]:
+        """When the newest status so far was seen, for each event."""
+        return list(accumulate((event.t for event in self.of(ev.StatusSeen)), max))
+
+    def _process_at(self, node: str, t: float) -> int:
+        return bisect_right(self.run.beginnings.get(node, ()), t)
+
+    @property
+    def processes(self) -> Mapping[str, list[NodeProcess]]:
+        """The processes of every node in the whole run, oldest first."""
+        return self.run.processes
+
+    @cached_property
+    def present(self) -> Sequence[NodeProcess]:
+        """The processes that were not over when it began, nor began after it."""
+        first, last = self.span.start, self.last
+        return [
+            process
+            for processes in self.processes.values()
+            for process in processes
+            if process.index <= last
+            and not 0 <= max(process.exited_index, process.vanished_index) < first
+        ]
+
+    def started(self) -> list[NodeProcess]:
+        """Return the processes that began in the drill, in order."""
+        return sorted(
+            (
+                process
+                for process in self.present
+                if process.started is not None and self.inside(process.index)
+            ),
+            key=lambda process: process.began,
+        )
+
+    @cached_property
+    def exits(self) -> tuple[Exit, ...]:
+        """Every exit of the drill, and every signal that was not followed by one."""
+        return tuple(one for one in self.run.exits if self.inside(one.index))
+
+    @cached_property
+    def faults(self) -> tuple[FaultSpan, ...]:
+        """The faults that were put in place in the drill."""
+        return tuple(one for one in self._all_faults if self.inside(one.index))
+
+    @cached_property
+    def _all_faults(self) -> list[FaultSpan]:
+        return fault_spans(one for one in self.run.fault_events if one[0] < self.span.until)
+
+    @cached_property
+    def absences(self) -> Sequence[Absence]:
+        """Every time a node was away, in this drill or before, in order."""
+        return absences(self.run.downtimes, self._all_faults)
+
+    @cached_property
+    def strains(self) -> tuple[FaultSpan, ...]:
+        """The faults, in this drill or before, under which nodes went on as well as they could."""
+        return tuple(one for one in self._all_faults if one.strains)
+
+    def strained(self, t: float, *nodes: str, after: float = 0.0) -> bool:
+        """Whether such a fault concerned one of these nodes, or had until ``after`` seconds before."""
+        return any(
+            one.lo <= t <= one.hi + after and {*one.targets, *one.peers}.intersection(nodes)
+            for one in self.strains
+        )
+
+    def without_power(self, node: str, t: float) -> bool:
+        """Whether a node's power was being cut, or was off: its process may notice that before it is ended."""
+        return any(
+            one.kind == "power-off" and node in one.targets and one.intended <= t <= one.hi
+            for one in self.faults
+        )
+
+    @cached_property
+    def returns(self) -> tuple[Absence, ...]:
+        """The absences that ended in the drill, in the order in which they ended."""
+        ended = [absence for absence in self.absences if self.start <= absence.hi <= self.end]
+        return tuple(sorted(ended, key=lambda absence: absence.hi))
+
+    @cached_property
+    def storeless(self) -> Sequence[TimeSpan]:
+        """When the store that chooses the leader had none itself."""
+        seen = self.of(ev.StoreLed)
+        ends = [*(one.since for one in seen[1:]), self.end]
+        return [(one.t, end) for one, end in zip(seen, ends, strict=False) if not one.leader]
+
+    def without_quorum(self, lo: float, hi: float) -> float:
+        """Return the seconds of this time in which what the drill took away left no quorum."""
+        caused_by_drill = [one for one in self.absences if one.kind in _CAUSED_BY_DRILL]
+        ends = {
+            lo,
+            hi,
+            *(end for one in caused_by_drill for end in (one.lo, one.hi) if lo < end < hi),
+        }
+        size, seconds = len(self.after.nodes), 0.0
+        enough = self.after.votes.to_go_on(size)
+        for begin, end in pairwise(sorted(ends)):
+            down = {one.node for one in caused_by_drill if one.lo <= begin and one.hi >= end}
+            if size - len(down) < enough:
+                seconds += end - begin
+        return seconds
+
+    def away(self, node: str, t: float, *, seen_from: str = "") -> bool:
+        """Whether a node was away at this time of the drill, or out of another's sight."""
+        for one in self._absences_of.get(node, ()):
+            if one.lo <= t < one.hi and (not seen_from or one.concerns(seen_from)):
+                return True
+        return False
+
+    @cached_property
+    def _absences_of(self) -> Mapping[str, list[Absence]]:
+        found: dict[str, list[Absence]] = {}
+        for one in self.absences:
+            if one.hi > self.start - _JUST_BEFORE:
+                found.setdefault(one.node, []).append(one)
+        return found
+
+
+def _news(event: ev.StatusSeen, before: ClusterState, after: ClusterState) -> list[str]:
+    """Return the groups of which a node said more than that it had received or applied more."""
+    old, new = before.node(event.node).groups, after.node(event.node).groups
+    return [
+        group
+        for group, status in event.groups.items()
+        if group not in old
+        or group not in new
+        or new[group].t == event.t  # something else changed
+        or not _only_rose(old[group].status, status)
+    ]
+
+
+def _only_rose(old: GroupStatus, new: GroupStatus) -> bool:
+    applied = new.last_applied or 0
+    return (
+        (old.last_applied or 0) <= applied
+        and (old.last_log or 0) <= (new.last_log or 0)
+        and (new.last_log is None or applied <= new.last_log)
+        and old.history == new.history
+    )

@@ -1,0 +1,130 @@
+"""`reads-and-writes-in-order`: what clients were told of keys that they share fits into one order.
+
+That is what people rely on who build a lock or a counter on a store: a value that is replaced stays
+replaced, and of several who replace the same value only one wins.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from typing import TYPE_CHECKING
+
+from raftfleet.analysis.linearizability import Kind, Operation, UndecidedError, first_unexplained
+from raftfleet.journal import events as ev
+
+from .finding import Check, Finding, Severity
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from raftfleet.analysis.allowed_losses import AllowedLosses
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.linearizability import Unexplained
+
+__all__ = ["READS_AND_WRITES_IN_ORDER"]
+
+_NAME = "reads-and-writes-in-order"
+
+
+def _judge(window: DrillFacts) -> Iterator[Finding]:
+    used: dict[str, list[Operation]] = defaultdict(list)
+    for event in window.of(ev.SharedKeyUsed):
+        if event.outcome != "refused":
+            used[event.key].append(_operation(event))
+    answered = sum(one.ended < math.inf for operations in used.values() for one in operations)
+    if not answered:
+        yield Finding(_NAME, Severity.GAP, "no client of a shared key got an answer")
+    elif reason := _may_be_lost(window.allowed_losses):
+        text = f"what clients were told of shared keys is not compared: {reason}"
+        yield Finding(_NAME, Severity.NOTE, text)
+    else:
+        for key, operations in used.items():
+            yield from _of_key(key, operations)
+
+
+def _may_be_lost(losses: AllowedLosses) -> str:
+    """Return why acknowledged changes may be gone, empty if none may."""
+    return (losses.takeovers and losses.why) or (losses.power_cuts and losses.why_forgotten) or ""
+
+
+def _of_key(key: str, operations: Sequence[Operation]) -> Iterator[Finding]:
+    try:
+        wrong = first_unexplained(operations)
+    except UndecidedError:
+        text = f"whether one order explains {len(operations)} operations on {key} is not decided: there are too many"
+        yield Finding(_NAME, Severity.GAP, text, stated=True)
+        return
+    if wrong:
+        one = wrong.operation
+        text = _why(key, operations, wrong)
+        yield Finding(_NAME, Severity.VIOLATION, text, one.via, t=one.ended, stated=True)
+
+
+def _operation(event: ev.SharedKeyUsed) -> Operation:
+    known = event.outcome != "unknown"
+    return Operation(
+        Kind(event.kind),
+        event.value,
+        event.sent,
+        event.t if known else math.inf,
+        event.expected,
+        event.outcome != "differs",
+        event.via,
+    )
+
+
+def _why(key: str, operations: Sequence[Operation], wrong: Unexplained) -> str:
+    """Say what is wrong, by the name that people have for it where there is one."""
+    one = wrong.operation
+    if one.kind is Kind.SWAP and one.swapped:
+        for other in operations:
+            same = other.kind is Kind.SWAP and other.swapped and other.expected == one.expected
+            if same and other is not one and other.ended < math.inf:
+                did = (
+                    f"created {key}"
+                    if one.expected is None
+                    else f"replaced {one.expected} in {key}"
+                )
+                return (
+                    f"two clients {did}, which only one can: with {other.value} through {other.via},"
+                    f" and with {one.value} through {one.via}"
+                )
+    if one.kind is Kind.READ and (newer := _replaced(operations, one)):
+        return (
+            f"{key} was {_shown(one.value)} again through {one.via}, though {newer.value} had been"
+            f" acknowledged through {newer.via} {one.began - newer.ended:.2f} s before it was asked for"
+        )
+    return (
+        f"no order of {len(operations)} operations on {key} explains that {one.via} answered"
+        f" {_answer(one)}, as it was {_shown(wrong.value)} then"
+    )
+
+
+def _replaced(operations: Sequence[Operation], read: Operation) -> Operation | None:
+    """Return an acknowledged change that came after the one that was read, and before the read."""
+    changes = [one for one in operations if not one.changes_nothing]
+    written = [one for one in changes if one.value == read.value]
+    since = max((one.ended for one in written), default=-math.inf)
+    later = (one for one in changes if since < one.began and one.ended < read.began)
+    return max(later, key=lambda one: one.ended, default=None)
+
+
+def _answer(one: Operation) -> str:
+    if one.kind is Kind.READ:
+        return f"a read with {_shown(one.value)}"
+    if one.kind is Kind.WRITE:
+        return f"that {one.value} was written"
+    found = "was" if one.swapped else "was not"
+    return f"that it {found} {_shown(one.expected)}, to be replaced by {one.value}"
+
+
+def _shown(value: str | None) -> str:
+    return "missing" if value is None else value
+
+
+READS_AND_WRITES_IN_ORDER = Check(
+    _NAME,
+    _judge,
+    hint="locks and counters built on this go wrong: report it, with the events client.key of the journal",
+)

@@ -1,0 +1,122 @@
+"""`stores-equal`: at rest, every node's own store holds the same.
+
+What an API lists may come from a cache, and equal indices do not prove equal content: a snapshot
+may be installed without its content. So the stores themselves are compared.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from raftfleet.analysis.replica_reads import ReadRound, nodes_not_read
+from raftfleet.journal.agreement import minority
+
+from .finding import Check, Finding, Severity
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.journal.events import StoreRead
+
+__all__ = ["STORES_EQUAL"]
+
+_NAME = "stores-equal"
+
+
+def _judge(window: DrillFacts) -> Iterator[Finding]:
+    read = window.read_rounds
+    reported: set[str | None] = set()
+    for one in read:
+        for finding in (*_round(one), *_whole_stores(one)):
+            if finding.node not in reported:
+                reported.add(finding.node)
+                yield finding
+    for one in read:
+        if alone := [name for name, store in one.stores.items() if store.without_quorum]:
+            text = f"{' and '.join(alone)} read without a quorum: own data, possibly outdated"
+            yield Finding(_NAME, Severity.NOTE, text)
+    for name, reason in nodes_not_read(window, read, _excused).items():
+        text = f"the store of {name} was not compared at rest: {reason}"
+        yield Finding(_NAME, Severity.GAP, text, name)
+    if not any(len(one.usable) > 1 for one in read):
+        text = "no two nodes' stores could be compared at rest"
+        yield Finding(_NAME, Severity.GAP, text)
+
+
+def _excused(one: ReadRound, name: str) -> bool:
+    return name in one.catching_up and name in _minority(one)
+
+
+def _round(one: ReadRound) -> Iterator[Finding]:
+    minority = _minority(one)
+    rest = [name for name in sorted(one.usable) if name not in minority]
+    sizes = {read.count for read in one.usable.values()}
+    # Two halves of one size: somebody is wrong, and nothing says who.
+    undecided = len(minority) >= len(rest) and len(sizes) == 1
+    for name in minority:
+        if name in one.catching_up:
+            continue
+        own, others = _describe(one.stores[name]), _describe(one.stores[rest[0]])
+        text = f"the own store of {name} {own}, that of {' and '.join(rest)} {others}"
+        blamed = None if undecided else name
+        yield Finding(_NAME, Severity.VIOLATION, text, blamed, t=one.ended)
+
+
+def _whole_stores(one: ReadRound) -> Iterator[Finding]:
+    """Compare everything that the nodes hold up to a point that all of them have.
+
+    That is settled history, so it has to be equal even while new writes are under way.
+    """
+    for (name, what), reason in one.missed.items():
+        if what == "digest":
+            text = f"the store of {name} was not compared in what others wrote: {reason}"
+            yield Finding(_NAME, Severity.NOTE, text, name)
+    contents = {name: (read.since, read.digest) for name, read in sorted(one.digests.items())}
+    if len(set(contents.values())) < 2:
+        return
+    if len({since for since, _ in contents.values()}) > 1:
+        text = "what others wrote was not compared: the nodes' histories begin at different points"
+        yield Finding(_NAME, Severity.NOTE, text)
+        return
+    odd = minority(contents)
+    until = max(read.until for read in one.digests.values())
+    shown = ", ".join(f"{name} {digest}" for name, (_, digest) in contents.items())
+    text = (
+        f"the nodes' own stores differ in what they hold up to revision {until}, by digest: {shown}"
+    )
+    yield Finding(_NAME, Severity.VIOLATION, text, odd[0] if len(odd) == 1 else None, t=one.ended)
+
+
+def _minority(one: ReadRound) -> list[str]:
+    """Return the nodes whose stores are not like most; of equally many, not like the larger."""
+    contents = {name: _content(read, one) for name, read in sorted(one.usable.items())}
+    kinds = Counter(contents.values())
+    if len(kinds) < 2:
+        return []
+    sizes = {kind: one.stores[name].count or 0 for name, kind in contents.items()}
+    caught_up = Counter(kind for name, kind in contents.items() if name not in one.catching_up)
+    most = max(kinds, key=lambda kind: (caught_up[kind], kinds[kind], sizes[kind]))
+    return [name for name, kind in contents.items() if kind != most]
+
+
+def _content(read: StoreRead, one: ReadRound) -> tuple[object, ...]:
+    """Return what can be compared of a store: only what is known of all of them."""
+    others = one.usable.values()
+    same_keys = len({frozenset(other.values) for other in others}) == 1
+    return (
+        read.digest if all(other.digest for other in others) else "",
+        read.count if all(other.count is not None for other in others) else None,
+        tuple(sorted(read.values.items(), key=str)) if same_keys else (),
+    )
+
+
+def _describe(read: StoreRead) -> str:
+    count = "other values" if read.count is None else f"{read.count} keys"
+    return f"holds {count}" + (f" (digest {read.digest[:12]})" if read.digest else "")
+
+
+STORES_EQUAL = Check(
+    _NAME, _judge, hint="compare what the nodes applied: was a snapshot installed? see logs/"
+)

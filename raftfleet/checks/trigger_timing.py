@@ -1,0 +1,63 @@
+"""Evidence that faults struck while the condition held that they had waited for."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.analysis.triggered_faults import strikes
+from raftfleet.journal import events as ev
+
+from .finding import Finding, Severity
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.analysis.drill import DrillFacts
+    from raftfleet.analysis.triggered_faults import Strike
+    from raftfleet.journal.values import Interval
+
+__all__ = ["struck_in_time"]
+
+_NAME = "evidence"
+_HINT = "let the condition last longer, for example with more data or a slow link"
+
+
+def struck_in_time(window: DrillFacts) -> Iterator[Finding]:
+    """Say of each fault that waited when it struck; one that missed its moment is a gap."""
+    said = [window.ended.aborted if window.ended else ""]
+    said += [  # a failed task is a gap by itself, unless somebody ignores it
+        str(result.result.get("msg", ""))
+        for result in window.of(ev.TaskResult)
+        if result.status == "failed" and not (result.ignored or result.rescued)
+    ]
+    for strike in strikes(window):
+        fault, reason = strike.awaits.fault, strike.struck.reason if strike.struck else ""
+        if strike.due and strike.nodes:
+            severity = Severity.NOTE if strike.in_time else Severity.GAP
+            hint = "" if strike.in_time else _HINT
+            yield Finding(
+                _NAME, severity, _told(strike), strike.due.node, t=strike.due.t, hint=hint
+            )
+        elif strike.struck and not (reason and any(reason in text for text in said)):
+            yield Finding(
+                _NAME, Severity.GAP, f"{fault} did nothing: {reason or 'no node was left'}"
+            )
+
+
+def _told(strike: Strike) -> str:
+    """Return how long after the condition began the fault was in effect, and whether that was in time."""
+    assert strike.due is not None  # noqa: S101 - the caller has looked
+    node, condition = strike.due.node, strike.awaits.condition
+    what = f"{strike.awaits.fault} of {', '.join(strike.nodes)}"
+    if strike.effect is None:
+        return f"{what} came too late: nothing was left to do when {node} had been {condition}"
+    after = _seconds(strike.effect.minus(strike.due.at))
+    took = f"{what} took effect {after} after {node} was first {condition}"
+    if strike.in_time or strike.over is None:
+        return took
+    lasted = _seconds(strike.over.minus(strike.due.at))
+    return f"{took}, which may have been over by then: it lasted {lasted}"
+
+
+def _seconds(span: Interval) -> str:
+    return f"{span.lo:.2f}-{span.hi:.2f} s"

@@ -1,0 +1,97 @@
+"""Whether the nodes let us ask and write what a drill will; nothing is changed.
+
+It is asked before anything is done: later a wrong password would look like a cluster in trouble.
+"""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.errors import AuthenticationError, RaftfleetError, UnreachableError, UsageError
+from raftfleet.systems.protocol import AccessError
+
+from .api.settings import api_settings_of
+from .api.tls_detection import speaks_tls
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from raftfleet.systems.protocol import Access, System
+    from raftfleet.transport.protocol import Transport
+
+    from .control import Control
+
+__all__ = ["refusals", "refuse_early"]
+
+_TIMEOUT: Final = 15.0
+"""Seconds: on a busy host, what asks the node there takes long to start."""
+
+
+def refuse_early(control: Control, *, writes: bool) -> None:
+    """Raise the error of the nodes that do not let us in, if there are any."""
+    found = refusals(control.system, control.accesses(), writes=writes)
+    if found:
+        kind = AuthenticationError if isinstance(found[0], UnreachableError) else UsageError
+        raise kind("\n".join(one.message for one in found), hint=found[0].hint)
+
+
+def refusals(
+    system: System, accesses: Mapping[str, tuple[Access, Transport]], *, writes: bool
+) -> list[RaftfleetError]:
+    """Ask every node, by name; return what they refuse, each thing once, and what helps."""
+
+    def ask(way: tuple[Access, Transport]) -> RaftfleetError | None:
+        return _refusal(system, *way, writes=writes)
+
+    with ThreadPoolExecutor(len(accesses) or 1, "may we") as pool:
+        asked = dict(zip(accesses, pool.map(ask, accesses.values()), strict=True))
+    return list(_together({name: one for name, one in asked.items() if one is not None}))
+
+
+def _refusal(
+    system: System, at: Access, transport: Transport, *, writes: bool
+) -> RaftfleetError | None:
+    """Return what a node refuses us; None where it does not, or does not answer at all."""
+    try:
+        system.check_allowed(at, writes=writes, timeout=_TIMEOUT)
+    except AccessError as error:
+        return _tls_mismatch(system, at, transport, str(error))
+    except RaftfleetError as error:
+        silent = type(error) is UnreachableError  # the drill will say so
+        return None if silent else error
+    return None
+
+
+def _tls_mismatch(
+    system: System, at: Access, transport: Transport, said: str
+) -> RaftfleetError | None:
+    """Return the error for a port that speaks TLS and was asked without, or the other way round."""
+    node, ports = at.node, [port for port in system.ports(at.node) if not port.beside]
+    if not ports:
+        return None
+    port, settings = ports[0], api_settings_of(node, [one.name for one in ports])
+    if port.name in settings.tls_ports([port.name]):
+        if "WRONG_VERSION_NUMBER" not in said:
+            return None
+        text = (
+            f"{node.name}: port {port.number} does not speak TLS, and api_scheme says that it does"
+        )
+        return AuthenticationError(text, hint="api_scheme: http in the inventory")
+    if "refused" in said or not speaks_tls(node, port, transport):
+        return None
+    return AuthenticationError(
+        f"{node.name}: port {port.number} speaks TLS, and the inventory does not say so",
+        hint=f"api_scheme: {{{port.name}: https}}, and api_ca_file for the CA that signed its certificate",
+    )
+
+
+def _together(found: Mapping[str, RaftfleetError]) -> Iterable[RaftfleetError]:
+    """Return each error once, with the names of all nodes that it is about."""
+    nodes: dict[str, list[str]] = {}
+    for name, error in found.items():
+        nodes.setdefault(error.message.removeprefix(name), []).append(name)
+    for what, names in nodes.items():
+        error = found[names[0]]
+        error.message = f"{', '.join(names)}{what}"
+        yield error

@@ -1,0 +1,162 @@
+"""Asks questions of any kind at a node, through a process on its host; see `dialogue.py`.
+
+The host asks over HTTP and TCP at the address that requests go to, which is its loopback with
+``api_via: ssh``. Programs run where the node does: on the host, or in the node's container.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+from dataclasses import replace
+from types import MappingProxyType
+from typing import TYPE_CHECKING
+
+from raftfleet.cluster.supervisors.external_container import ExternalContainer, program_inside
+from raftfleet.errors import UsageError
+from raftfleet.journal.values import Port
+from raftfleet.systems.queries import HttpQuery, ProgramQuery, Query, TcpQuery
+
+from .dialogue import Dialogue
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Mapping, Sequence
+
+    from raftfleet.systems.protocol import Node
+    from raftfleet.systems.queries import Response
+    from raftfleet.transport.protocol import Transport
+
+    from .dialogue import Watch
+    from .routes import Route
+
+__all__ = ["HostQueries"]
+
+_CONTAINER = ExternalContainer.variable
+
+
+class HostQueries:
+    """Asks one node's questions on its host, for any number of threads.
+
+    There is one process for each user that runs programs; HTTP and TCP go through any of them.
+    ``tls`` says how to connect to the port numbers under TLS: see `ask_node.py`. Those in ``as_root``
+    need a certificate that only root can read.
+    """
+
+    def __init__(
+        self,
+        node: Node,
+        transport: Transport,
+        route: Route,
+        ports: Iterable[Port],
+        tls: Mapping[int, object] = MappingProxyType({}),
+        as_root: Collection[int] = (),
+    ) -> None:
+        self._variables = node.variables
+        self._transport = transport
+        self._route = route
+        self._ports = {port.number: port for port in ports}
+        self._tls = tls
+        self._as_root = frozenset(as_root)
+        self._lock = threading.Lock()
+        self._dialogues: dict[str, Dialogue] = {}
+        self._watches: dict[tuple[Query, ...], Watch] = {}
+
+    def ask(self, question: Query, *, timeout: float) -> Response:
+        """Ask once, now; raises as `Dialogue.ask` does."""
+        question = self._placed(question)
+        return self._dialogue([question]).ask(self._order(question), timeout=timeout)
+
+    def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
+        """Return the next answers that the host tells; see `Access.latest`."""
+        until = time.monotonic() + timeout
+        key = tuple(map(self._placed, questions))
+        with self._lock:
+            watch = self._watches.get(key)
+        if watch is None or watch.over:
+            orders = [self._order(one) for one in key]
+            watch = self._dialogue(key).watch(orders, timeout=timeout)
+            with self._lock:
+                self._watches[key] = watch
+        return watch.next(max(0.0, until - time.monotonic()))
+
+    def _placed(self, question: Query) -> Query:
+        """Return the question with the program that the host has to start for it."""
+        if not isinstance(question, ProgramQuery) or not self._variables.get(_CONTAINER):
+            return question
+        program = program_inside(self._variables, question.program, question.user)
+        return replace(question, program=program, user="")
+
+    def _dialogue(self, questions: Sequence[Query]) -> Dialogue:
+        """Return the process for questions, started anew when it has ended."""
+        users = {
+            one.user if isinstance(one, ProgramQuery) else "root"
+            for one in questions
+            if isinstance(one, ProgramQuery) or one.port in self._as_root
+        }
+        if len(users) > 1:
+            raise UsageError(
+                f"programs of one status are run by several users: {', '.join(sorted(users))}",
+                hint="in the description, give the ways of `status` the same user",
+            )
+        with self._lock:
+            live = {user: one for user, one in self._dialogues.items() if not one.over}
+            user = next(iter(users or live), "")
+            if user not in live:
+                live[user] = Dialogue(self._transport, user or None)
+            self._dialogues = live
+            return live[user]
+
+    def _order(self, question: Query) -> dict[str, object]:
+        """Return a question as `on_host/ask_node.py` takes it."""
+        match question:
+            case HttpQuery():
+                port = self._port(question.port)
+                return {
+                    "way": "http",
+                    "at": self._route.address(port),
+                    "tls": self._tls.get(question.port),
+                    "host": self._route.authority(port),
+                    "path": question.path,
+                    "method": question.method,
+                    "body": question.body,
+                    "headers": question.headers,
+                }
+            case TcpQuery():
+                here = self._route.address(self._port(question.port))
+                first, *others = [(one, question.port) for one in question.hosts] or [here]
+                return {
+                    "way": "tcp",
+                    "at": first,
+                    "or_at": others,
+                    "tls": self._tls.get(question.port),
+                    "send": question.send,
+                    "until": question.until,
+                    "login": question.login,
+                    "greeting": question.greeting,
+                }
+            case ProgramQuery():
+                return {
+                    "way": "program",
+                    "at": question.program,
+                    "send": question.send,
+                    "mark": question.mark,
+                    "login": question.login,
+                }
+
+    def _port(self, number: int) -> Port:
+        return self._ports.get(number, Port("", number))
+
+    def renew(self) -> None:
+        """Let programs start anew, as the node's process is another one."""
+        with self._lock:
+            dialogues = [*self._dialogues.values()]
+        for one in dialogues:
+            one.renew()
+
+    def close(self) -> None:
+        """End every process on the host; a later question starts one again."""
+        with self._lock:
+            dialogues, self._dialogues = self._dialogues, {}
+            self._watches.clear()
+        for one in dialogues.values():
+            one.close()

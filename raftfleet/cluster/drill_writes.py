@@ -1,0 +1,173 @@
+"""What a drill writes, reads back and removes."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.clock import Deadline
+from raftfleet.cluster.selection import view_of
+from raftfleet.errors import TaskError
+from raftfleet.journal.agreement import awaits_quorum
+from raftfleet.systems.protocol import needed
+from raftfleet.workload.traffic import Rates, Traffic
+
+if TYPE_CHECKING:
+    import threading
+    from collections.abc import Sequence
+
+    from raftfleet.cluster.cluster import Cluster
+    from raftfleet.cluster.waits import Waits
+    from raftfleet.journal import ClusterState
+
+__all__ = ["DrillWrites"]
+
+_BEFORE: Final = 5
+"""Writes through each node that are acknowledged before anything is broken: as many as drills ask for as evidence."""
+_BASELINE: Final = 3
+"""The same before a drill goes on."""
+_FIRST_WRITES: Final = 20.0
+_LAST_WRITES: Final = 5.0
+
+
+class DrillWrites:
+    """The writes of one drill after another; ``traffic`` are those of the current one, if it writes."""
+
+    def __init__(self, cluster: Cluster, waits: Waits, stop: threading.Event) -> None:
+        self.traffic: Traffic | None = None
+        self._cluster = cluster
+        self._waits = waits
+        self._stop = stop
+        self._token = os.urandom(3).hex()
+        self._drills = 0
+
+    def begin(self, rates: Rates) -> str | None:
+        """Start writing through every node; return the nodes that accept no writes, if any."""
+        self._drills += 1
+        cluster = self._cluster
+        self.traffic = Traffic(
+            cluster.system,
+            {name: cluster.access(name) for name in cluster.names},
+            cluster.recorder,
+            cluster.clock,
+            prefix=f"raftfleet-{self._token}-{self._drills}-",
+            rates=rates,
+            stop=self._stop,
+        )
+        self.traffic.start()
+        return self.traffic.await_acknowledged(_BEFORE, _FIRST_WRITES)
+
+    def go_on(self, seconds: float) -> None:
+        """Let some time pass, as effects of a fault can come late.
+
+        Then wait until writes have been acknowledged through every live node in that time.
+        """
+        before = self.traffic.acknowledged() if self.traffic else {}
+        self._waits.let_pass(seconds, "late effects of what was done")
+        if self.traffic and self.traffic.under_way:
+            self.traffic.await_acknowledged(_BASELINE, _LAST_WRITES, before)
+        self._waits.raise_if_interrupted()
+
+    def go_on_without(self, victim: str, timeout: float | None) -> str | None:
+        """Wait until writes are acknowledged through the others again; return what is missing.
+
+        Where a node leads, it may still wait for a follower, and one write is enough. Where none does,
+        each of them has to take one.
+        """
+        traffic, cluster_state = self.traffic, self._cluster.recorder.cluster_state
+        others = [
+            one
+            for one in cluster_state.live()
+            if one != victim and one not in cluster_state.isolated
+        ]
+        if traffic is None or not traffic.under_way or not others:
+            return None
+        before = traffic.acknowledged()
+        if cluster_state.leaderless:
+            within = self._cluster.settings.wait_timeout if timeout is None else timeout
+            missing = [traffic.await_acknowledged(_BASELINE, within, before, one) for one in others]
+            self._waits.raise_if_interrupted()
+            return "; ".join(filter(None, missing)) or None
+
+        def lacking(_: ClusterState) -> str | None:
+            now = traffic.acknowledged()
+            taken = any(now[name] > before.get(name, 0) for name in others)
+            return None if taken else f"no write through {', '.join(others)} was acknowledged"
+
+        met = self._waits.until(lacking, f"a write without {victim}", timeout)
+        return None if met else lacking(cluster_state)
+
+    def end(self) -> None:
+        """Stop writing, and wait until every write has ended."""
+        if self.traffic is not None and self.traffic.under_way:
+            self.traffic.end()
+
+    def forget(self, *, keep_data: bool) -> None:
+        """Remove what was written, except with ``keep_data``."""
+        traffic, self.traffic = self.traffic, None
+        if traffic is not None and not keep_data:
+            traffic.remove()
+
+    def recovery(self, node: str, timeout: float | None) -> str | None:
+        """Wait until a node serves new writes, has caught up and agrees; return what is missing.
+
+        A node whose storage failed may go on showing what it knew before, so that it seems to lack
+        nothing until the others have elected a new leader. Only new writes tell.
+        """
+        wanted = self._cluster.settings.wait_timeout if timeout is None else timeout
+        deadline = Deadline.after(wanted, self._cluster.clock)
+        if self.traffic and self.traffic.under_way:
+            before = self.traffic.acknowledged()
+            missing = self.traffic.await_acknowledged(_BASELINE, wanted, before, node)
+            self._waits.raise_if_interrupted()
+            if missing:
+                return missing
+        return self._waits.converged(deadline.left, [node]) or self._waits.agreement(deadline.left)
+
+    def burst(self, kind: str, count: int, names: Sequence[str]) -> int:
+        """Write ``count`` times, as fast as possible; return how many writes were acknowledged.
+
+        Raises `TaskError` outside a drill that writes, and for a kind that the system does not
+        have.
+        """
+        self._waits.raise_if_interrupted()
+        traffic, system = self._writing(), self._cluster.system
+        kinds = needed(system.writes, "writes", system).kinds
+        if kind not in kinds:
+            raise TaskError(
+                f"{system.name} has no writes of the kind {kind}",
+                hint=f"kinds: {', '.join(kinds)}",
+            )
+        acknowledged = traffic.burst(kind, count, names)
+        self._waits.raise_if_interrupted()
+        return acknowledged
+
+    def read_back(self, timeout: float | None) -> tuple[dict[str, int], str | None]:
+        """Read every live node's own store while nothing is written.
+
+        Returns how many acknowledged creations each lacks, and why the nodes did not agree before,
+        None when they did. Without a quorum they cannot, and nobody waits for it.
+        """
+        traffic = self._writing()
+        with traffic.paused():
+            if alone := self.without_quorum():
+                problem: str | None = (
+                    f"read without a quorum, possibly outdated: own data of {' and '.join(alone)}"
+                )
+            else:
+                problem = self._waits.agreement(timeout) or self._waits.converged(timeout)
+            down = view_of(self._cluster).down
+            return traffic.read_back([n for n in self._cluster.names if n not in down]), problem
+
+    def without_quorum(self) -> list[str]:
+        """Return the live nodes for which too few voters run."""
+        cluster_state = self._cluster.recorder.cluster_state
+        return [name for name in cluster_state.live() if awaits_quorum(cluster_state, name)]
+
+    def _writing(self) -> Traffic:
+        if self.traffic is None:
+            raise TaskError(
+                "nothing is written outside a drill that expects something of writes",
+                hint="expects: [writes-survive], or evidence: {acknowledged_writes: 1}",
+            )
+        return self.traffic

@@ -1,0 +1,157 @@
+"""Which commands a host does not let us run as root, for nodes that others deployed.
+
+A drill that may stop a node, but not start it, would leave it down. So the rights are asked for
+before anything is done.
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+from fnmatch import fnmatchcase
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.record import Record
+from raftfleet.systems.protocol import OUTPUT
+
+from .api.dialogue import INSTALL_PYTHON, NO_PYTHON
+from .host_shell import HostShell, plain
+from .logs import closed_to_us
+from .supervisors import external_supervisor
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from raftfleet.systems.protocol import Node, System
+    from raftfleet.transport.protocol import Transport
+
+    from .host_shell import Reply
+
+__all__ = ["MissingPrivilege", "missing_privileges"]
+
+_TIMEOUT: Final = 20.0
+_COSTS: Final = {
+    "start": "start {} again",
+    "begin": "begin the cluster with {} when no node runs",
+    "stop": "stop or kill {}",
+    "kill": "kill {}",
+    "pause": "pause {}",
+    "resume": "let {} continue after a pause",
+    "network": "cut or slow down the links of {}",
+    "process": "kill a single process of {}",
+    "load": "keep the host of {} busy",
+    "trace": "make the disk of {} hang or fail",
+    "hold": "fill the disk of {}",
+    "fill": "fill the disk of {}",
+    "free": "make room on the disk of {} again",
+}
+_PAGE: Final = "docs/attach.md"
+_TAG: Final = re.compile(r"(?<=[A-Z]): *")
+_SPECIAL: Final = re.compile(r"[,:=\\]")
+_COMMA: Final = re.compile(r"(?<!\\), *")
+
+
+class MissingPrivilege(Record, frozen=True):
+    """Something that a host does not let us do, and what it costs a drill.
+
+    ``use`` is what it is for: to ``start``, ``stop`` or ``kill`` the node, another command of
+    `ExternalSupervisor.root_commands` or `ExternalSupervisor.fault_commands`, to ``ask`` the node, or to ``read`` what it prints,
+    without which a drill can be done but not judged as a whole. ``sudoers`` is the line that allows a
+    command.
+    """
+
+    node: str
+    use: str
+    message: str
+    hint: str
+    sudoers: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.node}: {self.message}"
+
+
+def missing_privileges(
+    system: System, cluster: str, node: Node, transport: Transport
+) -> tuple[MissingPrivilege, ...]:
+    """Ask a node's host; nothing is missing where raftfleet deployed the node.
+
+    Raises `UnreachableError`.
+    """
+    supervisor = external_supervisor(system, node, cluster)
+    if supervisor is None:
+        return ()
+    shell = HostShell(node, cluster, transport, supervisor=supervisor)
+    commands = {**supervisor.root_commands, **supervisor.fault_commands}
+    python = "yes" if system.asked_by_host else ""
+    reply = shell.ask("rights.sh", *commands.values(), timeout=_TIMEOUT, python=python)
+    found = []
+    if "pythonless" in reply:
+        found.append(MissingPrivilege(node.name, "ask", f"there is {NO_PYTHON}", INSTALL_PYTHON))
+    printed = system.logs is not None and OUTPUT in system.logs.files(node)
+    if printed and "blind" in reply and not supervisor.output_file:
+        message = f"what {supervisor} prints cannot be read: the drill could not judge its log"
+        found.append(MissingPrivilege(node.name, "read", message, supervisor.no_output))
+    found += _closed_logs(system, node, shell)
+    if "root" in reply or not ("sudo" in reply or supervisor.only_root):
+        return tuple(found)
+    reason, hint = _why(reply)
+    for number, (use, command) in enumerate(commands.items()):
+        if _refused(reply, number):
+            words = plain(reply.last(f"command.{number}")) or " ".join(shlex.split(command))
+            message = f"{reason} `{words}`: the drill could not {_COSTS[use].format(node.name)}"
+            line = _sudoers_line(reply, number, words)
+            found.append(MissingPrivilege(node.name, use, message, hint, line))
+    return tuple(found)
+
+
+def _closed_logs(system: System, node: Node, shell: HostShell) -> Iterator[MissingPrivilege]:
+    """Yield the log files that the login may not read."""
+    files = [one for one in system.logs.files(node) if one != OUTPUT] if system.logs else []
+    reply = shell.ask("logs.sh", *files, timeout=_TIMEOUT, home=str(node.home)) if files else None
+    for line in dict.fromkeys(reply.all("closed")) if reply else ():
+        path, why, hint = closed_to_us(plain(line))
+        text = f"its log {path} cannot be read, as {why}: the drill could not judge it"
+        yield MissingPrivilege(node.name, "read", text, hint)
+
+
+def _why(reply: Reply) -> tuple[str, str]:
+    match reply.last("sudo"):
+        case "asked":
+            return "sudo does not allow", f"{_PAGE} lists what sudo must allow without a password"
+        case "missing":
+            return "there is no sudo for", "install sudo there, or log in as root"
+    hint = f"set ansible_become: true in the inventory; {_PAGE} lists what sudo must allow"
+    return f"{plain(reply.last('login'))} may not run", hint
+
+
+def _sudoers_line(reply: Reply, number: int, words: str) -> str:
+    program, _, arguments = words.partition(" ")  # as sudo compares them
+    path = reply.last(f"path.{number}") or f"/usr/bin/{program}"
+    login, escaped = reply.last("login"), _SPECIAL.sub(r"\\\g<0>", arguments)
+    return plain(f"{login} ALL=(root) NOPASSWD: {path} {escaped}")
+
+
+def _refused(reply: Reply, number: int) -> bool:
+    """Whether sudo refuses a command, or would want a password for it."""
+    allowed = reply.last(f"allowed.{number}")
+    return not allowed or _wants_password(reply.all("rule"), allowed)
+
+
+def _wants_password(rules: Sequence[str], command: str) -> bool:
+    """Whether the last rule that fits a command lacks NOPASSWD.
+
+    `sudo -n -l COMMAND` does not say so: one rule with NOPASSWD is enough for it to answer.
+    """
+    program, _, arguments = command.partition(" ")
+    name, wants = program.rpartition("/")[2], False
+    for rule in rules:
+        free = False
+        for part in _COMMA.split(rule.partition(") ")[2]):
+            *tags, line = _TAG.split(part)
+            for tag in tags:
+                free = {"NOPASSWD": True, "PASSWD": False}.get(tag, free)
+            path, _, given = line.replace("\\", "").partition(" ")
+            fits = path.rpartition("/")[2] == name and (not given or fnmatchcase(arguments, given))
+            if line == "ALL" or fits:
+                wants = not free
+    return wants

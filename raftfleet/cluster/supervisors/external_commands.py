@@ -1,0 +1,97 @@
+"""Runs a node by commands of its owner, with ``raft_commands: {start:, stop:, pid:}`` in the inventory.
+
+Nobody is known to wait for the process, so how it ended is not: its exit has no status. Something may
+bring it back after a crash, so ``stop`` is run after that too.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from shlex import quote
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.errors import SourceError, UsageError, nearest
+from raftfleet.inventory.marked import MarkedDict, mark_of
+
+from .external import ExternalSupervisor
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from raftfleet.errors import Mark
+    from raftfleet.systems.protocol import Node, System
+
+__all__ = ["ExternalCommands"]
+
+_KEYS: Final = {
+    "start": "a command that starts the node and returns",
+    "stop": "a command that stops it, by default a signal to its pid",
+    "pid": "a command that prints its pid, or the path of a file that holds it",
+}
+_OPTIONAL: Final = "stop"
+_PATH: Final = re.compile(r"/\S+")
+
+
+class ExternalCommands(ExternalSupervisor):
+    """The commands by which a node's owner starts, stops and finds it."""
+
+    variable = "raft_commands"
+    no_output = "name the file that it is written to: raft_output_file"
+    keeps_output = False
+    functions = Path(__file__).with_suffix(".sh").read_text(encoding="utf-8")
+
+    def __init__(self, system: System, node: Node, cluster: str, root: str = "") -> None:
+        super().__init__(system, node, cluster, root)
+        self.commands = _read(node.name, node.variables)
+        pid = self.commands["pid"]
+        find = f"cat {quote(pid)}" if _PATH.fullmatch(pid) else pid
+        signal = "TERM"
+        if "stop" not in self.commands:
+            signal = system.stop_signal
+            self.commands["stop"] = f"pid=$({find}); ! kill -0 $pid || kill -{signal} $pid"
+        self.root_commands = {
+            "start": f"sh -c {quote(self.commands['start'])}",
+            "stop": f"sh -c {quote(self.commands['stop'])}",
+            "kill": f"sh -c {quote(f'kill -KILL $({find})')}",
+            "pause": f"sh -c {quote(f'kill -STOP $({find})')}",
+            "resume": f"sh -c {quote(f'kill -CONT $({find})')}",
+        }
+        commands = {f"{use}_command": line for use, line in self.root_commands.items()}
+        self.variables = {
+            **self.variables,
+            **commands,
+            "pid_command": f"sh -c {quote(find)}",
+            "stop_signal": signal,
+        }
+
+    def __str__(self) -> str:
+        return f"`{self.commands['start']}`"
+
+
+def _read(node: str, variables: Mapping[str, object]) -> dict[str, str]:
+    """Return the commands; raise `UsageError` for a missing, unknown or empty one."""
+    name = ExternalCommands.variable
+    given = variables[name]
+    if not isinstance(given, dict):
+        raise _wrong(f"{node}: {name} wants {_shape()}, not {given!r}", mark_of(given))
+    for key in given:
+        if key not in _KEYS:
+            mark = given.key_mark(key) if isinstance(given, MarkedDict) else None
+            close = nearest(str(key), _KEYS)
+            hint = f"did you mean {close}?" if close else f"it wants {_shape()}"
+            raise _wrong(f"{node}: {name} has no {key!r}", mark, hint)
+    for key, what in _KEYS.items():
+        if key not in given and key == _OPTIONAL:
+            continue
+        if not isinstance(given.get(key), str) or not given[key].strip():
+            raise _wrong(f"{node}: {name} lacks {key!r}", mark_of(given), f"{key} is {what}")
+    return {key: str(given[key]).strip() for key in _KEYS if key in given}
+
+
+def _shape() -> str:
+    return f"{{{', '.join(f'{key}: ...' for key in _KEYS)}}}"
+
+
+def _wrong(message: str, mark: Mark | None, hint: str | None = None) -> UsageError:
+    return SourceError(message, mark, hint=hint) if mark else UsageError(message, hint=hint)

@@ -1,0 +1,100 @@
+"""Runs a node in a container that others made, with ``raft_container: NAME`` in the inventory.
+
+Neither podman nor docker restarts a container that was stopped through them, whatever its restart
+policy says; so `podman kill` holds it down, and nothing has to be taken back.
+"""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from datetime import datetime
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.errors import UsageError, nearest
+
+from .external import ExternalSupervisor, OutputLine, by_sudo
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from raftfleet.systems.protocol import Node, System
+
+__all__ = ["ExternalContainer", "program_inside"]
+
+_ENGINE: Final = "raft_container_engine"
+"""The inventory variable that says which program has the container; it is found out."""
+
+_ENGINES: Final = ("podman", "docker")
+_NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]*")
+
+
+_INSIDE: Final = """\
+container=$1 user=$2 sudo=$3 engines=$4
+shift 4
+[ "$(id -u)" != 0 ] || sudo=
+for one in $engines; do
+  $sudo "$one" container inspect "$container" >/dev/null 2>&1 || continue
+  exec $sudo "$one" exec --interactive ${user:+--user "$user"} "$container" "$@"
+done
+echo "there is no running container $container" >&2
+exit 1
+"""
+
+
+def program_inside(
+    variables: Mapping[str, object], program: Sequence[str], user: str = ""
+) -> tuple[str, ...]:
+    """Return the command with which a node's host runs a program in the node's container."""
+    engines = str(variables.get(_ENGINE) or " ".join(_ENGINES))
+    sudo = "sudo -n" if by_sudo(variables) else ""
+    name = str(variables[ExternalContainer.variable])
+    return ("/bin/sh", "-c", _INSIDE, "sh", name, user, sudo, engines, *program)
+
+
+class ExternalContainer(ExternalSupervisor):
+    """A node's container, as podman or docker on its host has it."""
+
+    variable = "raft_container"
+    functions = Path(__file__).with_suffix(".sh").read_text(encoding="utf-8")
+
+    def __init__(self, system: System, node: Node, cluster: str, root: str = "") -> None:
+        super().__init__(system, node, cluster, root)
+        self.name = str(node.variables[self.variable])
+        if not _NAME.fullmatch(self.name):
+            raise UsageError(
+                f"{node.name}: {self.variable} wants the name of a container, not {self.name!r}",
+                hint="`podman ps` or `docker ps` on its host shows the names",
+            )
+        engine = str(node.variables.get(_ENGINE) or "")
+        if engine and engine not in _ENGINES:
+            close = nearest(engine, _ENGINES)
+            raise UsageError(
+                f"{node.name}: {_ENGINE} is {' or '.join(_ENGINES)}, not {engine!r}",
+                hint=f"did you mean {close}?" if close else "leave it out: raftfleet finds it out",
+            )
+        self.root_commands = {
+            "start": f"{engine or _ENGINES[0]} start {self.name}",
+            "stop": f"{engine or _ENGINES[0]} stop {self.name}",
+            "kill": f"{engine or _ENGINES[0]} kill --signal KILL {self.name}",
+            "pause": f"{engine or _ENGINES[0]} pause {self.name}",
+            "resume": f"{engine or _ENGINES[0]} unpause {self.name}",
+        }
+        commands = {f"{use}_command": line for use, line in self.root_commands.items()}
+        own = {"container": self.name, "engine": engine}
+        self.variables = {**self.variables, **commands, **own}
+
+    def output_lines(self, printed: str) -> Iterator[OutputLine]:
+        """Read the lines of both streams, which come one after the other, in the order of their times."""
+        found = []
+        for line in printed.splitlines():
+            stamp, _, text = line.partition(" ")
+            with suppress(ValueError):
+                found.append(
+                    OutputLine(datetime.fromisoformat(stamp).timestamp(), "INFO", "", text)
+                )
+        yield from sorted(found, key=lambda one: one.time)
+
+    def __str__(self) -> str:
+        return f"the container {self.name}"

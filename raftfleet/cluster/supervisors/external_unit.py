@@ -1,0 +1,99 @@
+"""Runs a node as a unit of systemd that others wrote, with ``raft_service: NAME`` in the inventory.
+
+No file of the unit is changed, nor is systemd told to read its files again. A unit that systemd
+stopped because somebody asked for it is not restarted, whatever its ``Restart=`` says; so
+`systemctl stop` holds it down, and nothing has to be taken back. After a crash we ask for that stop
+while systemd still waits to restart the unit (``RestartSec=``).
+
+A node may have processes that live on without each other. A crash and a pause are those of all of them,
+or with ``raft_process: PROGRAM`` in the inventory of the one that the unit starts.
+"""
+
+from __future__ import annotations
+
+import json
+from contextlib import suppress
+from pathlib import Path
+from shlex import quote
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.errors import UsageError, nearest
+
+from .external import ExternalSupervisor, OutputLine
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from raftfleet.systems.protocol import Node, System
+
+__all__ = ["ExternalUnit"]
+
+PROCESS: Final = "raft_process"
+"""The inventory variable that names the one process of a node that drills strike."""
+_LEVELS: Final = ("ERROR", "ERROR", "ERROR", "ERROR", "WARN", "INFO", "INFO", "DEBUG")
+"""journald's priorities, from 0."""
+
+
+class ExternalUnit(ExternalSupervisor):
+    """A node's unit, as its host has it."""
+
+    variable = "raft_service"
+    only_root = True
+    no_output = "the login has to be in the group systemd-journal: usermod -aG systemd-journal USER"
+    functions = Path(__file__).with_suffix(".sh").read_text(encoding="utf-8")
+
+    def __init__(self, system: System, node: Node, cluster: str, root: str = "") -> None:
+        super().__init__(system, node, cluster, root)
+        name = str(node.variables[self.variable])
+        self.name = name if "." in name else f"{name}.service"
+        unit = quote(self.name)
+        alone = _struck_alone(system, node)
+        killed = "main" if alone or not system.processes else "all"
+        paused = "--kill-who main " if alone else ""
+        self.root_commands = {
+            "start": f"systemctl start --no-block {unit}",
+            "stop": f"systemctl stop --no-block {unit}",
+            "kill": f"systemctl kill --kill-who {killed} --signal KILL {unit}",
+            "pause": f"systemctl kill {paused}--signal STOP {unit}",
+            "resume": f"systemctl kill --signal CONT {unit}",
+        }
+        if system.begins:
+            self.root_commands["begin"] = system.begin_command(node, unit)
+        commands = {f"{use}_command": line for use, line in self.root_commands.items()}
+        self.variables = {**self.variables, **commands, "unit": self.name}
+
+    def output_lines(self, printed: str) -> Iterator[OutputLine]:
+        """Read journald's lines; a message that is no text is a list of bytes."""
+        for line in printed.splitlines():
+            with suppress(ValueError, KeyError, TypeError):
+                entry = json.loads(line)
+                said = entry["MESSAGE"]
+                text = said if isinstance(said, str) else bytes(said).decode("utf-8", "replace")
+                level = _LEVELS[min(int(entry.get("PRIORITY", 6)), len(_LEVELS) - 1)]
+                time = int(entry["__REALTIME_TIMESTAMP"]) / 1e6
+                yield OutputLine(time, level, str(entry.get("PACKAGE", "")), text)
+
+    def __str__(self) -> str:
+        return f"the unit {self.name}"
+
+
+def _struck_alone(system: System, node: Node) -> bool:
+    """Whether only the unit's own process is to crash or pause; raise `UsageError` for any other."""
+    wanted = node.variables.get(PROCESS)
+    if not wanted:
+        return False
+    if not system.processes:
+        hint = f"leave {PROCESS} out"
+        raise UsageError(f"{node.name}: a node of {system.name} has only one process", hint=hint)
+    first = system.processes[0]
+    if wanted == first:
+        return True
+    if wanted in system.processes:
+        text = f"{node.name}: {wanted} does not stay down without {first}, which starts it again"
+        hint = f"the drill crash-process kills {wanted} alone; {PROCESS}: {first} strikes only that"
+        raise UsageError(text, hint=hint)
+    close = nearest(str(wanted), system.processes)
+    raise UsageError(
+        f"{node.name}: {PROCESS} names no process of {system.name}: {wanted!r}",
+        hint=f"did you mean {close}?" if close else f"it has {' and '.join(system.processes)}",
+    )

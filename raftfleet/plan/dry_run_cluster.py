@@ -1,0 +1,579 @@
+"""A dry run of drills: what each step would do, how it is undone, and the longest it can take.
+
+The playbook runs against `DryRunCluster`, which stands in for the controls of a real cluster. Nodes
+go down when they are stopped, groups get new leaders when a failover is waited for, and every step
+is written down. No host is touched.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any, cast
+
+from msgspec.structs import replace
+
+from raftfleet.cluster import Ending, RaftView, Stopped, check_fault_allowed, wait_timeout
+from raftfleet.cluster.supervisors import external_supervisor
+from raftfleet.drills.extension import DrillExtension
+from raftfleet.errors import TaskError, UnreachableError
+from raftfleet.faults import undo
+from raftfleet.journal.cluster_state import ISOLATING
+from raftfleet.journal.values import MemberState, majority, reaction_of
+from raftfleet.playbook.module import Result, Status
+from raftfleet.record import Record
+from raftfleet.systems import needed
+
+from .predicted_state import healthy, imagined
+from .triggers import DryRunTriggers
+from .upgrades import DryRunUpgrades
+from .waits import USUAL, DryRunWaits
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterator, Sequence
+
+    from raftfleet.cluster import Control
+    from raftfleet.cluster.host_faults import FaultPlan
+    from raftfleet.drills.declaration import Declaration
+    from raftfleet.drills.time_limits import TimeLimit
+    from raftfleet.errors import RaftfleetError
+    from raftfleet.journal import ClusterState
+    from raftfleet.playbook.extension import PlayInfo
+    from raftfleet.playbook.module import Argument, Module, ModuleContext
+    from raftfleet.systems import Node, System
+    from raftfleet.transport.protocol import Transport
+
+__all__ = [
+    "DryRunCluster",
+    "DryRunExtension",
+    "DryRunModules",
+    "PlanStep",
+    "foretells",
+    "fresh_view",
+]
+
+
+_MARGIN = 15.0
+"""Seconds on top of a grace for connecting and interpreters; see `cluster/stop.py`."""
+_STARTS = 1.5
+_WRITE = 16.0
+_READ = 20.0
+_COLLECT = 300.0
+_BURST = 500
+"""Writes per second that a burst usually reaches."""
+_FIRST_WRITES = 20.0
+_WIPE = 120.0
+_BY_HOST = "or by its host 15 s after the last sign of life from here"
+_HEAL = f"started again at the end, {_BY_HOST}"
+_STAYS = "none: it stays down until raftfleet up"
+_REQUESTS = {
+    MemberState.ABSENT: "remove {} from the cluster",
+    MemberState.LEARNER: "add {} to the cluster as a learner",
+    MemberState.VOTER: "make {} a voter",
+}
+
+
+class PlanStep(Record, frozen=True):
+    """One step: where, what, how it is undone, the longest it can take in seconds.
+
+    ``margin`` is how many more nodes could be lost after it with a quorum left, below 0 without
+    one. ``usual`` is how many seconds it takes when all goes well. ``harm`` says in a word or two
+    what is done to the node, empty where nothing is; ``outage`` is how long clients may then wait for
+    another leader, and with ``mends`` the node is as before from here on.
+    """
+
+    host: str
+    does: str
+    undo: str
+    worst: float
+    margin: int
+    usual: float = 0.0
+    harm: str = ""
+    outage: float = 0.0
+    mends: bool = False
+
+
+def fresh_view(system: System, nodes: Sequence[Node]) -> RaftView:
+    """Return a cluster that was just started: every node is up, and the first leads all groups."""
+    names = tuple(node.name for node in nodes)
+    return RaftView(
+        nodes=names,
+        groups=tuple(system.groups),
+        leaders=dict.fromkeys(system.groups, names[0]),
+        down=(),
+        terms=dict.fromkeys(system.groups, 1),
+        stopped_leave=system.votes(nodes[0]).stopped_leave,
+    )
+
+
+class DryRunCluster:
+    """Stands in for `raftfleet.cluster.Control`; ``view`` is the state that the cluster begins in.
+
+    ``seen`` is what its nodes say, where they were asked. ``refused`` is the first strike that the quorum
+    guard would refuse.
+    ``limit`` are the nodes that tasks may change, all if it is None. ``lacks`` is what hosts lack for
+    faults, by kind and node; ``given_up`` says why the drill would be inconclusive, whatever comes.
+    """
+
+    def __init__(
+        self,
+        system: System,
+        nodes: Sequence[Node],
+        view: RaftView,
+        limit: tuple[str, ...] | None = None,
+        lacks: Mapping[tuple[str, str], str] | None = None,
+        seen: ClusterState | None = None,
+    ) -> None:
+        self.system = system
+        self.nodes = tuple(nodes)
+        self.view = view
+        self.guarded = False
+        self.limit = limit
+        self.lacks = lacks or {}
+        self.given_up: list[str] = []
+        self.refused: TaskError | None = None
+        self.steps: list[PlanStep] = []
+        self._votes = system.votes(self.nodes[0])
+        self._led: dict[str, str] = {}
+        self.led: dict[str, Mapping[str, int]] = {}
+        self._seen = seen or healthy(system, self.nodes)
+        self._members = {node.name: MemberState.VOTER for node in self.nodes}
+        if seen:
+            states = {name: seen.member_state(name) for name in self._members}
+            self._members |= {name: state for name, state in states.items() if state}
+        self._removed: set[str] = set()
+        self.heals = False
+        self.cluster = self.host_faults = self.members = self.writes = self
+        self.triggers = DryRunTriggers(self)
+        self.waits = DryRunWaits(self)
+        self.upgrades = DryRunUpgrades(
+            self, {node.name: self._seen.node(node.name).version for node in self.nodes}
+        )
+        self.moment: tuple[str, str] | None = (
+            None  # the node, and what it does while a fault strikes
+        )
+        self._isolated: dict[str, tuple[str, ...]] = {}
+        self.traffic = SimpleNamespace(budget=SimpleNamespace(room=None))
+        timing = system.timing.elections(self.nodes[0]) if system.timing else None
+        self.wait_timeout = wait_timeout(timing)
+        self.reaction = reaction_of(timing)
+        exits = [system.timing.exits(node).bound for node in self.nodes] if system.timing else []
+        self._exit_bound = max(exits, default=0.0)
+
+    # --- steps -------------------------------------------------------------------------------
+
+    def note(
+        self,
+        host: str,
+        does: str,
+        worst: float = 0.0,
+        undo: str = "",
+        *,
+        usual: float = USUAL,
+        **more: Any,
+    ) -> None:
+        """Add a step; ``more`` are other fields of `PlanStep`."""
+        if self.moment and more.get("harm"):
+            node, condition = self.moment
+            more["harm"] += f" while {condition if host == node else f'{node} is {condition}'}"
+        step = PlanStep(host, does, undo, worst, self.margin, min(worst, usual), **more)
+        self.steps.append(step)
+
+    @property
+    def margin(self) -> int:
+        """How many more nodes could be lost with a quorum left."""
+        voters = self._voters
+        return len(voters & {*self.view.up}) - self._votes.to_go_on(len(voters))
+
+    @property
+    def _voters(self) -> set[str]:
+        return {name for name, state in self._members.items() if state is MemberState.VOTER}
+
+    def begin(self, drill: Declaration) -> None:
+        """Add the steps that come before a drill's tasks."""
+        self.guarded = not drill.allow_quorum_loss
+        self.heals = drill.leaves == "running"
+        self.note("all", "ask what runs, and wait until every node agrees", self.wait_timeout)
+        if drill.writes and self.system.writes:
+            entries = drill.rates.entries or (self.system.writes.log_keeps or 0) // 2
+            self.traffic.budget.room = entries or None
+            limit = f", {entries} entries at most while a node is away" if entries else ""
+            does = f"write {drill.rates.total:g} times a second through every node{limit}"
+            self.note("all", does, _FIRST_WRITES, "removed at the end, unless keep_data is set")
+
+    def finish(self, drill: Declaration) -> None:
+        """Add the steps that come after a drill's tasks."""
+        self.triggers.cancel()
+        for kind, nodes in tuple(self._isolated.items()):
+            self.undo(kind, nodes)
+        if drill.leaves == "running":
+            undo(cast("Control", self))
+        watch = self.reaction if drill.watch is None else drill.watch
+        self.note("all", "watch for late effects", watch, usual=watch)
+        if drill.writes and self.system.writes:
+            self.note("all", "stop writing", _WRITE)
+            self.read_back(None)
+        self.note("all", "collect the logs", _COLLECT)
+        if drill.writes and self.system.writes and not drill.keep_data:
+            self.note("all", "remove what was written", _WRITE)
+        self.guarded = self.heals = False
+        self.traffic.budget.room = None
+
+    # --- looking -----------------------------------------------------------------------------
+
+    @property
+    def stopped(self) -> tuple[str, ...]:
+        """The nodes that are down."""
+        return self.view.down
+
+    @property
+    def removed(self) -> tuple[str, ...]:
+        """The nodes that were removed from the cluster and are no voters again."""
+        return tuple(name for name in self._members if name in self._removed)
+
+    def variables(self) -> dict[str, Any]:
+        """Return what templates see as ``raft``."""
+        return {**self.view.variables(), "imagined": True}
+
+    def look(self) -> RaftView:
+        """Return the cluster as the steps so far leave it."""
+        return self.view
+
+    def look_at_reachable(self) -> dict[str, RaftfleetError]:
+        """Assume that every host answers."""
+        return {}
+
+    def node(self, name: str) -> Node:
+        """Return a node by name."""
+        return next(node for node in self.nodes if node.name == name)
+
+    def data_folder(self, name: str) -> str:
+        """Return what the settings say; a drill also asks the node."""
+        return self.system.data_folder(self.node(name)) or "its data"
+
+    def transport(self, name: str) -> Transport:
+        """Reach no host."""
+        raise UnreachableError(f"{name}: a dry run asks no host")
+
+    # --- acting ------------------------------------------------------------------------------
+
+    def belonging_to_others(self, user: str) -> dict[str, str]:
+        """Assume that every node belongs to this user."""
+        del user
+        return {}
+
+    def check_quorum(self, nodes: Sequence[str]) -> None:
+        """Refuse what the quorum guard would refuse."""
+        if not self.guarded:
+            return
+        try:
+            check_fault_allowed(imagined(self._seen, self.view, self._voters), nodes)
+        except TaskError as error:
+            if not self.triggers.armed:
+                self.refused = self.refused or error
+            raise
+
+    def acquire_lock(self) -> None:
+        """Assume that nobody else has the cluster lock."""
+
+    def stop(
+        self, name: str, signal: str, grace: float, *, heals: bool, with_all: bool = False
+    ) -> Stopped:
+        """Stop a node; ``with_all``: with the whole control plane of Kubernetes on its host."""
+        outage = self._take_away(name)
+        undo = f"{name} is {_HEAL}" if heals else _STAYS
+        own = f"kill -{signal} its process"
+        does = self._by_others(name, "kill" if signal == "KILL" else "stop") or own
+        if with_all:
+            does = "kill the kubelet and all static pods of its host; with k3s, its server"
+        if outage and signal != "KILL":
+            outage += self._exit_bound
+        harm = self.upgrades.harm(name) or ("kill" if signal == "KILL" else "stop")
+        self.note(name, does, grace + _MARGIN, undo, harm=harm, outage=outage)
+        return Stopped(name, Ending.EXITED)
+
+    def stop_store(self, members: int | None, seconds: float) -> tuple[str, ...]:
+        """Stop members of the store; without its quorum there are no writes for as long."""
+        who = f"{members} members" if members else "most members"
+        harm, outage = "stop", 0.0 if members else seconds + self.reaction
+        undo = f"{who} are {_HEAL}"
+        does = f"stop {who} of the store for {seconds:g} s"
+        self.note("store", does, seconds + _MARGIN, undo, usual=seconds, harm=harm, outage=outage)
+        return ()
+
+    def keep_down(self, names: Collection[str]) -> bool:
+        """Assume that no dead run was going to start them."""
+        del names
+        return False
+
+    def _take_away(self, name: str) -> float:
+        """Let the others do without a node; return how long a new leader may take, if it needs one."""
+        led = self.view.led_by(name)
+        self._led |= dict.fromkeys(led, name)
+        leaders = {g: None if n == name else n for g, n in self.view.leaders.items()}
+        down = tuple(dict.fromkeys((*self.view.down, name)))
+        self.view = replace(self.view, down=down, leaders=leaders)
+        return self.reaction if led or self.margin < 0 else 0.0
+
+    def lacking(self, plan: FaultPlan) -> str:
+        """Return what is known to be missing on the hosts."""
+        found = [self.lacks.get((plan.kind, node), "") for node in plan.targets]
+        return "; ".join(filter(None, found))
+
+    def inject(self, plan: FaultPlan) -> bool:
+        """Do something to nodes; without those that are paused or cut off the others go on."""
+        others = f" from {', '.join(plan.peers)}" if plan.peers else ""
+        for name in plan.targets:
+            outage = self._take_away(name) if plan.shown in ISOLATING else 0.0
+            harm = "reset of its whole host" if plan.reboots else f"{plan.shown}{others}"
+            does = plan.does.get(name, harm)
+            undo = "none: its host boots again" if plan.reboots else f"at the end, {_BY_HOST}"
+            self.note(name, does, _MARGIN, undo, harm=harm, outage=outage)
+        if not plan.reboots:
+            self._isolated[plan.kind] = (*self._isolated.get(plan.kind, ()), *plan.targets)
+        return True
+
+    def nodes_with(self, kind: str) -> tuple[str, ...]:
+        """Return the nodes that have a fault."""
+        return self._isolated.get(kind, ())
+
+    def undo(self, kind: str, nodes: Sequence[str]) -> None:
+        """Undo a fault."""
+        for name in set(self._isolated.get(kind, ())).intersection(nodes):
+            self._up(name)
+            self.note(name, f"undo the {kind}", _MARGIN, mends=True)
+        self._isolated.pop(kind, None)
+
+    def start(self, names: Sequence[str], *, timeout: float | None = None) -> tuple[str, ...]:
+        """Start nodes one after another."""
+        for name in names:
+            self._up(name)
+            worst = self.wait_timeout if timeout is None else timeout
+            self.note(name, self._line(name), worst, usual=_STARTS, mends=True)
+        return tuple(names)
+
+    def launch(self, name: str) -> None:
+        """Start a process without waiting until it is ready."""
+        self.start([name], timeout=_MARGIN)
+
+    def _up(self, name: str) -> None:
+        """Bring a node up; back before another was elected, it leads what it led."""
+        leaders = {
+            group: name if leader is None and self._led.get(group) == name else leader
+            for group, leader in self.view.leaders.items()
+        }
+        down = tuple(one for one in self.view.down if one != name)
+        self.view = replace(self.view, down=down, leaders=leaders)
+        self.elect()
+
+    def elect(self) -> None:
+        """Elect leaders where there are none, if there is a quorum: the node that leads most groups wins."""
+        if self.margin < 0:
+            return
+        terms = dict(self.view.terms)
+        leaders = dict(self.view.leaders)
+        for group, leader in self.view.leaders.items():
+            if leader is None:
+                leaders[group] = max(self.view.up, key=list(leaders.values()).count)
+                terms[group] = (terms.get(group) or 0) + 1
+        self.view = replace(self.view, leaders=leaders, terms=terms)
+
+    def _line(self, name: str) -> str:
+        if line := self._by_others(name, "start"):
+            return line
+        if self.system.deploy is None:
+            return "start it"
+        command = self.system.deploy.command(self.node(name))
+        return f"cd {command.cwd} && {command.line}" if command.cwd else command.line
+
+    def _by_others(self, name: str, use: str) -> str:
+        """Return how a node is stopped, killed or started that others deployed; nothing for ours."""
+        supervisor = external_supervisor(self.system, self.node(name), "")
+        if supervisor is None:
+            return ""
+        return supervisor.planned(use)
+
+    def wipe(self, names: Sequence[str]) -> None:
+        """Empty data directories."""
+        for name in names:
+            deploy = needed(self.system.deploy, "deploy", self.system)
+            paths = ", ".join(map(str, deploy.data_paths(self.node(name))))
+            undo = "none: the others send it what it lacks"
+            does = f"empty {paths} (only with our marker in it)"
+            self.note(name, does, _WIPE, undo, harm="empty its data")
+
+    def state(self, name: str) -> MemberState | None:
+        """Return what a node is to its cluster, None without a leader."""
+        return self._members[name] if self.view.leader else None
+
+    def may_wipe(self, name: str) -> bool:
+        """Assume that the node's data directories are ours."""
+        del name
+        return True
+
+    def check_removal(self, name: str) -> None:
+        """Refuse what the quorum guard would refuse."""
+        left = [one for one, state in self._members.items() if state is MemberState.VOTER]
+        left.remove(name)
+        if len(set(left).intersection(self.view.up)) < majority(len(left)):
+            raise TaskError(f"removing {name} would cost the quorum")
+
+    def has_old_data(self, name: str) -> bool:
+        """Assume that it was wiped."""
+        del name
+        return False
+
+    def lags(self, name: str) -> str:
+        """Assume that it has caught up."""
+        del name
+        return ""
+
+    def change_member(self, name: str, to: MemberState, timeout: float | None) -> None:
+        """Add a node to the cluster, or remove it."""
+        self._members[name] = to
+        if to is MemberState.ABSENT:
+            self._removed.add(name)
+        elif to is MemberState.VOTER:
+            self._removed.discard(name)
+        undo = harm = ""
+        if to is MemberState.ABSENT:
+            harm = "remove from the cluster"
+            undo = f"{name} is put back at the end, or when the run is interrupted"
+            leaders = {g: None if n == name else n for g, n in self.view.leaders.items()}
+            self.view = replace(self.view, leaders=leaders)
+            if not self.heals:
+                undo = "none: it stays out of the cluster"
+        worst = self.wait_timeout if timeout is None else timeout
+        mends = to is MemberState.VOTER
+        self.note(name, _REQUESTS[to].format(name), worst, undo, harm=harm, mends=mends)
+
+    def put_back(self, name: str) -> None:
+        """Make a removed node a voter again."""
+        self.wipe([name])
+        self.start([name])
+        self.change_member(name, MemberState.VOTER, None)
+
+    def recovery(self, node: str, timeout: float | None) -> None:
+        """Wait until a node serves new writes."""
+        self.waits.until(f"{node} has recovered", timeout)
+
+    def go_on_without(self, victim: str, timeout: float | None) -> None:
+        """Assume that writes go on."""
+
+    def burst(self, kind: str, count: int, names: Sequence[str]) -> int:
+        """Write; with a quorum all writes are acknowledged, without one none."""
+        worst = _WRITE * -(-count // len(names))
+        through = ", ".join(names)
+        room = self.traffic.budget.room
+        past = room is not None and self.view.down and count > room
+        does = f"write {count} of kind {kind}{', past the entry budget' if past else ''}"
+        undo = "removed at the end, unless keep_data is set"
+        self.note(through, does, worst, undo, usual=count / _BURST)
+        return count if self.margin >= 0 else 0
+
+    def read_back(self, timeout: float | None) -> tuple[dict[str, int], str | None]:
+        """Read every store."""
+        rest = 2 * (self.wait_timeout if timeout is None else timeout)
+        self.note("all", "come to rest and read every node's own store", rest + _READ)
+        return dict.fromkeys(self.view.up, 0), None
+
+    def without_quorum(self) -> list[str]:
+        """Return the nodes that are up while too few others are."""
+        return list(self.view.up) if self.margin < 0 else []
+
+    def give_up(self, reason: str) -> bool:
+        """Add that the drill would be inconclusive from here on."""
+        what, skipped, _ = reason.partition(" was skipped: ")
+        self.given_up.append(reason)
+        self.note("all", f"skip the {what}" if skipped else f"inconclusive: {reason}")
+        return True
+
+
+_COMPUTING = frozenset(
+    {"add_host", "assert", "debug", "fail", "group_by", "include_vars", "set_fact"}
+)
+"""Modules that only compute with variables and the inventory: they run in a dry run, too."""
+
+
+def foretells(modules: Collection[str]) -> bool:
+    """Whether tasks with these modules do the same in a dry run: no host's answer decides what comes."""
+    return all(
+        name.startswith("raft_") or name in {*_COMPUTING, "pause", "wait_for"} for name in modules
+    )
+
+
+class DryRunExtension(DrillExtension):
+    """Adds the steps that come before and after the tasks, and runs no drill."""
+
+    def __init__(
+        self,
+        cluster: DryRunCluster,
+        commanded: Mapping[str, TimeLimit],
+        project: Mapping[str, TimeLimit],
+    ) -> None:
+        super().__init__(lambda: cast("Control", cluster), commanded, project)
+        self._cluster = cluster
+
+    def wrap(self, parsed: Declaration, play: PlayInfo, proceed: Callable[[], None]) -> None:
+        """Add the steps of the drill, with its tasks among them."""
+        declaration = self._completed(parsed, play)
+        self._cluster.begin(declaration)
+        proceed()
+        self._cluster.finish(declaration)
+
+
+class DryRunModules(Mapping[str, "Module"]):
+    """Modules that only add a step; those that only compute are not replaced."""
+
+    def __init__(self, modules: Mapping[str, Module], cluster: DryRunCluster) -> None:
+        self._modules = modules
+        self._cluster = cluster
+
+    def __getitem__(self, name: str) -> Module:
+        module = self._modules[name]
+        computes = name in _COMPUTING
+        return module if computes else cast("Module", _DryRunModule(module, self._cluster))
+
+    def __contains__(self, name: object) -> bool:
+        return name in self._modules
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._modules)
+
+    def __len__(self) -> int:
+        return len(self._modules)
+
+
+class _DryRunModule:
+    """Stands in for a module that acts on a host."""
+
+    local = True
+
+    def __init__(self, module: Module, cluster: DryRunCluster) -> None:
+        self.name = module.name
+        self.arguments: Mapping[str, Argument] = module.arguments
+        self.free_form = module.free_form
+        self.once = module.once
+        self.raw = module.raw
+        self._cluster = cluster
+
+    def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
+        """Add a step; report success."""
+        given = {
+            name: value
+            for name, value in arguments.items()
+            if value is not None
+            and (name not in self.arguments or value != self.arguments[name].default)
+        }
+        shown = " ".join(f"{name}={value}" for name, value in given.items())
+        waits = self.name == "wait_for" and given.keys() == {"timeout"}  # for nothing but time
+        pauses = self.name == "pause" or waits
+        lasts = given.get("timeout" if waits else "seconds", 0) or 0
+        seconds = float(lasts) if pauses else context.deadline
+        self._cluster.note(
+            "all" if waits else context.host.name,
+            f"{self.name} {shown}".strip(),
+            seconds,
+            usual=seconds if pauses else USUAL,
+        )
+        return Result(Status.OK, values={"stdout": "", "stdout_lines": [], "rc": 0})

@@ -1,0 +1,66 @@
+"""The cluster as a plan leaves it, as the picture by which the quorum guard decides."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from raftfleet.journal.cluster_state import ClusterState, NodeState, Observation, ProcessState
+from raftfleet.journal.events import ClusterDescribed
+from raftfleet.journal.values import GroupStatus, Role
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
+    from raftfleet.cluster import RaftView
+    from raftfleet.systems import Node, System
+
+__all__ = ["healthy", "imagined"]
+
+
+def healthy(system: System, nodes: Sequence[Node]) -> ClusterState:
+    """Return a cluster of which nothing is known but how it votes."""
+    return ClusterState(
+        cluster=ClusterDescribed(
+            system=system.name,
+            nodes=tuple(node.identity for node in nodes),
+            groups=tuple(system.groups),
+            timing=None,
+            ports={},
+            markers={},
+            exit_bound=0.0,
+            watchdog=None,
+            poll_period=1.0,
+            votes=system.votes(nodes[0]),
+        )
+    )
+
+
+def imagined(seen: ClusterState, view: RaftView, voters: Collection[str]) -> ClusterState:
+    """Return what would be seen if the cluster were as in ``view``, and these nodes had a vote.
+
+    Whatever else was ``seen`` of a node stays, such as why it could not lead. One that was down is taken to
+    be as good as the leader.
+    """
+    were_down = {name for name in view.nodes if seen.node(name).process is ProcessState.DOWN}
+    nodes = {}
+    for name in view.nodes:
+        groups = {}
+        for group, leader in view.leaders.items():
+            known = seen.status(leader or "" if name in were_down else name, group) or GroupStatus()
+            sees = known.sees
+            if sees is not None and (led := seen.leader(group)):
+                sees = tuple(sorted({*sees, *were_down, led.node}))
+            status = replace(
+                known,
+                term=view.terms.get(group) or 0,
+                role=Role.LEADER if leader == name else Role.FOLLOWER,
+                leader=leader,
+                voters=(tuple(sorted(voters)),),
+                sees=sees,
+            )
+            groups[group] = Observation(status, seen.t, seen.t, seen.t)
+        process = ProcessState.DOWN if name in view.down else ProcessState.ALIVE
+        nodes[name] = NodeState(name, process=process, heard=seen.t, groups=groups)
+    return ClusterState(t=seen.t, cluster=seen.cluster, nodes=nodes)

@@ -1,0 +1,170 @@
+"""The end of a run on one screen: what people ask first, in words, and nothing else.
+
+It fits into 80 columns and 24 rows, one of them for the prompt, whatever things are called and
+however many there are.
+"""
+
+from __future__ import annotations
+
+import shlex
+from typing import TYPE_CHECKING
+
+from raftfleet.checks import Severity, Verdict
+
+from .summary import show_judgement
+from .terminal import Terminal
+from .text import aligned, cells, one_line, shortened, wrapped
+from .verdict_lines import Answer, answers_in_words, headline, row_in_words
+from .verdict_summary import summarize_verdict
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+    from raftfleet.checks import Finding, Judgement
+    from raftfleet.journal import Journal
+
+    from .verdict_summary import DrillAnswers, VerdictSummary
+
+__all__ = ["show_end", "show_verdict_screen"]
+
+_COLOURS = {Verdict.PASS: "green", Verdict.INCONCLUSIVE: "yellow", Verdict.FAIL: "red"}
+_WIDTH, _HEIGHT = 80, 23
+_LABEL = 10
+_TEXT = _WIDTH - _LABEL
+_NAME = 18
+_COMMAND = 3
+"""Lines for the command that runs it again; a longer one is left to `analyze`."""
+_LOOK_AT = 4
+"""Lines that are kept for what to look at."""
+_FINDINGS = 3
+
+
+def show_end(
+    judgement: Judgement,
+    journal: Journal,
+    folder: Path | None,
+    terminal: Terminal | None = None,
+    *,
+    verbose: int = 0,
+) -> None:
+    """Print how a run ended: its drills on one screen, and with ``verbose`` all else before that."""
+    if verbose or not judgement.drills:
+        show_judgement(judgement, journal, folder, terminal)
+    if judgement.drills:
+        show_verdict_screen(terminal or Terminal(), summarize_verdict(judgement, journal), folder)
+
+
+def show_verdict_screen(out: Terminal, glance: VerdictSummary, folder: Path | None) -> None:
+    """Print the answers about a run that had drills."""
+    several = len(glance.drills) > 1
+    answers = answers_in_words(glance)
+    if several:  # the table has the others
+        answers = [
+            one for one in answers if one.about in {"upgrade", "failover", "expected", "kubectl"}
+        ]
+    above = [line for answer in answers for line in _lines(answer)]
+    below = [Answer("report", str(_report(folder)))] if folder else []
+    below += _again(glance.argv)
+    room = _HEIGHT - 2 - len(above) - sum(-(-(_LABEL + cells(one.text)) // _WIDTH) for one in below)
+    table = _table(glance.drills, room - _LOOK_AT) if several else []
+
+    out.line()
+    out.line(shortened(headline(glance), _WIDTH), f"bold {_COLOURS[glance.whole.verdict]}")
+    for line, verdict in table:
+        out.line(line, _style(verdict))
+    for about, text, verdict in [
+        *above,
+        *_look_at(glance.whole.look_at, room - len(table)),
+        *below,
+    ]:
+        out.parts((f"{about:<{_LABEL}}", "dim"), (text, _style(verdict)))
+
+
+def _report(folder: Path) -> Path:
+    """Return the report of a run, or its folder when it has none."""
+    page = folder / "report.html"
+    return page if page.exists() else folder
+
+
+def _style(verdict: Verdict) -> str:
+    return "" if verdict is Verdict.PASS else _COLOURS[verdict]
+
+
+def _lines(answer: Answer, *, most: int = 2) -> list[Answer]:
+    """Return an answer as lines that fit, the first with what it is about."""
+    lines = wrapped(one_line(answer.text), _TEXT, most=most)
+    return [
+        Answer("" if number else answer.about, line, answer.verdict)
+        for number, line in enumerate(lines)
+    ]
+
+
+def _look_at(findings: Sequence[Finding], room: int) -> list[Answer]:
+    """Return what to look at first, in at most so many lines: of each check one finding."""
+    firsts = {finding.check: finding for finding in reversed(findings)}
+    chosen = [one for one in findings if one is firsts[one.check]][:_FINDINGS]
+    lines: list[Answer] = []
+    shown = 0
+    for finding in chosen:
+        left = room - len(lines) - (len(findings) > shown + 1)
+        verdict = Verdict.FAIL if finding.severity is Severity.VIOLATION else Verdict.INCONCLUSIVE
+        hint = _lines(Answer("", f"next: {finding.hint}")) if finding.hint else []
+        most = 2 if shown else max(1, min(3, left - len(hint)))
+        text = Answer("" if shown else "look at", _with_its_end(finding, most), verdict)
+        more = _lines(text, most=most) + hint
+        if shown and len(more) > left:
+            break
+        lines += more
+        shown += 1
+    if len(findings) > shown:
+        lines.append(Answer("", f"and {len(findings) - shown} more: raftfleet analyze"))
+    return lines
+
+
+def _with_its_end(finding: Finding, most: int) -> str:
+    """Return a finding that fits into so many lines: what explains it is not what is cut off."""
+    text = one_line(f"{finding.check}: {finding.message}")
+    ending = one_line(finding.during)
+    begin, room = text.removesuffix(ending), most * _TEXT - cells(ending)
+    while ending and room > _TEXT // 2 and len(wrapped(text, _TEXT, most=most + 1)) > most:
+        text = f"{shortened(begin, room)} {ending}"
+        room -= 1
+    return text
+
+
+def _again(argv: Sequence[str]) -> list[Answer]:
+    """Return the command that ran this, in lines that can be pasted into a shell."""
+    if not argv:
+        return []
+    parts = ["raftfleet"]
+    for word in (one_line(shlex.quote(word)) for word in argv[1:]):
+        if parts[-1].startswith("-") and " " not in parts[-1] and not word.startswith("-"):
+            parts[-1] += f" {word}"  # an option and its value stay together
+        else:
+            parts.append(word)
+    lines = [parts[0]]
+    for part in parts[1:]:
+        if cells(f"{lines[-1]} {part}") > _TEXT - 2:
+            lines[-1] += " \\"
+            lines.append(part)
+        else:
+            lines[-1] += f" {part}"
+    if len(lines) > _COMMAND:
+        return [Answer("again", "the command is long: `raftfleet analyze` prints it")]
+    return [Answer("" if number else "again", line) for number, line in enumerate(lines)]
+
+
+def _table(drills: Sequence[DrillAnswers], room: int) -> list[tuple[str, Verdict]]:
+    """Return a row for each drill, with an empty one; where they do not fit, those that matter most."""
+    order = (Verdict.FAIL, Verdict.INCONCLUSIVE, Verdict.PASS)
+    room -= 2
+    most = len(drills) if len(drills) <= room else room - 1
+    chosen = sorted(range(len(drills)), key=lambda n: order.index(drills[n].verdict))[:most]
+    rows = [row_in_words(drills[number]) for number in sorted(chosen)]
+    cut = [[shortened(text, _NAME) for text in row.values()] for row in rows]
+    verdicts = [Verdict.PASS, *(drills[number].verdict for number in sorted(chosen))]
+    table = list(zip(aligned([list(rows[0]), *cut]), verdicts, strict=True))
+    if len(drills) > most:
+        table.append((f"and {len(drills) - most} more: raftfleet analyze", Verdict.PASS))
+    return [*table, ("", Verdict.PASS)]

@@ -1,0 +1,263 @@
+"""What people ask first after a drill, answered from its judgement: one short record.
+
+The screen at the end of a run and the top of its HTML report show the same answers.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.checks import ExitClass, Finding, Outcome, Severity, Upgrades, Verdict
+from raftfleet.journal.events import ClusterDescribed, DrillStarted, RunEnded, RunStarted
+from raftfleet.record import Record
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from raftfleet.checks import AppliedChanges, DrillJudgement, Exit, Failover, Judgement, Outage
+    from raftfleet.journal import Journal
+
+__all__ = [
+    "DrillAnswers",
+    "Limit",
+    "VerdictSummary",
+    "answers",
+    "cluster_in_words",
+    "is_clean",
+    "summarize_verdict",
+]
+
+_MEASURED = {Outcome.ELECTED, Outcome.CENSORED}
+_WEIGHT = (Severity.VIOLATION, Severity.GAP, Severity.WARNING)
+_FIRST = (
+    "split-brain",
+    "writes-survive",
+    "one-leader-per-term",
+    "stores-equal",
+    "bystanders-alive",
+    "upgraded",
+    "starts",
+)
+"""The checks whose findings explain others, or matter more."""
+
+
+class Limit(Record, frozen=True):
+    """A limit that people set: pass when it was kept, inconclusive when that is not known."""
+
+    seconds: float
+    verdict: Verdict
+
+
+class DrillAnswers(Record, frozen=True):
+    """The answers about one drill, or about all drills of a run together."""
+
+    drill: str
+    verdict: Verdict
+    seconds: float
+    failovers: tuple[Failover, ...]
+    """Those that were measured."""
+    slowest: Failover | None
+    unexpected: tuple[Failover, ...]
+    """Failovers that took longer or shorter than the cluster's configuration promises."""
+    not_replaced: tuple[Failover, ...]
+    """The leaders that left without another in their place."""
+    failover_limit: Limit | None
+    outage: Outage | None
+    """The longest time without an acknowledged write through any node."""
+    shortest_outage: float
+    """How long an outage has to be to be seen."""
+    outage_of_one: Outage | None
+    """The longest through a single node."""
+    outage_limit: Limit | None
+    acknowledged: int
+    lost: Mapping[str, int]
+    """By node whose own store was read: how many writes it lacks, without ``lost_as_configured``."""
+    lost_as_configured: int
+    """How many writes no node has any more, as the cluster's configuration allows."""
+    oldest_lost: float
+    """How many seconds before a leader was lost the oldest of all these was acknowledged."""
+    unread: tuple[str, ...]
+    """The nodes whose store was not read."""
+    exits: tuple[Exit, ...]
+    unclean: tuple[Exit, ...]
+    look_at: tuple[Finding, ...]
+    """What to look at, the most important first: violations, missing evidence, warnings."""
+    upgrades: Upgrades
+    applied_changes: tuple[AppliedChanges, ...]
+    """Through the API servers of Kubernetes, for each the worst."""
+
+
+class VerdictSummary(Record, frozen=True):
+    """A run at a glance: ``whole`` answers for all its ``drills`` together.
+
+    ``argv`` is the command line that began the run, as far as it may be recorded; empty when the
+    journal does not say. ``exit_code`` is that of the run, None when it was cut short. ``cluster``
+    is the system with its build, ``nodes`` are their names.
+    """
+
+    run: str
+    whole: DrillAnswers
+    drills: tuple[DrillAnswers, ...]
+    argv: tuple[str, ...]
+    exit_code: int | None
+    cluster: str
+    nodes: tuple[str, ...]
+
+
+def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
+    """Return the answers for a run; a pure function of its journal."""
+    began = journal.of(DrillStarted)
+    drills = tuple(
+        answers(drill, declared) for drill, declared in zip(judgement.drills, began, strict=True)
+    )
+    run, ended = journal.of(RunStarted), journal.of(RunEnded)
+    clusters = journal.of(ClusterDescribed)
+    return VerdictSummary(
+        run=judgement.run,
+        whole=_together(judgement, drills),
+        drills=drills,
+        argv=run[0].argv if run else (),
+        exit_code=ended[-1].exit_code if ended else None,
+        cluster=cluster_in_words(journal),
+        nodes=tuple(node.name for node in clusters[-1].nodes) if clusters else (),
+    )
+
+
+def cluster_in_words(journal: Journal) -> str:
+    """Return a run's system with its version, as it was at last; empty where nothing says it."""
+    clusters = journal.of(ClusterDescribed)
+    return clusters[-1].product if clusters else ""
+
+
+def answers(drill: DrillJudgement, declared: DrillStarted) -> DrillAnswers:
+    """Return the answers about one drill."""
+    failovers = tuple(one for one in drill.failovers if one.outcome in _MEASURED and one.elected)
+    return DrillAnswers(
+        drill=drill.drill,
+        verdict=drill.verdict,
+        seconds=drill.end - drill.start,
+        failovers=failovers,
+        slowest=_slowest(failovers),
+        unexpected=tuple(one for one in failovers if one.versus_promise in {"below", "above"}),
+        not_replaced=tuple(one for one in drill.failovers if one.outcome not in _MEASURED),
+        failover_limit=_limit(drill, declared, "failover", "failover-in-interval"),
+        outage=_longest(one for one in drill.outages if not one.via),
+        shortest_outage=drill.shortest_outage,
+        outage_of_one=_longest(one for one in drill.outages if one.via),
+        outage_limit=_limit(drill, declared, "outage", "progress"),
+        acknowledged=drill.evidence["acknowledged_writes"],
+        lost=drill.stores.lost,
+        lost_as_configured=drill.stores.lost_as_configured,
+        oldest_lost=max((one.oldest for one in drill.stores.failovers), default=0.0),
+        unread=tuple(drill.stores.not_read),
+        exits=drill.exits,
+        unclean=tuple(one for one in drill.exits if not is_clean(one)),
+        look_at=_by_weight(drill.findings if drill.completed else _without_followers(drill)),
+        upgrades=drill.upgrades,
+        applied_changes=drill.applied_changes,
+    )
+
+
+def is_clean(one: Exit) -> bool:
+    """Whether a process ended as the drill meant it to: by SIGKILL it can only be killed."""
+    killed = one.kind is ExitClass.KILLED and one.signal == "KILL"
+    return one.kind is ExitClass.GRACEFUL or killed or one.process.ended_by_removal
+
+
+def _together(judgement: Judgement, drills: Sequence[DrillAnswers]) -> DrillAnswers:
+    """Return the answers for a run as a whole: the worst of each kind, and all counts."""
+    failovers = tuple(failover for drill in drills for failover in drill.failovers)
+    lost: dict[str, int] = {}
+    for drill in drills:
+        for node, count in drill.lost.items():
+            lost[node] = max(count, lost.get(node, 0))
+    findings = (*judgement.findings, *(finding for drill in drills for finding in drill.look_at))
+    return DrillAnswers(
+        drill="",
+        verdict=judgement.verdict,
+        seconds=sum(drill.seconds for drill in drills),
+        failovers=failovers,
+        slowest=_slowest(failovers),
+        unexpected=tuple(failover for drill in drills for failover in drill.unexpected),
+        not_replaced=tuple(failover for drill in drills for failover in drill.not_replaced),
+        failover_limit=_worst_limit(drill.failover_limit for drill in drills),
+        outage=_longest(drill.outage for drill in drills),
+        shortest_outage=max((drill.shortest_outage for drill in drills), default=0.0),
+        outage_of_one=_longest(drill.outage_of_one for drill in drills),
+        outage_limit=_worst_limit(drill.outage_limit for drill in drills),
+        acknowledged=sum(drill.acknowledged for drill in drills),
+        lost=lost,
+        lost_as_configured=sum(drill.lost_as_configured for drill in drills),
+        oldest_lost=max((drill.oldest_lost for drill in drills), default=0.0),
+        unread=tuple(dict.fromkeys(node for drill in drills for node in drill.unread)),
+        exits=tuple(one for drill in drills for one in drill.exits),
+        unclean=tuple(one for drill in drills for one in drill.unclean),
+        look_at=_by_weight(findings),
+        upgrades=Upgrades(
+            steps=tuple(step for drill in drills for step in drill.upgrades.steps),
+            mixed=tuple(sorted({one for drill in drills for one in drill.upgrades.mixed})),
+            seconds=sum(drill.upgrades.seconds for drill in drills),
+        ),
+        applied_changes=_worst_changes(drills),
+    )
+
+
+def _worst_changes(drills: Sequence[DrillAnswers]) -> tuple[AppliedChanges, ...]:
+    """Return for each API server the drill in which it failed longest."""
+    found: dict[str, AppliedChanges] = {}
+    for one in (one for drill in drills for one in drill.applied_changes):
+        known = found.get(one.server)
+        if known is None or _seconds_failed(one) > _seconds_failed(known):
+            found[one.server] = one
+    return tuple(found.values())
+
+
+def _seconds_failed(one: AppliedChanges) -> float:
+    return one.failed.hi if one.failed else 0.0
+
+
+def _slowest(failovers: Iterable[Failover]) -> Failover | None:
+    """Return the failover that took longest; one that never ended took longer than any other."""
+
+    def length(one: Failover) -> tuple[float, float]:
+        assert one.elected is not None  # noqa: S101 - measured failovers have it
+        return one.elected.hi, one.elected.lo
+
+    return max(failovers, key=length, default=None)
+
+
+def _longest(outages: Iterable[Outage | None]) -> Outage | None:
+    return max((one for one in outages if one), key=lambda one: one.seconds, default=None)
+
+
+def _limit(drill: DrillJudgement, declared: DrillStarted, name: str, check: str) -> Limit | None:
+    """Return a limit that people stated, with what the findings about it come to."""
+    if name not in declared.stated:
+        return None
+    about = [one for one in drill.findings if one.stated and one.check == check]
+    return Limit(declared.budget[name], Verdict.of(about))
+
+
+def _worst_limit(limits: Iterable[Limit | None]) -> Limit | None:
+    """Return the limit that came off worst; of those, the lowest."""
+    given = [one for one in limits if one]
+    worst = Verdict.worst(one.verdict for one in given)
+    return min(
+        (one for one in given if one.verdict is worst), key=lambda one: one.seconds, default=None
+    )
+
+
+def _without_followers(drill: DrillJudgement) -> Iterator[Finding]:
+    """Yield the findings of a drill that ended early: only the first gap says why, all else follows."""
+    first = next(iter(drill.of(Severity.GAP)), None)
+    yield from (one for one in drill.findings if one.severity is not Severity.GAP or one is first)
+
+
+def _by_weight(findings: Iterable[Finding]) -> tuple[Finding, ...]:
+    """Return findings without the notes, the most important first."""
+
+    def weight(one: Finding) -> tuple[int, int]:
+        place = _FIRST.index(one.check) if one.check in _FIRST else len(_FIRST)
+        return _WEIGHT.index(one.severity), place if one.severity is Severity.VIOLATION else 0
+
+    return tuple(sorted((one for one in findings if one.severity in _WEIGHT), key=weight))

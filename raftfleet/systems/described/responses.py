@@ -1,0 +1,62 @@
+"""What expressions see of an answer: its text, and the same as JSON or as fields."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Final
+
+import msgspec
+
+from raftfleet.playbook.templating import TemplatingError
+
+from .description import ANSWER
+
+if TYPE_CHECKING:
+    from raftfleet.systems.queries import Response
+
+__all__ = ["Heard"]
+
+_FIELD: Final = re.compile(r"^[ \t]*([^:=\t\r\n]+?) *[:=\t][ \t]*(.*?)[ \t\r]*$", re.MULTILINE)
+_SHOWN: Final = 60
+
+
+class Heard(Mapping[str, Any]):
+    """An answer as variables: ``answer``, ``json``, ``status`` and ``fields``.
+
+    Programs and text protocols end what they say with a line end, which is no part of the answer.
+    """
+
+    def __init__(self, said: Response, *, exact: bool) -> None:
+        self._text = said.text if exact else re.sub(r"\r?\n\Z", "", said.text)
+        self._status = said.status
+
+    def __getitem__(self, name: str) -> Any:
+        if name == "answer":
+            return self._text
+        if name == "status":
+            return self._status
+        if name == "json":
+            return self._json
+        if name == "fields":
+            return self._fields
+        raise KeyError(name)
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(ANSWER)
+
+    def __len__(self) -> int:
+        return len(ANSWER)
+
+    @cached_property
+    def _json(self) -> Any:
+        try:
+            return msgspec.json.decode(self._text)
+        except (msgspec.MsgspecError, RecursionError):
+            shown = self._text[:_SHOWN]
+            raise TemplatingError(f"the answer is not JSON: {shown!r}", None) from None
+
+    @cached_property
+    def _fields(self) -> dict[str, str]:
+        return dict(_FIELD.findall(self._text))

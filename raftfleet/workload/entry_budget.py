@@ -1,0 +1,80 @@
+"""The entry budget: how much may be written while a node is down.
+
+The leader sends a snapshot to a node that needs entries which the log no longer has. That would be
+a different drill. So the entries appended while a node is down stay below half of what the log
+keeps, unless a drill exceeds that on purpose.
+"""
+
+from __future__ import annotations
+
+import enum
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from raftfleet.journal import ClusterState
+
+__all__ = ["EntryBudget", "Pace"]
+
+_SLOW = 0.7
+"""Above this share of the budget, writers run at a quarter of their rate."""
+
+
+class Pace(enum.Enum):
+    """How fast writers may write."""
+
+    FULL = 1.0
+    SLOW = 0.25
+    STOP = 0.0
+
+
+class EntryBudget:
+    """Counts the entries that each absent node misses in every group; ``most`` None means no limit.
+
+    ``used`` and ``behind`` are the number and name of the node that misses most, as of the last
+    `look`.
+    """
+
+    def __init__(self, most: int | None) -> None:
+        self.most = most
+        self.used = 0
+        self.behind = ""
+        self._held: dict[tuple[str, str], int] = {}
+
+    def look(self, cluster_state: ClusterState) -> Pace:
+        """Update the counts and return how fast writers may write now."""
+        live = set(cluster_state.live()) - cluster_state.isolated.keys()
+        self.used, self.behind = 0, ""
+        for group in cluster_state.groups:
+            logs = self._logs(cluster_state, group, live)
+            if not logs:
+                continue
+            longest = max(logs.values())
+            for node in cluster_state.nodes:
+                if node in logs:
+                    self._held[node, group] = logs[node]
+                lacks = longest - self._held.setdefault((node, group), longest)
+                if node not in live and lacks > self.used:
+                    self.used, self.behind = lacks, node
+        return self._pace()
+
+    @property
+    def room(self) -> int | None:
+        """How many entries may still be appended while a node is down; None for no limit."""
+        return None if self.most is None else max(0, self.most - self.used)
+
+    @staticmethod
+    def _logs(cluster_state: ClusterState, group: str, live: set[str]) -> Mapping[str, int]:
+        """Return the last log index of each live node."""
+        shown = {node: cluster_state.status(node, group) for node in live}
+        return {
+            node: status.last_log
+            for node, status in shown.items()
+            if status is not None and status.last_log is not None
+        }
+
+    def _pace(self) -> Pace:
+        if self.most is None or self.used < _SLOW * self.most:
+            return Pace.FULL
+        return Pace.SLOW if self.used < self.most else Pace.STOP

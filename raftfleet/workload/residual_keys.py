@@ -1,0 +1,177 @@
+"""Finds and removes keys that dead runs wrote, with their journals and the nodes' stores."""
+
+from __future__ import annotations
+
+from collections import Counter
+from contextlib import suppress
+from os.path import commonprefix
+from typing import TYPE_CHECKING
+
+from raftfleet.errors import JournalError
+from raftfleet.journal import events as ev
+from raftfleet.journal import list_runs, runs_of
+from raftfleet.journal.reader import journal_of, parse_journal, unpacked
+from raftfleet.journal.values import MissingKeys
+from raftfleet.record import Record
+from raftfleet.systems.protocol import AccessError, needed
+
+from .client import WriteClient
+from .keys import Creates, Registers
+from .shared_key import SharedKey
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from pathlib import Path
+
+    from raftfleet.clock import Clock
+    from raftfleet.journal import Journal
+    from raftfleet.journal.values import NodeIdentity
+    from raftfleet.systems.protocol import Access, System
+
+__all__ = ["ResidualKeys", "find_residual_keys", "remove"]
+
+_TIMEOUT = 20.0
+_LAST = 4096
+
+
+class ResidualKeys(Record, frozen=True):
+    """The keys of a run that may still exist: registers by name, and created keys by prefix.
+
+    ``created`` names these too, for systems that cannot list their keys. All begin with ``prefix``. ``unclear``: the journal does not say whether they should be kept, so
+    they are kept; they can still be removed later.
+    """
+
+    run: str
+    prefix: str
+    registers: Sequence[str]
+    prefixes: Sequence[str]
+    unclear: bool = False
+    created: Sequence[str] = ()
+
+
+def find_residual_keys(
+    runs: Path, nodes: Collection[NodeIdentity] | None = None
+) -> Iterator[ResidualKeys]:
+    """Yield every run in this folder that wrote to these nodes, or any, and did not remove all of it.
+
+    Data that a run kept on purpose or a later run removed is left out. A run that has not ended
+    looks like a dead one, so call this only while you hold the cluster lock.
+    """
+    journals: dict[str, Journal] = {}
+    for folder in (run for one in list_runs(runs) for run in runs_of(one)):
+        with suppress(JournalError, OSError):  # a broken journal does not say what its run wrote
+            file = journal_of(folder)
+            raw = unpacked(file.read_bytes(), file)
+            if _may_have_leftovers(raw):
+                journal = parse_journal(raw, file, live=True)
+                if not journal.unreadable:
+                    journals[folder.name] = journal
+    later = tuple(
+        event.prefix
+        for journal in journals.values()
+        if not journal.of(ev.WriterStarted)
+        for event in journal.of(ev.WritesRemoved)
+        if not event.left.count
+    )
+    for name, journal in journals.items():
+        described = journal.of(ev.ClusterDescribed)
+        if described and (nodes is None or set(described[-1].nodes) == set(nodes)):
+            yield from _of(name, journal, later)
+
+
+def _may_have_leftovers(raw: bytes) -> bool:
+    """A quick check whether a journal can have such writes, as parsing one takes a second."""
+    removed = b'"write.removed"' in raw
+    if b'"write.writer_started"' not in raw:
+        return removed
+    return b'"run.ended"' not in raw[-_LAST:] or (removed and b'"left":{' in raw)
+
+
+def _of(run: str, journal: Journal, later: tuple[str, ...]) -> Iterator[ResidualKeys]:
+    """Yield the keys of one run that may still exist, the unclear ones separately."""
+    writes = journal.of(ev.WriteEnded)
+    unknown = Counter(write.writer for write in writes if write.outcome == "unknown")
+    registers: dict[bool, list[str]] = {False: [], True: []}
+    prefixes: dict[bool, list[str]] = {False: [], True: []}
+    of_clients = SharedKey.names(use.key for use in journal.of(ev.SharedKeyUsed))
+    for writer, keep in _left_behind(journal):
+        if keep or writer.prefix.startswith(later):
+            continue
+        for prefix in [one for one in of_clients if writer.prefix.startswith(one)]:
+            registers[keep is None] += of_clients.pop(prefix)
+        if writer.kind == "create":
+            prefixes[keep is None].append(writer.prefix)
+        else:
+            registers[keep is None] += Registers.names(writer.prefix, unknown[writer.writer])
+    for unclear in (False, True):
+        both = [*registers[unclear], *prefixes[unclear]]
+        if both:
+            shared = commonprefix(both)  # noqa: RUF071 - names, not paths
+            created = [
+                key
+                for prefix in prefixes[unclear]
+                for key in Creates.names(prefix, (write.key for write in writes))
+            ]
+            names = (registers[unclear], prefixes[unclear])
+            yield ResidualKeys(run, shared, *names, unclear, created)
+
+
+def _left_behind(journal: Journal) -> Iterator[tuple[ev.WriterStarted, bool | None]]:
+    """Yield the writers whose keys were not all removed, and whether these should be kept.
+
+    A run that started to remove keys did not want to keep any.
+    """
+    ended = bool(journal.of(ev.RunEnded))
+    left = {event.prefix: event.left.count for event in journal.of(ev.WritesRemoved)}
+    keep: bool | None = None
+    for event in journal.events:
+        if isinstance(event, ev.DrillStarted):
+            keep = event.keep_data
+        elif isinstance(event, ev.WriterStarted) and event.prefix:  # every key begins with ""
+            stayed = [count for prefix, count in left.items() if event.prefix.startswith(prefix)]
+            if any(stayed) or not (stayed or ended):
+                yield event, False if stayed else keep
+
+
+def remove(
+    system: System, accesses: Mapping[str, Access], clock: Clock, what: ResidualKeys
+) -> ev.WritesRemoved:
+    """Remove those keys that are in the nodes' stores; return the number removed, and the rest.
+
+    Raises `AccessError` when no node answers.
+    """
+    left = _still_stored(system, accesses, what)
+    there = len(left)
+    entries = WriteClient(system, accesses, clock)
+    for turn in range(len(accesses)):  # what one node does not remove is tried through the next
+        for key in entries.remove_all(left, list(accesses), turn=turn):
+            del left[key]
+    gone, stayed = there - len(left), sorted(left) or entries.clean_up(list(accesses))
+    return ev.WritesRemoved(prefix=what.prefix, count=gone, left=MissingKeys.of(stayed))
+
+
+def _still_stored(
+    system: System, accesses: Mapping[str, Access], what: ResidualKeys
+) -> dict[str, str]:
+    """Return the keys that exist in any node's store, with their kinds."""
+    writes, store = needed(system.writes, "writes", system), system.store
+    found: dict[str, str] = {}
+    problem: AccessError | None = None
+    answered = False
+    for access in accesses.values():
+        try:
+            values = writes.read(access, what.registers, timeout=_TIMEOUT)
+            found |= {key: "register" for key, value in values.items() if value is not None}
+            if store:
+                for prefix in what.prefixes:
+                    keys = store.keys(access, prefix, timeout=_TIMEOUT)
+                    found |= dict.fromkeys(keys, "create")
+            elif what.created:
+                values = writes.read(access, what.created, timeout=_TIMEOUT)
+                found |= {key: "create" for key, value in values.items() if value is not None}
+            answered = True
+        except AccessError as error:
+            problem = error
+    if problem is not None and not answered:
+        raise problem
+    return found

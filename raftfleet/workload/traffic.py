@@ -1,0 +1,307 @@
+"""The traffic of a drill: writes through every node, reads the data back and removes it.
+
+Writers continue while nodes are stopped and started. They slow down, and then stop, when a node
+that is down has missed as many entries as the budget allows. They pause while stores are compared.
+"""
+
+from __future__ import annotations
+
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from types import MappingProxyType
+from typing import TYPE_CHECKING
+
+from raftfleet.clock import Deadline
+from raftfleet.journal import events as ev
+from raftfleet.journal.values import MissingKeys
+from raftfleet.record import Record
+from raftfleet.systems.protocol import needed
+
+from .client import WriteClient, write_timeout
+from .clients import Clients
+from .entry_budget import EntryBudget, Pace
+from .keys import UNDER_WAY, Creates, Registers, WrittenKeys
+from .read_back import ReadBack
+from .reader import Reader
+from .writer import Writer
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+
+    from raftfleet.clock import Clock
+    from raftfleet.journal import Recorder
+    from raftfleet.systems.protocol import Access, System
+
+    from .keys import Keys
+
+__all__ = ["Rates", "Traffic"]
+
+_LOOK = 0.2
+_REMOVE_AGAIN = 3
+_LONGEST_NAME = 60
+"""Bytes of a node's name in a key: products limit keys, to 128 characters for one."""
+
+
+class Rates(Record, frozen=True):
+    """The rate of writes: ``total`` per second through all nodes together.
+
+    ``creates`` of them create keys, where the system has both kinds. ``entries`` is how many may
+    be appended while a node is down; None for half of what the system's log keeps.
+    """
+
+    total: float = 10.0
+    creates: float = 2.0
+    entries: int | None = None
+
+    def of(self, kind: str, kinds: Sequence[str]) -> float:
+        """Return how many writes of a kind a second."""
+        creates = min(self.creates, self.total / 2)
+        if len(kinds) == 1:
+            return self.total
+        return creates if kind == "create" else self.total - creates
+
+
+class Traffic:
+    """All writes to one cluster, until `remove` deletes them.
+
+    Every key begins with ``prefix``. ``stop`` ends waits and bursts early.
+    """
+
+    def __init__(
+        self,
+        system: System,
+        accesses: Mapping[str, Access],
+        recorder: Recorder,
+        clock: Clock,
+        *,
+        prefix: str,
+        rates: Rates,
+        stop: threading.Event,
+    ) -> None:
+        self.prefix = prefix
+        self.written = WrittenKeys()
+        most = rates.entries
+        self._kinds = (writes := needed(system.writes, "writes", system)).kinds
+        if most is None and writes.log_keeps is not None:
+            most = writes.log_keeps // 2
+        self.budget = EntryBudget(most)
+        self._accesses = accesses
+        self._recorder = recorder
+        self._clock = clock
+        self._rates = rates
+        self._stop = stop
+        self._client = WriteClient(system, accesses, clock)
+        self._reading = ReadBack(system, accesses, recorder, clock, prefix)
+        self._reader = Reader(system, accesses, recorder, clock)
+        self._clients = Clients(system, self._client, accesses, recorder, clock, prefix)
+        self._bursts = 0
+        self._failed: dict[str, str] = {}
+        self._lock = threading.RLock()
+        self._writers: list[Writer] = []
+        self._pace: Pace | None = None
+        self._running = threading.Event()
+        self._pacing: threading.Thread | None = None
+        self._defect: Exception | None = None
+
+    # --- writing on schedule -----------------------------------------------------------------
+
+    def start(self) -> None:
+        """Start writing through every node."""
+        self._writers = [
+            self._writer(f"{kind} via {via}", kind, via)
+            for kind in self._kinds
+            for via in self._accesses
+        ]
+        self._running.set()
+        self._reader.start()
+        self._set_pace(self.budget.look(self._recorder.cluster_state))
+        self._pacing = threading.Thread(target=self._keep_pace, name="write: pace", daemon=True)
+        self._pacing.start()
+
+    def end(self) -> None:
+        """Stop writing and wait until every write has ended; raise a thread's error."""
+        self._running.clear()
+        if self._pacing is not None:
+            self._pacing.join()
+            self._pacing = None
+        self._set_pace(None)
+        self._reader.end()
+        if self._defect is not None:
+            raise self._defect
+
+    @contextmanager
+    def paused(self) -> Iterator[None]:
+        """Write nothing during the block."""
+        with self._lock:
+            pace = self._pace
+            self._set_pace(None)
+            try:
+                yield
+            finally:
+                self._set_pace(pace)
+
+    @property
+    def under_way(self) -> bool:
+        """Whether writers are running."""
+        return self._running.is_set()
+
+    def _writer(self, name: str, kind: str, via: str, keys: Keys | None = None) -> Writer:
+        prefix = self._key_prefix(kind, via)
+        return Writer(
+            name,
+            kind,
+            via,
+            keys or (Creates(prefix) if kind == "create" else Registers(prefix)),
+            self._client,
+            self._recorder,
+            self._clock,
+            prefix=prefix,
+            most=UNDER_WAY,
+            timeout=write_timeout(kind),
+            on_ended=self._ended,
+        )
+
+    def _ended(self, kind: str, write: ev.WriteEnded) -> None:
+        self.written.note(kind, write)
+        if write.outcome != "ok":
+            self._failed[write.via] = write.reason
+        if kind == "register" and write.outcome == "ok":
+            self._reader.acknowledged(write.key)
+
+    def _key_prefix(self, kind: str, via: str) -> str:
+        """Return the prefix of keys written through a node, with its name if that is short."""
+        short = len(via.encode()) <= _LONGEST_NAME
+        name = via if short else f"node-{self._accesses[via].node.identity.id}"
+        return f"{self.prefix}{kind[0]}-{name}-"
+
+    def _keep_pace(self) -> None:
+        turn = threading.Condition()
+        try:
+            while self._running.is_set():
+                with turn:
+                    self._clock.wait(turn, _LOOK)
+                with self._lock:
+                    pace = self.budget.look(self._recorder.cluster_state)
+                    if self._running.is_set() and self._pace is not None and pace is not self._pace:
+                        self._set_pace(pace)
+        except Exception as error:  # noqa: BLE001 - kept, and raised by `end`
+            self._defect = error
+
+    def _set_pace(self, pace: Pace | None) -> None:
+        """Set the pace of every writer; None stops them."""
+        with self._lock:
+            if self._pace not in {None, Pace.STOP}:
+                _run_concurrently([self._clients.end, *(writer.end for writer in self._writers)])
+            self._pace = pace
+            if pace not in {None, Pace.STOP} and pace is not None:
+                self._clients.begin()
+                turns = [*self._accesses]
+                for writer in self._writers:  # in turns, so that together they see short outages
+                    period = self._period(writer.kind) / pace.value
+                    writer.begin(period, period * turns.index(writer.via) / len(turns))
+
+    def _period(self, kind: str) -> float:
+        return len(self._accesses) / self._rates.of(kind, self._kinds)
+
+    def acknowledged(self) -> dict[str, int]:
+        """Return how many writes through each node have been acknowledged."""
+        return {name: self.written.acknowledged(name) for name in self._accesses}
+
+    def await_acknowledged(
+        self,
+        each: int,
+        timeout: float,
+        before: Mapping[str, int] = MappingProxyType({}),
+        node: str | None = None,
+    ) -> str | None:
+        """Wait until ``each`` writes through every live node, or ``node``, were acknowledged.
+
+        ``before`` are those that do not count. Returns the nodes with fewer, and what came instead of
+        an acknowledgement; None when there are none.
+        """
+        deadline, turn = Deadline.after(timeout, self._clock), threading.Condition()
+        what = f"{each} writes through {node or 'every node'}"
+        with self._recorder.waiting(what, timeout) as wait, turn:
+            while lacking := self._nodes_below(each, before, node):
+                self._check()
+                failed = next((one for one in lacking if self._failed.get(one)), None)
+                instead = (
+                    f"; the last answer through {failed}: {self._failed[failed]}" if failed else ""
+                )
+                who = ", ".join(lacking)
+                wait.last_seen = f"{who}: fewer than {each} writes acknowledged{instead}"
+                if deadline.passed or self._stop.is_set():
+                    wait.met = False
+                    return wait.last_seen
+                self._clock.wait(turn, min(_LOOK, deadline.left))
+            wait.last_seen = ""
+        return None
+
+    def _check(self) -> None:
+        """Raise the error of a writer, such as a wrong password."""
+        for writer in self._writers:
+            if writer.defect is not None:
+                raise writer.defect
+
+    def _nodes_below(self, each: int, before: Mapping[str, int], node: str | None) -> list[str]:
+        found = self.acknowledged()
+        names = self._recorder.cluster_state.live() if node is None else [node]
+        return [name for name in names if found[name] - before.get(name, 0) < each]
+
+    # --- writing at once ---------------------------------------------------------------------
+
+    def burst(self, kind: str, count: int, vias: Sequence[str]) -> int:
+        """Write ``count`` times, as fast as possible; return how many were acknowledged."""
+        self._bursts += 1
+        shares = [count // len(vias) + (index < count % len(vias)) for index in range(len(vias))]
+        writers = [
+            self._writer(
+                f"burst {self._bursts} of {kind}s via {via}",
+                kind,
+                via,
+                _burst_keys(f"{self._key_prefix(kind, via)}b{self._bursts}-", kind),
+            )
+            for via in vias
+        ]
+        with ThreadPoolExecutor(len(vias), "burst") as pool:
+            done = pool.map(
+                lambda writer, share: writer.burst(share, self._stop.is_set), writers, shares
+            )
+            return sum(done)
+
+    # --- afterwards --------------------------------------------------------------------------
+
+    def read_back(self, nodes: Sequence[str]) -> dict[str, int]:
+        """Read these nodes' own stores; return how many acknowledged creations each lacks."""
+        return self._reading.read(nodes, self.written)
+
+    def remove(self) -> int:
+        """Remove everything that may have been written; return how many keys are left."""
+        self.written.add(self._clients.keys, "register")
+        for _ in range(_REMOVE_AGAIN):
+            left = self.written.left
+            live = self._recorder.cluster_state.live()
+            if not left or not live or (self._stop.is_set() and not live):
+                break
+            self.written.forget(self._client.remove_all(left, live))
+        keys = sorted(self.written.left)
+        if self.written.total:
+            gone = self.written.total - len(keys)
+            rest = keys or self._client.clean_up(self._recorder.cluster_state.live())
+            self._recorder.record(
+                ev.WritesRemoved(prefix=self.prefix, count=gone, left=MissingKeys.of(rest))
+            )
+        return len(keys)
+
+
+def _burst_keys(prefix: str, kind: str) -> Keys:
+    return Creates(prefix) if kind == "create" else Registers(prefix)
+
+
+def _run_concurrently(acts: Sequence[Callable[[], None]]) -> None:
+    if not acts:
+        return
+    with ThreadPoolExecutor(len(acts), "writers") as pool:
+        for done in [pool.submit(act) for act in acts]:
+            done.result()

@@ -1,0 +1,277 @@
+"""What a configuration allows to be lost is a warning with its number; anything more stays a loss."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+import pytest
+from msgspec.structs import replace
+
+from raftfleet.checks import Severity, Verdict, judge
+from raftfleet.journal import events as ev
+from raftfleet.journal.values import Chooser, MayLose, MissingKeys, Role, Votes
+from raftfleet.report.verdict_lines import answers_in_words, headline, row_in_words
+from raftfleet.report.verdict_summary import summarize_verdict
+from raftfleet.testing.journal import Story, with_changes
+
+if TYPE_CHECKING:
+    from raftfleet.journal import Journal
+    from tests.checks.conftest import Ask
+
+ASYNCHRONOUS = MayLose("replicas follow later", seconds=5)
+WITHOUT_PROMISE = MayLose("replicas follow whenever they like")
+
+
+def failover(*lost: str, nodes: tuple[str, ...] = ("n1", "n2", "n3"), before: float = 0.1) -> Story:
+    """The leader is killed some seconds ``before`` after these writes, and ``nodes`` lack them then."""
+    story = (
+        Story().running().drill("writes-survive", "stores-equal").writer("n1").write("kept", "1")
+    )
+    for key in lost:
+        story.write(key, key)
+    story.let(before).stop("n1", "KILL").let(4).elect("n2", term=2)
+    story.let(1).start("n1", role=Role.FOLLOWER, term=2, leader="n2").let(1)
+    for node in nodes:
+        for key in lost:
+            del story.stored[node][key]
+    return story
+
+
+def configured(story: Story, may_lose: MayLose | None = ASYNCHRONOUS) -> Journal:
+    """Read the stores of a cluster that may lose this, and end the drill."""
+
+    def change(event: ev.Event) -> ev.Event:
+        if isinstance(event, ev.ClusterDescribed):
+            return replace(event, may_lose=may_lose)
+        if isinstance(event, ev.StoreRead):  # what is gone everywhere was still asked for
+            created = story.acknowledged.keys() - event.values.keys()
+            return replace(event, values=event.values | dict.fromkeys(created))
+        return event
+
+    return with_changes(story.read().let(1).end().journal(), change)
+
+
+def test_what_may_be_lost_is_a_warning_that_counts_it(ask: Ask) -> None:
+    journal = configured(failover("a", "b"))
+    (finding,) = ask("writes-survive", journal)
+    assert finding.severity is Severity.WARNING
+    assert finding.message == (
+        "2 of 3 acknowledged writes are gone from every node, the oldest from 0.3 s before n1 was"
+        " lost, as the configuration allows: replicas follow later"
+    )
+    glance = summarize_verdict(judge(journal), journal)
+    assert (glance.whole.lost_as_configured, set(glance.whole.lost.values())) == (2, {0})
+    (words,) = [one for one in answers_in_words(glance) if one.about == "lost"]
+    assert words.verdict is Verdict.PASS
+    assert words.text == (
+        "yes, as configured: 2 of 3 acknowledged writes, the oldest from 0.3 s before a leader was lost"
+    )
+    assert row_in_words(glance.drills[0])["lost"] == "2 as configured"
+
+
+def test_created_keys_that_a_reader_missed_are_judged_by_when_they_were_written(ask: Ask) -> None:
+    def by_name(event: ev.Event) -> ev.Event:
+        if isinstance(event, ev.StoreRead):
+            return replace(event, values={}, asked=3, lacks=MissingKeys(2, ("a", "b")))
+        return event
+
+    journal = with_changes(configured(failover("a", "b")), by_name)
+    assert [one.severity for one in ask("writes-survive", journal)] == [Severity.WARNING]
+    journal = with_changes(configured(failover("a", "b"), None), by_name)
+    found = ask("writes-survive", journal)
+    assert [one.severity for one in found] == [Severity.VIOLATION] * 3
+
+
+def test_a_system_that_may_lose_nothing_fails(ask: Ask) -> None:
+    found = ask("writes-survive", configured(failover("a"), None))
+    assert [(one.severity, one.node) for one in found] == [
+        (Severity.VIOLATION, name) for name in ("n1", "n2", "n3")
+    ]
+
+
+def test_a_write_that_only_one_node_lacks_is_a_defect_of_that_node(ask: Ask) -> None:
+    (finding,) = ask("writes-survive", configured(failover("a", nodes=("n3",))))
+    assert (finding.severity, finding.node) == (Severity.VIOLATION, "n3")
+
+
+def test_a_write_that_was_long_acknowledged_may_not_be_lost(ask: Ask) -> None:
+    found = ask("writes-survive", configured(failover("a", before=6)))
+    assert {one.severity for one in found} == {Severity.VIOLATION}
+    found = ask("writes-survive", configured(failover("a", before=6), WITHOUT_PROMISE))
+    assert {one.severity for one in found} == {Severity.VIOLATION}
+
+
+def behind(seconds: float, *, had: bool = False, again: bool = True) -> Story:
+    """Every half second a key is created and a register written, and replicas stop to receive that.
+
+    Their leader is killed so many ``seconds`` later, and n2 takes over; it ``had`` said that it received
+    everything. The registers are written ``again`` after that.
+    """
+    story = Story().running().drill("writes-survive").writer("n1")
+    index = 10
+    for number in range(-8, round(2 * seconds)):
+        created, register = f"created{number}", f"register{number % 4}"
+        story.write(created, created).write(register, str(number))
+        index += 2
+        story.say("n1", last_applied=index)
+        if number < 0:
+            story.say("n2", last_applied=index).say("n3", last_applied=index)
+        else:
+            for store in story.stored.values():
+                del store[created]
+                store[register] = str(-4 + number % 4)
+        story.let(0.48)
+    if had:
+        story.say("n2", last_applied=index)
+    story.stop("n1", "KILL").let(4).elect("n2", term=2)
+    for number in range(4 * again):
+        story.write(f"register{number}", "100", via="n2")
+    story.let(1).start("n1", role=Role.FOLLOWER, term=2, leader="n2")
+    for name in story.nodes:
+        story.say(name, last_applied=index + 9)
+    return story.let(1)
+
+
+def test_writes_count_as_lost_though_their_keys_were_written_again(ask: Ask) -> None:
+    for again in (False, True):
+        journal = configured(behind(3, again=again), WITHOUT_PROMISE)
+        (finding,) = ask("writes-survive", journal)
+        assert finding.severity is Severity.WARNING
+        count = 32 if again else 28
+        assert finding.message.startswith(
+            f"10 of {count} acknowledged writes are gone from every node, the oldest from 3."
+        )
+        assert headline(summarize_verdict(judge(journal), journal)).startswith(
+            "verdict: PASS, 10 writes lost as configured  told on told"
+        )
+
+
+@pytest.mark.parametrize(
+    ("may_lose", "limit"),
+    [
+        (WITHOUT_PROMISE, "replicas that keep up lack no more than 5 s"),
+        (ASYNCHRONOUS, "the settings allow no more than 5 s"),
+    ],
+)
+def test_a_replica_that_was_far_behind_may_not_take_over(
+    ask: Ask, may_lose: MayLose, limit: str
+) -> None:
+    journal = configured(behind(17), may_lose)
+    (finding,) = ask("writes-survive", journal)
+    assert (finding.severity, finding.node) == (Severity.VIOLATION, "n2")
+    assert finding.message.startswith("38 of 88 acknowledged writes are gone from every node")
+    assert re.search(r"the oldest from 17\.\d s .+; n2 was 17\.\d s behind", finding.message)
+    assert finding.message.endswith(limit)
+    glance = summarize_verdict(judge(journal), journal)
+    assert (glance.whole.lost_as_configured, set(glance.whole.lost.values())) == (0, {38})
+
+
+def test_a_replica_that_had_received_a_write_may_not_lose_it(ask: Ask) -> None:
+    found = ask("writes-survive", configured(behind(3, had=True, again=False), WITHOUT_PROMISE))
+    assert [one.node for one in found if one.severity is Severity.VIOLATION] == ["n1", "n2", "n3"]
+
+
+def test_what_a_replaced_leader_takes_until_it_follows_counts_too(ask: Ask) -> None:
+    story = Story().running().drill("writes-survive").writer("n1").write("a", "1").let(1)
+    story.stop("n1", "KILL").let(4).elect("n2", term=2).let(1)
+    story.start("n1", role=Role.FOLLOWER, term=None, leader=None, last_applied=None)
+    story.write("a", "2", via="n1").write("b", "2", via="n1").let(1)
+    story.say("n1", leader="n2", term=2, last_applied=10).let(1)
+    story.write("a", "3", via="n1").write("a", "4", via="n2").write("b", "4", via="n2").let(1)
+    (finding,) = ask("writes-survive", configured(story, WITHOUT_PROMISE))
+    assert finding.message.startswith("2 of 6 acknowledged writes are gone from every node, as the")
+
+
+@pytest.mark.parametrize(("seconds", "severity"), [(1, Severity.WARNING), (7, Severity.VIOLATION)])
+def test_a_leader_that_stood_still_may_go_on_as_long_after_it(
+    ask: Ask, seconds: float, severity: Severity
+) -> None:
+    story = Story().running().drill("writes-survive").writer("n1").write("kept", "1")
+    story.fault("pause", "n1").let(10).elect("n2", term=2).let(1).undo("pause", "n1").let(seconds)
+    story.write("late", "1", via="n1").say("n1", role=Role.FOLLOWER, leader="n2", term=2)
+    for store in story.stored.values():
+        del store["late"]
+    assert {one.severity for one in ask("writes-survive", configured(story))} == {severity}
+
+
+@pytest.mark.parametrize(
+    ("chosen_by", "seconds", "found"),
+    [
+        (Chooser.WATCHERS, 1, set()),
+        (Chooser.WATCHERS, 7, {Severity.VIOLATION}),
+        (Chooser.STORE, 1, {Severity.VIOLATION}),
+    ],
+)
+def test_a_leader_that_still_hears_the_others_may_go_on_as_long_after_they_left_it(
+    ask: Ask, chosen_by: Chooser, seconds: float, found: set[Severity]
+) -> None:
+    story = Story()
+    described = story.recorder.cluster_state.cluster
+    assert described
+    story.record(replace(described, votes=Votes(chosen_by, replicas=1)))
+    story.running().drill("writes-survive").writer("n1").write("kept", "1")
+    story.fault("partition-out", "n1", peers=("n2", "n3")).let(9).elect("n2", term=2)
+    story.let(seconds).write("late", "1", via="n1").let(0.1).undo("partition-out", "n1").let(1)
+    story.say("n1", role=Role.FOLLOWER, leader="n2", term=2)
+    for store in story.stored.values():
+        del store["late"]
+    journal = configured(story)
+    for check in ("split-brain", "acknowledged-by-majority"):
+        assert {one.severity for one in ask(check, journal)} == found
+    assert {one.severity for one in ask("writes-survive", journal)} == found or {Severity.WARNING}
+
+
+def test_nothing_counts_as_lost_when_the_new_leader_had_everything(ask: Ask) -> None:
+    assert ask("writes-survive", configured(behind(0), WITHOUT_PROMISE)) == []
+
+
+def test_without_a_failover_nothing_may_be_lost(ask: Ask) -> None:
+    story = Story().running().drill("writes-survive").writer("n1").write("a", "1").let(1)
+    for store in story.stored.values():
+        del store["a"]
+    found = ask("writes-survive", configured(story))
+    assert {one.severity for one in found} == {Severity.VIOLATION}
+
+
+@pytest.mark.parametrize("fault", ["kill-process", ""])
+def test_a_leader_that_was_replaced_without_having_left_counts_too(ask: Ask, fault: str) -> None:
+    story = Story().running().drill("writes-survive").writer("n1").write("a", "1").let(1)
+    if fault:
+        story.fault(fault, "n1")
+    story.let(1).elect("n2", term=2).let(1)
+    for store in story.stored.values():
+        del store["a"]
+    found = ask("writes-survive", configured(story))
+    assert {one.severity for one in found} == {Severity.WARNING}
+
+
+def test_a_drill_can_forbid_what_the_configuration_allows() -> None:
+    def forbidding(event: ev.Event) -> ev.Event:
+        if isinstance(event, ev.DrillStarted):
+            return replace(event, forbids=("writes-survive",))
+        return event
+
+    journal = configured(failover("a"))
+    assert judge(journal).verdict is not Verdict.FAIL
+    assert judge(with_changes(journal, forbidding)).verdict is Verdict.FAIL
+
+
+def test_what_is_applied_counts_within_a_term_where_the_end_of_a_log_may_be_discarded(
+    ask: Ask,
+) -> None:
+    def discarding(event: ev.Event) -> ev.Event:
+        return replace(event, discards=True) if isinstance(event, ev.ClusterDescribed) else event
+
+    story = Story().running().drill("applied-monotonic").say("n3", last_applied=50).let(1)
+    journal = story.say("n3", last_applied=40, term=2, leader="n2").let(1).end().journal()
+    assert [one.node for one in ask("applied-monotonic", journal)] == ["n3"]
+    assert ask("applied-monotonic", with_changes(journal, discarding)) == []
+    story = Story().running().drill("applied-monotonic").say("n3", last_applied=50).let(1)
+    journal = story.say("n3", last_applied=40).let(1).end().journal()
+    assert [one.node for one in ask("applied-monotonic", with_changes(journal, discarding))] == [
+        "n3"
+    ]
+    story = Story().running().drill("applied-monotonic").say("n3", last_applied=50, history="a")
+    journal = story.let(1).say("n3", last_applied=0, history="b").let(1).end().journal()
+    assert ask("applied-monotonic", with_changes(journal, discarding)) == []

@@ -1,0 +1,82 @@
+"""What nodes refuse is said before anything is done, in one sentence, with what helps."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, cast
+
+import pytest
+
+from raftfleet.cluster import refusals
+from raftfleet.systems import system_named
+from raftfleet.systems.protocol import AccessError
+from tests.systems.described.examples import node, saying
+
+if TYPE_CHECKING:
+    from raftfleet.systems.queries import Query
+
+ANSWERS = {"INFO": "$9\r\nrole:slave", "GET": "$-1", "SET": "$-1", "SENTINEL": "*0"}
+
+
+def refused(system: str, variables: dict[str, Any], answers: dict[str, str | Exception]) -> str:
+    """Return what two nodes refuse that answer to questions with these words."""
+
+    def answer(question: Query) -> str:
+        said = next((a for word, a in answers.items() if word in repr(question)), "")
+        if isinstance(said, Exception):
+            raise said
+        return said
+
+    adapter = system_named(system)
+    accesses = {name: saying(node(name, **variables), answer) for name in ("n1", "n2")}
+    adapter.check([at.node for at in accesses.values()])
+    ways = {name: (at, cast("Any", None)) for name, at in accesses.items()}
+    return "\n".join(map(str, refusals(adapter, ways, writes=True)))
+
+
+@pytest.mark.parametrize(
+    ("variables", "word", "answer", "hint"),
+    [
+        ({}, "INFO", "-NOAUTH Authentication required.", "set redis_password"),
+        ({"redis_password": "x"}, "INFO", "-NOAUTH Authentication required.", "is wrong"),
+        ({}, "SENTINEL", "-NOAUTH Authentication required.", "set redis_sentinel_password"),
+        ({}, "SET", "-NOPERM this user has no permissions", "the user needs +info"),
+    ],
+)
+def test_redis_says_what_it_wants(
+    variables: dict[str, str], word: str, answer: str, hint: str
+) -> None:
+    others = {asked: ANSWERS[asked] for asked in ANSWERS if asked != word}
+    said = refused("redis", variables, {word: answer, **others})
+    message, _, helps = said.partition("\nhint: ")
+    assert message == f"n1, n2: access denied: {answer}"
+    assert hint in helps
+
+
+def test_a_node_that_lets_us_in_or_is_down_refuses_nothing() -> None:
+    assert refused("redis", {}, dict(ANSWERS)) == ""
+    assert refused("redis", {}, {"": AccessError("connection refused")}) == ""
+
+
+@pytest.mark.parametrize(
+    ("system", "word", "error", "hint"),
+    [
+        ("nats", "DIRECT", "closed after \"-ERR 'Authorization Violation'\"", "set nats_user"),
+        ("patroni", "SELECT", 'FATAL: Peer authentication failed for user "x"', "patroni_user"),
+        (
+            "zookeeper",
+            "srvr",
+            "srvr is not executed because it is not in the whitelist.",
+            "zoo.cfg",
+        ),
+    ],
+)
+def test_an_error_may_be_what_says_it(system: str, word: str, error: str, hint: str) -> None:
+    said = refused(system, {}, {word: AccessError(error)})
+    assert said.startswith("n1, n2: access denied: ")
+    assert hint in said
+
+
+def test_a_password_is_never_part_of_it() -> None:
+    said = refused("redis", {"redis_password": "s3cret"}, {**ANSWERS, "INFO": "-NOAUTH"})
+    assert "-NOAUTH" in said
+    assert "s3cret" not in said

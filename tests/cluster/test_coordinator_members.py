@@ -1,0 +1,92 @@
+"""The store beside a cluster loses its quorum for a while, and the journal says so."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, cast
+
+import pytest
+
+from raftfleet.clock import FakeClock
+from raftfleet.cluster.coordinator_members import stop_store_members
+from raftfleet.errors import InterruptedRun, TaskError
+from raftfleet.journal import Recorder
+from raftfleet.journal.events import FaultConfirmed, FaultIntent, FaultUndone
+
+if TYPE_CHECKING:
+    from raftfleet.cluster import Control
+
+
+class Scene:
+    """A cluster of two nodes, and its store of three members, of which e2 leads."""
+
+    def __init__(self) -> None:
+        self.did: list[str] = []
+        self.recorder = Recorder(None, FakeClock())
+        self.cluster = SimpleNamespace(
+            names=("n1", "n2"), remember_led=lambda _: None, start=self.restart, stop=self.stop
+        )
+        self.waits = self
+        self.now = 1.0
+        self.interrupted = False
+
+    def look(self) -> SimpleNamespace:
+        return SimpleNamespace(leaders_last=("e1", "e3", "e2"))
+
+    def acquire_lock(self) -> None:
+        self.did.append("lock")
+
+    def release(self) -> None:
+        self.did.append("release")
+
+    def stop(self, name: str, signal: str, grace: float, *, heals: bool) -> None:
+        del grace
+        assert heals
+        self.did.append(f"{signal} {name}")
+
+    def let_pass(self, seconds: float, what: str) -> None:
+        del what
+        self.did.append(f"wait {seconds:g}")
+        if self.interrupted:
+            raise InterruptedRun("interrupted")
+
+    def restart(self, names: tuple[str, ...]) -> None:
+        self.did.append(f"start {' '.join(names)}")
+
+
+def stop(scene: Scene, count: int | None, seconds: float) -> tuple[str, ...]:
+    control = cast("Control", scene)
+    return stop_store_members(control, lambda: control, count, seconds)
+
+
+def test_without_its_quorum_no_node_reaches_the_store() -> None:
+    scene = Scene()
+    assert stop(scene, None, 60) == ("e2", "e3")
+    assert scene.did == ["lock", "TERM e2", "TERM e3", "wait 60", "start e2 e3", "release"]
+    journal = scene.recorder.journal()
+    (meant,) = journal.of(FaultIntent)
+    assert (meant.kind, meant.targets) == ("lose-store", ("n1", "n2"))
+    assert len(journal.of(FaultConfirmed)) == len(journal.of(FaultUndone)) == 1
+
+
+def test_one_member_less_costs_no_node_its_store() -> None:
+    scene = Scene()
+    assert stop(scene, 1, 5) == ("e2",)
+    assert not scene.recorder.journal().of(FaultIntent)
+
+
+def test_members_are_started_whatever_happens() -> None:
+    scene = Scene()
+    scene.interrupted = True
+    with pytest.raises(InterruptedRun):
+        stop(scene, None, 60)
+    assert scene.did[-2:] == ["start e2 e3", "release"]
+    assert len(scene.recorder.journal().of(FaultUndone)) == 1
+
+
+@pytest.mark.parametrize("count", [0, 4])
+def test_only_members_that_there_are_can_be_stopped(count: int) -> None:
+    scene = Scene()
+    with pytest.raises(TaskError, match=f"{count} of 3 members"):
+        stop(scene, count, 60)
+    assert scene.did == []

@@ -1,0 +1,36 @@
+"""Who leads a store, as far as its members say: those that are not heard may name anybody."""
+
+from __future__ import annotations
+
+import pytest
+
+from raftfleet.cluster.coordinator_watch import leader_of_store
+from raftfleet.journal.values import Role
+from raftfleet.testing.journal import Story
+
+MEMBERS = ("e1", "e2", "e3")
+
+
+def leader(store: Story) -> str | None:
+    return leader_of_store(store.recorder.cluster_state, MEMBERS, store.now)
+
+
+@pytest.fixture
+def store() -> Story:
+    return Story(MEMBERS).running()
+
+
+def test_whom_most_members_name_leads(store: Story) -> None:
+    assert leader(store) == "e1"
+    assert leader(store.say("e3", leader=None)) == "e1"
+    assert leader(store.say("e2", leader=None)) == ""
+
+
+def test_a_store_without_its_quorum_has_no_leader(store: Story) -> None:
+    store.stop("e1").stop("e2")
+    assert leader(store) == ""
+
+
+def test_a_silent_member_may_name_the_one_that_most_follow(store: Story) -> None:
+    store.say("e2", role=Role.FOLLOWER, leader=None).fault("pause", "e3").let(3).say("e1").say("e2")
+    assert leader(store) is None

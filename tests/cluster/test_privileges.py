@@ -1,0 +1,176 @@
+"""What sudo does not allow is known before a node is stopped that could not be started again."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+from dataclasses import replace
+from pathlib import Path, PurePosixPath
+
+import pytest
+
+from raftfleet.cluster import supervisors
+from raftfleet.cluster.privileges import missing_privileges
+from raftfleet.errors import UsageError
+from raftfleet.journal.values import NodeIdentity
+from raftfleet.systems import Node, System, system_named
+from raftfleet.testing.transport import FakeTransport
+from raftfleet.transport import Command, Exited
+from tests.cluster.bench import LineSystem
+
+REPOSITORY = Path(__file__).parents[2]
+START = "systemctl start --no-block db.service"
+STOP = "systemctl stop --no-block db.service"
+KILL = "systemctl kill --kill-who main --signal KILL db.service"
+ALLOWED = "".join(
+    f"allowed.{number} /usr/bin/{line}\n" for number, line in enumerate((START, STOP, KILL))
+)
+
+
+def node(unit: str) -> Node:
+    identity = NodeIdentity(name="n1", id="1", address="192.0.2.1", machine="192.0.2.1:22")
+    return Node(identity, PurePosixPath("/"), {"raft_service": unit, "ansible_become": True})
+
+
+def missing(output: str, system: System | None = None) -> dict[str, str]:
+    """Return what is missing on a host whose script printed this."""
+    transport = FakeTransport("n1")
+    transport.on("*", Exited(status=0, stdout=output.encode()))
+    found = missing_privileges(system or LineSystem(":"), "raft", node("db"), transport)
+    return {one.use: str(one) for one in found}
+
+
+def test_root_may_do_everything() -> None:
+    assert missing("root yes\n") == {}
+
+
+@pytest.mark.parametrize(
+    ("rules", "uses"),
+    [
+        (["(ALL) NOPASSWD: ALL"], set()),
+        ([f"(root) NOPASSWD: /usr/bin/{START}, /bin/{STOP}, /usr/bin/{KILL}"], set()),
+        (["(ALL : ALL) ALL", "(root) NOPASSWD: /usr/bin/systemctl"], set()),
+        (["(root) NOPASSWD: /usr/bin/systemctl", "(ALL : ALL) ALL"], {"start", "stop", "kill"}),
+        (["(ALL) ALL", f"(root) NOPASSWD: /usr/bin/{STOP}"], {"start", "kill"}),
+        (["(ALL) NOPASSWD: ALL", f"(root) SETENV: /x, PASSWD: /usr/bin/{START}"], {"start"}),
+        (["(ALL) ALL", "(root) NOPASSWD: /usr/bin/systemctl * db.service"], set()),
+    ],
+)
+def test_a_command_that_wants_a_password_is_not_allowed(rules: list[str], uses: set[str]) -> None:
+    """`sudo -n -l COMMAND` succeeds for it as soon as any other command needs none."""
+    listed = "".join(f"rule {rule}\n" for rule in rules)
+    assert (
+        missing(f"login ops\nsudo asked\n{ALLOWED}{listed}").keys() & {"start", "stop", "kill"}
+        == uses
+    )
+
+
+def test_it_says_what_a_missing_right_costs() -> None:
+    said = missing("login ops\nsudo asked\n")
+    assert said["stop"] == (
+        f"n1: sudo does not allow `{STOP}`: the drill could not stop or kill n1"
+    )
+    assert said["start"].endswith("the drill could not start n1 again")
+
+
+def test_a_host_without_python_cannot_ask_its_node() -> None:
+    said = missing("pythonless yes\nroot yes\n", system_named("redis"))
+    assert said["ask"].startswith("n1: there is no python3 of version 3.6 or newer")
+
+
+def test_a_log_that_cannot_be_read_is_said_where_it_counts() -> None:
+    said = missing("blind yes\nroot yes\n", system_named("etcd"))
+    assert said == {
+        "read": "n1: what the unit db.service prints cannot be read: the drill could not judge its log"
+    }
+    assert missing("blind yes\nroot yes\n") == {}
+
+
+def test_two_that_would_run_one_node_are_refused() -> None:
+    both = replace(node("db"), variables={"raft_service": "db", "raft_container": "db"})
+    with pytest.raises(UsageError, match="n1: raft_service and raft_container are set"):
+        supervisors.external_supervisor(LineSystem(":"), both, "raft")
+
+
+def commands_of(*processes: str, **variables: str) -> dict[str, str]:
+    """Return the commands for a node whose system says that it has these processes."""
+    system = LineSystem(":")
+    system.processes = processes
+    one = replace(node("db"), variables={"raft_service": "db", **variables})
+    found = supervisors.external_supervisor(system, one, "raft")
+    assert found is not None
+    return dict(found.root_commands)
+
+
+def test_a_crash_and_a_pause_are_of_all_processes_of_a_node_or_of_the_one_that_is_named() -> None:
+    both = commands_of("keeper", "database")
+    assert both["kill"] == "systemctl kill --kill-who all --signal KILL db.service"
+    assert both["pause"] == "systemctl kill --signal STOP db.service"
+    alone = commands_of("keeper", "database", raft_process="keeper")
+    assert alone["kill"] == KILL
+    assert alone["pause"] == "systemctl kill --kill-who main --signal STOP db.service"
+    assert {**both, "kill": "", "pause": ""} == {**alone, "kill": "", "pause": ""}
+
+
+@pytest.mark.parametrize(
+    ("processes", "wanted", "said"),
+    [
+        ((), "keeper", "n1: a node of toy has only one process"),
+        (("keeper", "database"), "databse", "n1: raft_process names no process of toy: 'databse'"),
+        (("keeper", "database"), "database", "n1: database does not stay down without keeper"),
+    ],
+)
+def test_only_the_process_that_the_unit_starts_can_be_struck_alone(
+    processes: tuple[str, ...], wanted: str, said: str
+) -> None:
+    with pytest.raises(UsageError) as refused:
+        commands_of(*processes, raft_process=wanted)
+    assert refused.value.message.startswith(said)
+
+
+def test_without_become_only_root_may() -> None:
+    assert missing("login ops\n")["kill"].startswith(f"n1: ops may not run `{KILL}`")
+
+
+WORDS = """
+id() { echo ops; }
+on_host() { echo "$1"; }
+number=0
+for line; do eval "set -- $line"; echo "command.$number $*"; number=$((number + 1)); done
+"""
+
+
+def refuse_all(command: Command, _: bytes) -> Exited:
+    """Answer as a host whose sudo allows nothing; only the words of the commands are evaluated."""
+    asked = next(line for line in command.line.splitlines() if line.startswith("set -- "))
+    words = subprocess.run(["sh", "-c", asked + WORDS], capture_output=True, check=True).stdout
+    return Exited(status=0, stdout=b"login ops\nsudo asked\n" + words)
+
+
+@pytest.mark.parametrize(
+    "runs_it",
+    [
+        {"raft_service": "etcd.service", "etcd_data_dir": "/var/lib/etcd/default"},
+        {"raft_container": "etcd", "etcd_data_dir": "/srv/etcd"},
+    ],
+    ids=["unit", "container"],
+)
+def test_the_page_lists_what_is_asked_for(runs_it: dict[str, str]) -> None:
+    page = (REPOSITORY / "docs/attach.md").read_text()
+    page = page.replace("/var/lib/etcd/default", str(runs_it["etcd_data_dir"]))
+    documented = re.findall(r"^ops ALL=\(root\) NOPASSWD: .*$", page, re.MULTILINE)
+    one = replace(node("etcd"), variables={"ansible_become": True, **runs_it})
+    transport = FakeTransport("n1")
+    transport.on("*", refuse_all)
+    found = missing_privileges(system_named("etcd"), "raft", one, transport)
+    lines = [right.sudoers for right in found]
+    assert len(lines) == 11
+    assert set(lines) <= set(documented)
+
+
+def test_what_runs_as_root_is_asked_for() -> None:
+    """It is in `root_commands` and `fault_commands`; beside it only files are read."""
+    folder = Path(supervisors.__file__).parent
+    scripts = "".join((folder / f"{name}.sh").read_text() for name in ("external", "external_unit"))
+    run = set(re.findall(r"as_root ([$\w]+)", scripts))
+    assert run - {"COMMAND", "cat"} == {"$start_command"}

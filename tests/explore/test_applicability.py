@@ -1,0 +1,68 @@
+"""An exploration leaves out what a cluster cannot have, says why, and tells no secret."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from raftfleet.clock import boot_id
+from raftfleet.errors import UsageError
+from raftfleet.explore.applicability import possible, settings_in_words
+from raftfleet.explore.sequences import Step
+from raftfleet.journal.values import Chooser, Votes
+
+
+def control(nodes: int = 3, *, boot: str = "another", **variables: object) -> Any:
+    """Return the controls of a cluster whose hosts lack nothing, and whose members cannot be changed."""
+    made = [SimpleNamespace(name=f"n{n + 1}", variables=variables) for n in range(nodes)]
+    host = SimpleNamespace(run=lambda *_, **__: SimpleNamespace(stdout=f"{boot}\n".encode()))
+    return SimpleNamespace(
+        nodes=made,
+        node=lambda _: made[0],
+        reaction=2.4,
+        look=lambda: SimpleNamespace(nodes=made, log_keeps=1000),
+        transport=lambda _: host,
+        host_faults=SimpleNamespace(lacking=lambda _: ""),
+        system=SimpleNamespace(name="toy", membership=None, votes=lambda _: Votes()),
+        cluster=SimpleNamespace(settings=SimpleNamespace(compare=tuple, nodes=made)),
+    )
+
+
+def test_what_cannot_be_had_is_named() -> None:
+    kinds = ["kill", "busy host", "replace", "lose store"]
+    limits, left_out = possible(control(5), kinds, beyond_quorum=False)
+    assert (limits.away, limits.faults) == (2, ("kill", "busy host"))
+    assert (limits.writes, limits.failover) == (1300, 5)
+    assert left_out == ["replace is not tried: the members of toy cannot be changed"]
+
+
+def test_hosts_on_this_machine_are_not_kept_busy() -> None:
+    with pytest.raises(UsageError, match="none of the faults") as refused:
+        possible(control(boot=boot_id()), ["busy host"], beyond_quorum=False)
+    assert "n1 shares its processors with raftfleet" in str(refused.value.hint)
+
+
+@pytest.mark.parametrize("nodes", [1, 2])
+def test_a_cluster_that_can_spare_no_node_is_explored_only_beyond_its_quorum(nodes: int) -> None:
+    with pytest.raises(UsageError, match="can spare none"):
+        possible(control(nodes), ["kill"], beyond_quorum=False)
+    assert possible(control(nodes), ["kill"], beyond_quorum=True)[0].away == nodes
+
+
+@pytest.mark.parametrize(("nodes", "replicas", "away"), [(2, 0, 1), (3, 0, 1), (5, 3, 1)])
+def test_where_a_store_chooses_the_leader_writes_decide_how_many_can_be_spared(
+    nodes: int, replicas: int, away: int
+) -> None:
+    cluster = control(nodes)
+    cluster.system.votes = lambda _: Votes(Chooser.STORE, replicas)
+    limits, _ = possible(cluster, ["kill"], beyond_quorum=False)
+    assert limits.away == away
+    assert limits.allow([Step("kill", "A")], Step("failover", "A"))
+
+
+def test_settings_are_those_of_the_product_without_secrets() -> None:
+    variables = {"toy_tick": 500, "toy_password": 1234, "toy_url": "http://me:pw@db", "other": 1}
+    said = settings_in_words(control(**variables))
+    assert said == "3 nodes, toy_tick=500, toy_url=http://***@db"

@@ -1,0 +1,85 @@
+"""The answers about a run come from its journal: the worst of each kind, and what to look at first."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.checks import Verdict, judge
+from raftfleet.report.verdict_summary import Limit, summarize_verdict
+from raftfleet.testing.journal import Story
+
+if TYPE_CHECKING:
+    from raftfleet.report.verdict_summary import VerdictSummary
+
+
+def seen(story: Story) -> VerdictSummary:
+    journal = story.journal()
+    return summarize_verdict(judge(journal), journal)
+
+
+def test_a_drill_that_stops_a_leader() -> None:
+    story = Story(groups=["a", "b"]).running().writer("n2")
+    story.drill("leader-moves", budget={"failover": 9.0}, stated={"failover": "-e max_failover=9"})
+    story.writes(1, via="n2").stop("n1")
+    story.writes(4.8, "refused", via="n2").elect("n2", "a", term=2)
+    story.writes(1, "refused", via="n2").elect("n3", "b", term=2)
+    story.writes(1, via="n2").writer_stops("n2")
+    glance = seen(story.end())
+    (drill,) = glance.drills
+    assert (glance.whole.verdict, drill.drill, drill.verdict) == (Verdict.PASS, "told", "pass")
+    assert [one.group for one in drill.failovers] == ["a", "b"]
+    assert drill.slowest is not None
+    assert (drill.slowest.group, drill.slowest.new_leader) == ("b", "n3")
+    assert drill.unexpected == ()
+    assert drill.failover_limit == Limit(9.0, Verdict.PASS)
+    assert drill.outage_limit is None
+    assert drill.outage is not None
+    assert 5.8 < drill.outage.seconds < 6.3
+    assert drill.acknowledged == 20
+    assert [one.node for one in drill.exits] == ["n1"]
+    assert drill.unclean == ()
+    assert drill.look_at == ()
+    assert glance.nodes == ("n1", "n2", "n3")
+
+
+def test_a_limit_that_was_broken_and_a_promise_that_was_not_kept() -> None:
+    story = Story().running()
+    story.drill("leader-moves", budget={"failover": 6.0}, stated={"failover": "-e max_failover=6"})
+    drill = seen(story.stop("n1").let(8).elect("n2", term=2).let(1).end()).whole
+    assert drill.verdict is Verdict.FAIL
+    assert drill.failover_limit == Limit(6.0, Verdict.FAIL)
+    assert drill.unexpected == drill.failovers
+    assert drill.look_at[0].check == "failover-in-interval"
+
+
+def test_lost_writes_are_counted_and_come_first() -> None:
+    story = Story().running().drill("exits-graceful", "writes-survive")
+    story.write("a", "1").write("b", "1").write("c", "1")
+    story.stored["n3"].pop("a")
+    story.stored["n3"].pop("b")
+    drill = seen(story.stop("n2", lines=(), status=1).let(1).start("n2").read().end()).whole
+    assert drill.lost == {"n1": 0, "n2": 0, "n3": 2}
+    assert [one.check for one in drill.look_at[:2]] == ["writes-survive", "exits-graceful"]
+    assert [one.node for one in drill.unclean] == ["n2"]
+
+
+def test_several_drills_together() -> None:
+    story = Story().running().drill("leader-moves")
+    story.stop("n1").let(5).elect("n2", term=2).let(1).start("n1", term=2, leader="n2").end()
+    story.drill("leader-moves").stop("n2").let(6).elect("n3", term=3).let(1).end()
+    glance = seen(story)
+    assert [one.slowest.group for one in glance.drills if one.slowest] == ["data", "data"]
+    assert glance.whole.slowest is glance.drills[1].slowest
+    assert [one.node for one in glance.whole.exits] == ["n1", "n2"]
+    assert glance.whole.drill == ""
+
+
+def test_exits_before_the_drill_are_set_up() -> None:
+    story = Story().running().stop("n3", lines=(), status=1).start("n3").drill("starts")
+    assert seen(story.stop("n2").end()).whole.unclean == ()
+
+
+def test_a_run_without_a_drill_has_nothing_to_answer() -> None:
+    glance = seen(Story().running())
+    assert glance.drills == ()
+    assert glance.whole.slowest is None
