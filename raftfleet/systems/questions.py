@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from .queries import MARK
 from .queries import HttpQuery as HttpQuestion
 from .queries import ProgramQuery as ProgramQuestion
 from .queries import Query as Question
 from .queries import Response as Said
 from .queries import TcpQuery as TcpQuestion
 
-__all__ = ["HttpQuestion", "ProgramQuestion", "Question", "Said", "TcpQuestion"]
+__all__ = ["MARK", "HttpQuestion", "ProgramQuestion", "Question", "Said", "TcpQuestion"]

@@ -1,23 +1,24 @@
-"""What people write raftfleet's names into: commands, playbooks, inventories, programs, queries.
+"""The public surface: every name that users put in commands, playbooks, programs and queries.
 
-`python -m tests.compatibility.surface > tests/compatibility/released.json` writes down what this
-version offers. That is done at a release and never to make a test pass: what a release offered
-stays.
+`python -m tests.compatibility.surface > tests/compatibility/released.json` records the surface of
+this version. Do that at a release, never to make a test pass: a released name has to keep working.
 """
 
 from __future__ import annotations
 
+import enum
 import importlib
 import inspect
 import json
 import sys
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 import msgspec
 import yaml
 
+import raftfleet
 from raftfleet.checks import CHECKS, EVIDENCE, judge, judgement_json
 from raftfleet.cli import root
 from raftfleet.errors import ExitCode
@@ -25,20 +26,40 @@ from raftfleet.journal import events, read_journal
 from raftfleet.metrics.names import METRICS
 from raftfleet.session.playbooks import task_modules
 
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping
+
 REPOSITORY = Path(__file__).parents[2]
 RUN = Path(__file__).parent / "run"
-DOCUMENTED = (
-    *("raftfleet.modules.writing", "raftfleet.testing.fixtures", "raftfleet.testing.project"),
-    *("raftfleet.transport.protocol", "raftfleet.journal.events", "raftfleet.testing.transport"),
-)
+DOCUMENTED: dict[str, tuple[str, ...]] = {
+    "raftfleet": ("drill",),
+    "raftfleet.errors": ("ExitCode", "RaftfleetError", "TaskError", "UsageError"),
+    "raftfleet.journal.events": (),
+    "raftfleet.journal.values": (),
+    "raftfleet.modules.writing": (),
+    "raftfleet.session": (),
+    "raftfleet.session.dry_run": ("DryRun", "dry_run"),
+    "raftfleet.systems": (),
+    "raftfleet.systems.protocol": (),
+    "raftfleet.systems.questions": (),
+    "raftfleet.testing.fixtures": (),
+    "raftfleet.testing.project": (),
+    "raftfleet.testing.system_contract": (),
+    "raftfleet.testing.transport": (),
+    "raftfleet.transport.protocol": (),
+}
+"""The documented modules and their public names. An empty tuple means all of `__all__`."""
+DOCUMENTED_MEMBERS = {"Session": ["drill", "prepare", "run"]}
+"""Classes whose other members are internal to raftfleet."""
 
 
-def surface() -> dict[str, Any]:
-    """Everything by its kind, as lists and mappings of names."""
+def surface(imports: Mapping[str, Collection[str]] = DOCUMENTED) -> dict[str, Any]:
+    """Return the public names of this version by kind, looking for `imports` in their modules."""
     return {
         "commands": dict(sorted(_commands(root, ()))),
         "exit codes": {code.name: int(code) for code in ExitCode},
-        "imports": {name: _names(importlib.import_module(name)) for name in DOCUMENTED},
+        "imports": {module: _imports(module, names) for module, names in imports.items()},
+        "drill result": _members(_result_class(raftfleet.drill)),
         "events": {kind: _fields(event) for kind, event in sorted(_events())},
         "metrics": {name: [str(m.kind), *m.labels] for name, m in sorted(METRICS.items())},
         "modules": _modules(),
@@ -58,7 +79,7 @@ def _commands(command: click.Command, words: tuple[str, ...]) -> list[tuple[str,
         below = (
             (name, command.get_command(context, name)) for name in command.list_commands(context)
         )
-        return [one for name, sub in below if sub for one in _commands(sub, (*words, name))]
+        return [entry for name, sub in below if sub for entry in _commands(sub, (*words, name))]
     options = {}
     for parameter in command.params:
         names = [*parameter.opts, *parameter.secondary_opts]
@@ -68,40 +89,69 @@ def _commands(command: click.Command, words: tuple[str, ...]) -> list[tuple[str,
 
 
 def _modules() -> dict[str, list[str]]:
-    """The arguments that tasks may give to each module."""
+    """Return the arguments that each task module accepts."""
 
-    def nobody() -> Any:
-        raise AssertionError("modules are asked for their arguments only")
+    def no_cluster() -> Any:
+        raise AssertionError("listing arguments must not need a cluster")
 
     return {
         name: sorted(
-            {*module.arguments, *(a for one in module.arguments.values() for a in one.aliases)}
+            {*module.arguments, *(a for spec in module.arguments.values() for a in spec.aliases)}
         )
-        for name, module in task_modules(nobody).items()
+        for name, module in task_modules(no_cluster).items()
     }
 
 
-def _names(module: Any) -> dict[str, Any]:
-    """The names a module offers, those of a class with its members and what it is made with."""
-    found = {}
-    for name in module.__all__:
-        value = getattr(module, name)
-        members = [m for m in dir(value) if not m.startswith("_")] if inspect.isclass(value) else []
-        found[name] = {"members": members, "parameters": _parameters(value)}
-    return found
+def _imports(module_name: str, names: Collection[str]) -> dict[str, Any]:
+    module = importlib.import_module(module_name)
+    return {
+        name: _describe(getattr(module, name))
+        for name in names or module.__all__
+        if hasattr(module, name)
+    }
+
+
+def _describe(value: Any) -> dict[str, Any]:
+    """Return the parts of a class or function that calling code depends on."""
+    description: dict[str, Any] = {"members": _members(value), "parameters": _parameters(value)}
+    if inspect.isclass(value) and issubclass(value, enum.Enum):
+        description["values"] = {name: member.value for name, member in value.__members__.items()}
+    # Adapters and modules override methods, so they repeat the keyword-only parameter names.
+    keywords = [
+        f"{member}({parameter.name}=)"
+        for member in description["members"]
+        if inspect.isfunction(method := getattr(value, member, None))
+        for parameter in inspect.signature(method).parameters.values()
+        if parameter.kind is parameter.KEYWORD_ONLY
+    ]
+    return description | ({"keywords": keywords} if keywords else {})
+
+
+def _members(value: Any) -> list[str]:
+    if not inspect.isclass(value):
+        return []
+    names = {*dir(value), *inspect.get_annotations(value)}
+    public = [name for name in sorted(names) if not name.startswith(("_", "test_"))]
+    return [name for name in public if name in DOCUMENTED_MEMBERS.get(value.__name__, public)]
+
+
+def _result_class(function: Any) -> Any:
+    return function.__globals__[function.__annotations__["return"]]
 
 
 def _parameters(value: Any) -> list[str]:
     try:
         return list(inspect.signature(value).parameters) if callable(value) else []
+    except NameError:  # a Record whose field types are imported for type checking only
+        return list(value.__struct_fields__)
     except ValueError:
         return []
 
 
 def _events() -> list[tuple[str, type[events.Event]]]:
     known = [getattr(events, name) for name in events.__all__]
-    kinds = [one for one in known if inspect.isclass(one) and issubclass(one, events.Event)]
-    return [(str(one.__struct_config__.tag), one) for one in kinds if one.__struct_config__.tag]
+    kinds = [item for item in known if inspect.isclass(item) and issubclass(item, events.Event)]
+    return [(str(item.__struct_config__.tag), item) for item in kinds if item.__struct_config__.tag]
 
 
 def _fields(event: type[events.Event]) -> list[str]:
@@ -122,21 +172,22 @@ def _defaults(path: Path) -> list[str]:
 
 
 def paths(value: Any, above: str = "") -> set[str]:
-    """Every way to a value in JSON: `failovers[].victim`."""
+    """Return the path of every leaf in a JSON value, such as `failovers[].victim`."""
     if isinstance(value, dict):
-        return {path for key, one in value.items() for path in paths(one, f"{above}.{key}")}
+        return {path for key, item in value.items() for path in paths(item, f"{above}.{key}")}
     if isinstance(value, list) and value:
-        return {path for one in value for path in paths(one, f"{above}[]")}
+        return {path for item in value for path in paths(item, f"{above}[]")}
     return {above.removeprefix(".")}
 
 
 def written(offered: dict[str, Any]) -> str:
-    """JSON with a line for each name, so that a difference can be read."""
+    """Return the surface as JSON with one line per name, which keeps diffs readable."""
     kinds = []
     for kind, names in sorted(offered.items()):
         rows = names.items() if isinstance(names, dict) else ((None, name) for name in names)
         lines = [
-            f"{json.dumps(key)}: {json.dumps(one)}" if key else json.dumps(one) for key, one in rows
+            f"{json.dumps(key)}: {json.dumps(item)}" if key else json.dumps(item)
+            for key, item in rows
         ]
         left, right = "{}" if isinstance(names, dict) else "[]"
         kinds.append(f" {json.dumps(kind)}: {left}\n  " + ",\n  ".join(lines) + f"\n {right}")

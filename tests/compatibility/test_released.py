@@ -1,8 +1,9 @@
-"""What was released goes on working: names, run folders, the state of metrics."""
+"""Released interfaces keep working: public names, run and series directories, metrics state."""
 
 from __future__ import annotations
 
 import copy
+import gzip
 import json
 import re
 import shutil
@@ -11,10 +12,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.journal import read_journal
+from raftfleet.journal import list_runs, read_journal
 from raftfleet.journal.events import UnknownEvent
 
-from .surface import RUN, surface
+from .surface import RUN, paths, surface
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -22,17 +23,19 @@ if TYPE_CHECKING:
     from raftfleet.testing.project import FleetProject
 
 HERE = Path(__file__).parent
+SERIES = HERE / "series"
+"""Two runs of `drill crash --repeat 2` on etcd, written by release 855e7f52."""
 RELEASED = json.loads((HERE / "released.json").read_text())
 
 
 def lost(released: Any, offered: Any, at: str = "") -> Iterator[str]:
-    """What was released and is no longer there, by its place."""
+    """Yield the path of every released name or value that is missing or has changed."""
     if isinstance(released, dict):
-        for name, one in released.items():
+        for name, value in released.items():
             if name not in offered:
                 yield f"{at}/{name}"
             else:
-                yield from lost(one, offered[name], f"{at}/{name}")
+                yield from lost(value, offered[name], f"{at}/{name}")
     elif isinstance(released, list):
         yield from (f"{at}/{name}" for name in released if name not in offered)
         kept = [name for name in offered if name in released]
@@ -44,7 +47,7 @@ def lost(released: Any, offered: Any, at: str = "") -> Iterator[str]:
 
 @pytest.fixture(scope="module")
 def offered() -> dict[str, Any]:
-    return surface()
+    return surface(RELEASED["imports"])
 
 
 @pytest.mark.parametrize("kind", RELEASED)
@@ -58,14 +61,18 @@ def test_a_name_that_is_missing_is_found(offered: dict[str, Any]) -> None:
     less["checks"].remove("progress")
     less["exit codes"]["USAGE"] = 2
     assert set(lost(RELEASED, less)) == {
-        *("/commands/drill/--plan", "/checks/progress", "/exit codes/USAGE was 5, is 2"),
+        "/commands/drill/--plan",
+        "/checks/progress",
+        "/exit codes/USAGE was 5, is 2",
     }
 
 
-def test_a_run_folder_opens_whole_and_is_judged_as_before() -> None:
-    lines = (RUN / "journal.jsonl").read_text().splitlines()
-    journal = read_journal(RUN)
-    assert len(journal.events) == len(lines)
+@pytest.mark.parametrize("run", [RUN, *list_runs(SERIES)], ids=lambda run: run.name)
+def test_every_event_of_a_released_run_is_decoded(run: Path) -> None:
+    (file,) = run.glob("journal.jsonl*")
+    content = gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes()
+    journal = read_journal(run)
+    assert len(journal.events) == len(content.splitlines())
     assert not [event for event in journal.events if isinstance(event, UnknownEvent)]
 
 
@@ -80,9 +87,35 @@ def test_a_released_run_has_the_same_verdict_and_figures(
         assert list(lost(before[key], judged[key], key)) == []
 
 
-def series(text: str) -> dict[str, str]:
-    found = re.findall(r"^(raftfleet_\S+(?:\{.*\})?) (\S+)$", text, re.MULTILINE)
-    return {name: value for name, value in found if "_build_info" not in name}
+def test_a_released_series_has_the_same_verdict_and_figures(
+    fleet_project: Callable[..., FleetProject],
+) -> None:
+    project = fleet_project({})
+    shutil.copytree(SERIES, project.folder / "series")
+    lines = project.run("report", "series", "--output", "jsonl").out.splitlines()
+    judged = json.loads(lines[0])
+    before = json.loads((SERIES / "summary.json").read_text())
+    assert judged["verdict"] == before["verdict"] == "inconclusive"
+    assert paths(before["series"]) - paths(judged) == set()
+    assert len(judged["runs"]) == 2
+    assert numbers(before["series"]).items() <= numbers(judged).items()
+
+
+def numbers(value: Any, at: str = "") -> dict[str, float]:
+    """Return every number in a JSON value by its path. Texts may be reworded."""
+    if isinstance(value, dict | list):
+        items = value.items() if isinstance(value, dict) else enumerate(value)
+        return {
+            path: number
+            for key, item in items
+            for path, number in numbers(item, f"{at}/{key}").items()
+        }
+    return {at: value} if isinstance(value, int | float) else {}
+
+
+def samples_in(text: str) -> dict[str, str]:
+    samples = re.findall(r"^(raftfleet_\S+(?:\{.*\})?) (\S+)$", text, re.MULTILINE)
+    return {name: value for name, value in samples if "_build_info" not in name}
 
 
 def test_the_state_of_metrics_opens_whole(fleet_project: Callable[..., FleetProject]) -> None:
@@ -93,6 +126,6 @@ def test_the_state_of_metrics_opens_whole(fleet_project: Callable[..., FleetProj
     shutil.copy(HERE / "metrics-state.json", state)
     project.run("export", "run", "--textfile-dir", ".").check()
     (written,) = project.folder.glob("*.prom")
-    before, now = series((RUN / "raftfleet.prom").read_text()), series(written.read_text())
+    before, now = samples_in((RUN / "raftfleet.prom").read_text()), samples_in(written.read_text())
     assert len(before) > 100
     assert {name: now.get(name) for name in before} == before
