@@ -33,18 +33,84 @@ from .values import (
 
 # fmt: off
 __all__ = [
-    "ChangeApplied", "ClusterDescribed", "ClusterGeneration", "CoverageSampled", "DrillEnded", "DrillStarted",
-    "Event", "FaultAwaits", "FaultConfirmed", "FaultDue", "FaultFailed", "FaultIntent", "FaultStruck",
-    "FaultUndone", "FindingMade",
-    "HostClockRead", "HostConnected", "HostLost", "ListingRead", "LockAcquired", "LockLost",
-    "LockReleased", "LockRenewedLate", "LogCollected", "LogLine", "LogMissing", "LogTally",
-    "MemberChangeFailed", "MemberChangeIntent", "MemberChanged",
-    "NodeActivity", "NodeBusy", "NodeDeployed", "NodeExited", "NodeFound",
-    "NodeNotExited", "NodeReady", "NodeSignalled", "NodeStartIntent", "NodeStarted",
-    "NodeStopIntent", "NodeVersion", "NodeWiped", "PeersRead", "PlayEnded", "PlayStarted", "ReadEnded", "ReadMissed",
-    "RunEnded", "RunError", "RunStarted", "SettingsDiffer", "SharedKeyUsed", "SharedLockUsed", "StatusMissed", "StatusSeen", "StoreDigested", "StoreLed", "StoreRead", "TaskCommand",
-    "TaskProgress", "TaskResult", "TaskStarted", "UnknownEvent", "UpgradeBegan", "UpgradeEnded", "VerdictGiven", "WaitBegan", "WaitEnded",
-    "WriteEnded", "WriteSkipped", "WriterStarted", "WriterStopped", "WritesRemoved",
+    "ChangeApplied",
+    "ClusterDescribed",
+    "ClusterGeneration",
+    "CoverageSampled",
+    "DependentsChecked",
+    "DependentsStopped",
+    "DrillEnded",
+    "DrillStarted",
+    "Event",
+    "FaultAwaits",
+    "FaultConfirmed",
+    "FaultDue",
+    "FaultFailed",
+    "FaultIntent",
+    "FaultStruck",
+    "FaultUndone",
+    "FindingMade",
+    "HostClockRead",
+    "HostConnected",
+    "HostLost",
+    "ListingRead",
+    "LockAcquired",
+    "LockLost",
+    "LockReleased",
+    "LockRenewedLate",
+    "LogCollected",
+    "LogLine",
+    "LogMissing",
+    "LogTally",
+    "MemberChangeFailed",
+    "MemberChangeIntent",
+    "MemberChanged",
+    "NodeActivity",
+    "NodeBusy",
+    "NodeDeployed",
+    "NodeExited",
+    "NodeFound",
+    "NodeNotExited",
+    "NodeReady",
+    "NodeSignalled",
+    "NodeStartIntent",
+    "NodeStarted",
+    "NodeStopIntent",
+    "NodeSupervised",
+    "NodeVersion",
+    "NodeWiped",
+    "PeersRead",
+    "PlayEnded",
+    "PlayStarted",
+    "ReadEnded",
+    "ReadMissed",
+    "RunEnded",
+    "RunError",
+    "RunStarted",
+    "SettingsDiffer",
+    "SharedKeyUsed",
+    "SharedLockUsed",
+    "StatusMissed",
+    "StatusSeen",
+    "StoreDigested",
+    "StoreLed",
+    "StoreRead",
+    "SupervisorKilled",
+    "TaskCommand",
+    "TaskProgress",
+    "TaskResult",
+    "TaskStarted",
+    "UnknownEvent",
+    "UpgradeBegan",
+    "UpgradeEnded",
+    "VerdictGiven",
+    "WaitBegan",
+    "WaitEnded",
+    "WriteEnded",
+    "WriteSkipped",
+    "WriterStarted",
+    "WriterStopped",
+    "WritesRemoved",
 ]
 # fmt: on
 
@@ -421,6 +487,43 @@ class NodeNotExited(Event, frozen=True, kw_only=True, tag="node.not_exited"):
     signal: str
     waited: float
     sigign: str = ""
+
+
+class NodeSupervised(Event, frozen=True, kw_only=True, tag="node.supervised"):
+    """The node's supervisor kills it after at least ``kills_after`` seconds without a response.
+
+    ``by`` names the supervisor and its setting.
+    """
+
+    node: str
+    by: str
+    kills_after: float
+
+
+class SupervisorKilled(Event, frozen=True, kw_only=True, tag="node.supervisor_killed"):
+    """The host reports that the node's supervisor killed this process.
+
+    ``reason`` is systemd's result for the unit: ``watchdog`` or ``timeout``.
+    """
+
+    node: str
+    incarnation: Incarnation
+    reason: str
+
+
+class DependentsStopped(Event, frozen=True, kw_only=True, tag="node.dependents_stopped"):
+    """These systemd units were active, and stop with the node because they depend on its unit."""
+
+    node: str
+    units: tuple[str, ...]
+
+
+class DependentsChecked(Event, frozen=True, kw_only=True, tag="node.dependents_checked"):
+    """The state of a node's dependent units after the attempt to start them again."""
+
+    node: str
+    active: tuple[str, ...] = ()
+    down: tuple[str, ...] = ()
 
 
 class NodeWiped(Event, frozen=True, kw_only=True, tag="node.wiped"):
