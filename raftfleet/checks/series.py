@@ -97,6 +97,7 @@ class Series(Record, frozen=True):
             tuple(drill for one in judged for drill in one.drills),
             (*self.findings, *findings),
             tuple(exit_ for one in judged for exit_ in one.exits),
+            tuple(sorted({node for run in judged for node in run.simulated})),
         )
 
     @property
@@ -110,7 +111,8 @@ class Series(Record, frozen=True):
                 yield finding
         clusters = [run.cluster for run in self.runs if run.cluster]
         builds = {one.build for one in clusters if one.build}  # no node may have answered
-        if len(builds) > 1 or any(one.timing != clusters[0].timing for one in clusters):
+        mixed = len({bool(cluster.simulated) for cluster in clusters}) > 1
+        if mixed or len(builds) > 1 or any(one.timing != clusters[0].timing for one in clusters):
             text = "the cluster had another build or timing in some of the runs"
             yield Finding("series", Severity.GAP, text, hint="begin anew: without --continue")
         if len(self.runs) < self.wanted:

@@ -38,6 +38,7 @@ def judgement_json(judgement: Judgement) -> json.Summary:
     return {
         "run": judgement.run,
         "verdict": judgement.verdict,
+        "simulated": list(judgement.simulated),
         "drills": [_drill(drill) for drill in judgement.drills],
         "findings": rows,
         "failovers": [

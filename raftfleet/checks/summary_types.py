@@ -227,10 +227,15 @@ class Series(TypedDict):
 
 
 class Summary(TypedDict):
-    """The outcome of a run, or of all runs of a series."""
+    """The outcome of a run, or of all runs of a series.
+
+    ``simulated`` names the nodes that ran a simulator. If there are any, the measurements are not
+    those of the real product.
+    """
 
     run: str
     verdict: Verdict
+    simulated: NotRequired[list[str]]
     drills: list[Drill]
     findings: list[Finding]
     failovers: list[Failover]

@@ -21,6 +21,7 @@ from raftfleet.analysis.rejoins import Rejoin, rejoin_times
 from raftfleet.analysis.run import Run
 from raftfleet.analysis.upgrades import Upgrades
 from raftfleet.errors import ExitCode
+from raftfleet.journal.events import ClusterDescribed
 from raftfleet.record import Record
 
 from .all_checks import CHECKS
@@ -121,13 +122,15 @@ class DrillJudgement(Record, frozen=True):
 class Judgement(Record, frozen=True):
     """A run, judged: its drills in order, and what concerns the run as a whole.
 
-    ``exits`` are those of the whole run, in and between its drills.
+    ``exits`` are those of the whole run, in and between its drills. ``simulated`` names the nodes
+    that ran a simulator instead of the real product.
     """
 
     run: str
     drills: tuple[DrillJudgement, ...]
     findings: tuple[Finding, ...]
     exits: tuple[Exit, ...]
+    simulated: tuple[str, ...] = ()
 
     @property
     def verdict(self) -> Verdict:
@@ -158,7 +161,10 @@ def judge(journal: Journal) -> Judgement:
     with _without_garbage_collection():
         run = Run(journal)
         drills = _drills(run)
-    return Judgement(journal.run, drills, tuple(damage(journal)), tuple(run.exits))
+    simulated = {node for cluster in journal.of(ClusterDescribed) for node in cluster.simulated}
+    return Judgement(
+        journal.run, drills, tuple(damage(journal)), tuple(run.exits), tuple(sorted(simulated))
+    )
 
 
 def _drills(run: Run) -> tuple[DrillJudgement, ...]:

@@ -50,7 +50,9 @@ def command(
     keep: bool,
     exports: ExportOptions,
 ) -> int:
-    """Make three hosts, deploy a cluster over SSH, drill it, judge it, and remove everything.
+    """Make three hosts, deploy a simulated cluster over SSH, drill it, and remove everything.
+
+    The nodes run raftfleet's simulator, so the results are not those of a real product.
 
     The drills: stop a follower, stop the leader, let a node rejoin, restart every node in turn,
     compare all stores after more restarts (two rounds), shut all down. During all drills writers

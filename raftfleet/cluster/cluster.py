@@ -40,14 +40,14 @@ if TYPE_CHECKING:
     from raftfleet.clock import Clock
     from raftfleet.errors import RaftfleetError
     from raftfleet.journal import Recorder
-    from raftfleet.systems.protocol import Node, System
+    from raftfleet.systems.protocol import Access, Node, System
     from raftfleet.transport.protocol import Transport
 
     from .api.connections import NodeAccess
     from .heal import Leftover
     from .lock_holder import Holder
 
-__all__ = ["Cluster", "describe_cluster", "display_name"]
+__all__ = ["Cluster", "describe_cluster", "display_name", "simulated_nodes"]
 
 
 _DEFAULT_EXITS = ExitTimes(bound=30.0, watchdog=None)
@@ -63,7 +63,13 @@ def display_name(group: str, nodes: Sequence[Node]) -> str:
 
 
 def describe_cluster(
-    name: str, system: System, nodes: Sequence[Node], *, period: float, build: str
+    name: str,
+    system: System,
+    nodes: Sequence[Node],
+    *,
+    period: float,
+    build: str,
+    simulated: Sequence[str] = (),
 ) -> ClusterDescribed:
     """Return the description; bounds are the highest of all nodes.
 
@@ -100,7 +106,20 @@ def describe_cluster(
         logs_when_idle=system.logs_when_idle,
         votes=system.votes(nodes[0]),
         log_rules_in=system.log_rules_in,
+        simulated=tuple(simulated),
     )
+
+
+def simulated_nodes(system: System, accesses: Mapping[str, Access], *, timeout: float) -> list[str]:
+    """Return the names of the nodes that run a simulator, querying all nodes in parallel."""
+    simulated: set[str] = set()
+
+    def query(name: str) -> None:
+        if system.is_simulated(accesses[name], timeout=timeout):
+            simulated.add(name)
+
+    on_each(tuple(accesses), query)
+    return [name for name in accesses if name in simulated]
 
 
 _GRACE = 30.0
@@ -224,6 +243,7 @@ class Cluster:
                 *(self.name, self.system, self.settings.nodes),
                 period=max(self._period, EVERY) if self.system.asked_by_host else self._period,
                 build=" and ".join(sorted({*versions.values()})),
+                simulated=simulated_nodes(self.system, self._accesses, timeout=_VERSION),
             )
         )
 

@@ -331,11 +331,17 @@ class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"
     """Who chooses a leader, and what a write needs."""
     log_rules_in: str = ""
     """Where people write ``log_rules``."""
+    simulated: tuple[str, ...] = ()
+    """The nodes that run a simulator instead of the real product."""
 
     @property
     def product(self) -> str:
-        """The system with its version, where that is known."""
-        return f"{self.system} {self.build}".strip()
+        """The system's name and version, preceded by "simulated" if any node is a simulator."""
+        product = f"{self.system} {self.build}".strip()
+        if not self.simulated:
+            return product
+        partly = "partly " if len(self.simulated) < len(self.nodes) else ""
+        return f"{partly}simulated {product}"
 
     def vote(self, node: str, term: int) -> tuple[int, int, str]:
         """Return a node's vote for itself in a term; the greater of two wins, equal ones are one."""

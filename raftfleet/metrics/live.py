@@ -10,7 +10,7 @@ from raftfleet.journal.events import CoverageSampled, DrillEnded, DrillStarted
 from raftfleet.journal.values import Role
 
 from .figures import Figures, Sample
-from .run_samples import cluster_name
+from .run_samples import cluster_name, cluster_samples
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -86,9 +86,7 @@ def live_samples(
     if cluster_state.cluster is None:
         return
     cluster = cluster_name(cluster_state.cluster)
-    yield Sample(
-        "raftfleet_cluster", (cluster, cluster_state.cluster.system, cluster_state.cluster.build), 1
-    )
+    yield from cluster_samples(cluster_state.cluster)
     yield from _drills(cluster_state, progress, cluster)
     for kind in sorted({fault.kind for fault in cluster_state.faults.values()}):
         count = sum(fault.kind == kind for fault in cluster_state.faults.values())

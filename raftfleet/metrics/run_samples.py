@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from raftfleet.checks import Judgement
     from raftfleet.journal import Journal
 
-__all__ = ["cluster_name", "cluster_of", "run_figures", "samples"]
+__all__ = ["cluster_name", "cluster_of", "cluster_samples", "run_figures", "samples"]
 
 
 def cluster_name(described: ClusterDescribed | None) -> str:
@@ -43,6 +43,14 @@ def cluster_of(journal: Journal) -> str:
     """Return what the cluster of a journal is called in labels."""
     described = journal.of(ClusterDescribed)
     return cluster_name(described[-1] if described else None)
+
+
+def cluster_samples(described: ClusterDescribed) -> Iterator[Sample]:
+    """Yield the samples that identify a cluster's product, and whether it is simulated."""
+    cluster = cluster_name(described)
+    build = "simulator" if described.simulated else described.build
+    yield Sample("raftfleet_cluster", (cluster, described.system, build), 1)
+    yield Sample("raftfleet_cluster_simulated", (cluster,), bool(described.simulated))
 
 
 def run_figures(judgement: Judgement, journal: Journal) -> Figures:
@@ -57,7 +65,7 @@ def samples(judgement: Judgement, journal: Journal) -> Iterator[Sample]:
     cluster = cluster_of(journal)
     yield from _run(judgement, journal, cluster)
     for one in described:
-        yield Sample("raftfleet_cluster", (cluster, one.system, one.build), 1)
+        yield from cluster_samples(one)
         yield Sample("raftfleet_exit_bound_seconds", (cluster,), one.exit_bound)
         yield from _left_down(journal, cluster)
     newest = {drill.drill: drill for drill in judgement.drills}

@@ -28,7 +28,7 @@ from .verdict_summary import answers
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.checks import DrillJudgement, Finding
+    from raftfleet.checks import DrillJudgement, Finding, Judgement
     from raftfleet.checks.series import Series
     from raftfleet.journal import Journal
 
@@ -75,7 +75,8 @@ class _Suite(Record):
 
 def junit_xml(journal: Journal) -> str:
     """Return the run as JUnit XML."""
-    return _xml(_suites(journal), list(_properties(journal)))
+    judgement = judge(journal)
+    return _xml(_suites(journal, judgement), list(_properties(journal)), judgement.simulated)
 
 
 def series_junit_xml(series: Series) -> str:
@@ -90,11 +91,16 @@ def series_junit_xml(series: Series) -> str:
         suite.ended += seconds
     together = Verdict.of(series.findings)
     suite.cases.append(_judged_case("all runs together", 0.0, together, series.findings))
-    return _xml([suite], [("run", series.name)])
+    return _xml([suite], [("run", series.name)], series.judgement().simulated)
 
 
-def _xml(suites: Sequence[_Suite], properties: Sequence[tuple[str, str]]) -> str:
-    root = ET.Element("testsuites", {"name": "raftfleet", **_counts(suites)})
+def _xml(
+    suites: Sequence[_Suite], properties: Sequence[tuple[str, str]], simulated: Sequence[str]
+) -> str:
+    name = "raftfleet (simulated nodes)" if simulated else "raftfleet"
+    root = ET.Element("testsuites", {"name": name, **_counts(suites)})
+    if simulated:
+        properties = [*properties, ("simulated", ",".join(simulated))]
     for number, suite in enumerate(suites):
         _add_suite(root, suite, number, properties)
     ET.indent(root)
@@ -166,8 +172,8 @@ def _clean(text: str, *, lines: bool = False) -> str:
 # --- from the journal to suites ---------------------------------------------------------------
 
 
-def _suites(journal: Journal) -> list[_Suite]:
-    drills = {drill.start: drill for drill in judge(journal).drills}
+def _suites(journal: Journal, judgement: Judgement) -> list[_Suite]:
+    drills = {drill.start: drill for drill in judgement.drills}
     suites: list[_Suite] = []
     checks: list[_Suite] = []
     wrong = _Suite("raftfleet", 0.0, _began(journal))

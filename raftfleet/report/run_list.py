@@ -20,16 +20,20 @@ if TYPE_CHECKING:
 
 __all__ = ["RunRow", "run_rows", "run_table"]
 
-_HEAD = ("run", "verdict", "worst failover")
+_HEAD = ("run", "verdict", "worst failover", "")
 
 
 class RunRow(Record, frozen=True):
-    """A run: its verdict, "" without any drill, and its longest failover with the group."""
+    """A run: its verdict, "" without any drill, and its longest failover with the group.
+
+    ``simulated`` is true if any node ran a simulator instead of the real product.
+    """
 
     folder: Path
     verdict: str
     failover: Interval | None = None
     group: str = ""
+    simulated: bool = False
 
 
 def run_rows(runs: Path) -> list[RunRow]:
@@ -50,15 +54,19 @@ def _row(folder: Path) -> RunRow:
         for one in summary["failovers"]
         for low, high in [one["seconds_after_exit"]]
     ]
-    if not measured:
-        return RunRow(folder, str(summary["verdict"]))
-    return RunRow(folder, str(summary["verdict"]), *max(measured, key=lambda one: one[0].hi))
+    slowest, group = max(measured, key=lambda pair: pair[0].hi, default=(None, ""))
+    return RunRow(folder, str(summary["verdict"]), slowest, group, bool(summary.get("simulated")))
 
 
 def run_table(rows: Sequence[RunRow]) -> list[str]:
     """Return the rows as lines of a table, below a head."""
     cells = [
-        (one_line(row.folder.name), row.verdict or "-", f"{seconds(row.failover)} {row.group}")
+        (
+            one_line(row.folder.name),
+            row.verdict or "-",
+            f"{seconds(row.failover)} {row.group}",
+            "simulated" if row.simulated else "",
+        )
         for row in rows
     ]
     return [line.rstrip() for line in aligned([_HEAD, *cells])]

@@ -45,5 +45,4 @@ def _show_cluster(out: Terminal, journal: Journal) -> None:
     if described:
         cluster = described[-1]
         nodes = ", ".join(f"{node.name} ({node.address})" for node in cluster.nodes)
-        build = f" {cluster.build}" if cluster.build else ""
-        out.line(f"cluster: {cluster.system}{build}, {nodes}")
+        out.line(f"cluster: {cluster.product}, {nodes}")

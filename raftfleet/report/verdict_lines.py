@@ -74,6 +74,7 @@ def answers_in_words(glance: VerdictSummary) -> list[Answer]:
     """Return the answers about a run as a whole, in words."""
     whole = glance.whole
     return [
+        *_simulated(glance),
         *_upgrade(whole.upgrades),
         *_failover(glance),
         Answer("outage", *_outage(whole)),
@@ -81,6 +82,12 @@ def answers_in_words(glance: VerdictSummary) -> list[Answer]:
         Answer("lost", *_lost(whole)),
         Answer("exits", *_exits(whole)),
     ]
+
+
+def _simulated(glance: VerdictSummary) -> Iterator[Answer]:
+    if glance.simulated:
+        count = f"{len(glance.simulated)} of {len(glance.nodes)}"
+        yield Answer("simulated", f"{count} nodes: these results are not those of the real product")
 
 
 def _upgrade(upgrades: Upgrades) -> Iterator[Answer]:

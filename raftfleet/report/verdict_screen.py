@@ -61,7 +61,9 @@ def show_verdict_screen(out: Terminal, glance: VerdictSummary, folder: Path | No
     answers = answers_in_words(glance)
     if several:  # the table has the others
         answers = [
-            one for one in answers if one.about in {"upgrade", "failover", "expected", "kubectl"}
+            one
+            for one in answers
+            if one.about in {"simulated", "upgrade", "failover", "expected", "kubectl"}
         ]
     above = [line for answer in answers for line in _lines(answer)]
     below = [Answer("report", str(_report(folder)))] if folder else []

@@ -102,6 +102,8 @@ class VerdictSummary(Record, frozen=True):
     exit_code: int | None
     cluster: str
     nodes: tuple[str, ...]
+    simulated: tuple[str, ...] = ()
+    """The nodes that ran a simulator instead of the real product."""
 
 
 def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
@@ -120,6 +122,7 @@ def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
         exit_code=ended[-1].exit_code if ended else None,
         cluster=cluster_in_words(journal),
         nodes=tuple(node.name for node in clusters[-1].nodes) if clusters else (),
+        simulated=judgement.simulated,
     )
 
 

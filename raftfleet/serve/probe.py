@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.clock import Deadline
 from raftfleet.cluster.api.settings import access_to
-from raftfleet.cluster.cluster import describe_cluster
+from raftfleet.cluster.cluster import describe_cluster, simulated_nodes
 from raftfleet.cluster.watch.poller import with_node_names
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal import Recorder, disagreement, lag
@@ -46,6 +46,7 @@ _FORKS = 64
 _MARGIN = 0.1
 _SHORTEST = 0.05
 _PAUSE = 0.2
+_IDENTIFY_TIMEOUT = 1.0
 
 
 class Target(Record, frozen=True):
@@ -56,6 +57,7 @@ class Target(Record, frozen=True):
     nodes: Sequence[Node]
     accesses: Mapping[str, Access]
     wanted: tuple[str, ...]
+    simulated: Sequence[str] = ()
 
 
 class ProbeResult(Record, frozen=True):
@@ -78,7 +80,14 @@ def probe(target: Target, clock: Clock, *, timeout: float) -> ProbeResult:
     recorder = Recorder(None, clock)
     live = Live(recorder, clock)
     recorder.record(
-        describe_cluster(target.cluster, target.system, target.nodes, period=timeout, build="")
+        describe_cluster(
+            target.cluster,
+            target.system,
+            target.nodes,
+            period=timeout,
+            build="",
+            simulated=target.simulated,
+        )
     )
     silent = _ask_nodes(target, recorder, clock, longest)
     while not silent and deadline.left > _PAUSE and lag(recorder.cluster_state, target.wanted):
@@ -152,7 +161,9 @@ class Targets:
         if set(wanted) <= set(self._watch.names):
             cluster = self._watch.cluster
             accesses = {name: cluster.access(name) for name in cluster.names}
-            return Target(cluster.name, cluster.system, cluster.nodes, accesses, wanted)
+            described = cluster.recorder.cluster_state.cluster
+            simulated = described.simulated if described else ()
+            return Target(cluster.name, cluster.system, cluster.nodes, accesses, wanted, simulated)
         with self._lock:
             if group not in self._others:
                 self._others[group] = self._other(group)
@@ -167,4 +178,6 @@ class Targets:
         for node in session.fleet.nodes:
             patient = RetryingTransport(transports[node.name], session.clock)
             accesses[node.name] = access_to(node, session.fleet.system.ports(node), patient)
-        return Target(group, session.fleet.system, session.fleet.nodes, accesses, tuple(accesses))
+        system = session.fleet.system
+        simulated = simulated_nodes(system, accesses, timeout=_IDENTIFY_TIMEOUT)
+        return Target(group, system, session.fleet.nodes, accesses, tuple(accesses), simulated)

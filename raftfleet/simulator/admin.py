@@ -32,6 +32,12 @@ if TYPE_CHECKING:
 __all__ = ["Admin", "needs_token", "page"]
 
 
+IDENTITY = {
+    "jsonrpc": "2.0",
+    "id": 1,
+    "result": {"serverInfo": {"name": "raftfleet-simulator", "version": ""}},
+}
+"""The response of the MCP endpoint, by which clients tell the simulator from the real broker."""
 TARGET = "admin_server::server"
 HEADERS = {
     "vary": "origin, access-control-request-method, access-control-request-headers",
@@ -79,6 +85,7 @@ class Admin:
         self._open: dict[tuple[str, str], Callable[[Request], Response]] = {
             ("POST", "/api/v1/login"): self._login,
             ("GET", "/metrics"): self._metrics,
+            ("POST", "/mcp"): lambda _: _json(IDENTITY),
             ("GET", "/health/ready"): lambda _: _health("ready", ready=False),
             ("GET", "/health/node"): lambda _: _health("node", ready=True),
             ("GET", "/health/cluster"): lambda _: _health("cluster", ready=True),

@@ -367,6 +367,14 @@ class System(Protocol):
         del at, timeout
         return ""
 
+    def is_simulated(self, at: Access, *, timeout: float) -> bool:
+        """Return whether a node runs a simulator instead of the real product; by default False.
+
+        Reports and metrics mark such nodes. The node may be down, so this never raises.
+        """
+        del at, timeout
+        return False
+
     def version_to_deploy(self, node: Node) -> str:
         """Return the version of the program that a deployment would bring to a node, empty when nobody knows."""
         del node

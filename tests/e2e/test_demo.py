@@ -56,8 +56,9 @@ def test_the_demo_shows_verdicts_failovers_exits_and_metrics_and_goes_on_by_hand
         "f-state-machine",
         "c-shutdown",
     ]
-    assert "verdict: PASS  6 drills (6 pass)" in output.text
+    assert "verdict: PASS  6 drills (6 pass) on simulated robustmq" in output.text
     summary = folder.summary()
+    assert summary["simulated"] == ["n1", "n2", "n3"]
     assert {failover["group"] for failover in summary["failovers"]} == set(GROUPS)
     for failover in summary["failovers"]:
         assert failover["group"] in output.text

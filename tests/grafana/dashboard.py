@@ -33,11 +33,19 @@ ROLES = {
     "peer": "green",
     "waiting": "yellow",
 }
+SIMULATED = last("raftfleet_cluster_simulated", "cluster", CLUSTER)
 STANDINGS = {"alive": "green", "stopping": "orange", "down": "red", "unknown": "purple"}
 
 
 def _drills() -> Iterator[Builder[model.Panel]]:
     by = "cluster, drill"
+    yield states(
+        "Real or simulated nodes",
+        "Measurements of a simulated cluster are not those of the real product. Use the cluster variable to leave it out.",
+        {"{{cluster}}": f"1 + {SIMULATED}"},
+        {"real": "green", "simulated": "orange"},
+        size=(24, 3),
+    )
     yield numbers(
         "Drills by last verdict",
         "The number of drills by the verdict of their last run.",
@@ -297,6 +305,7 @@ def _annotations() -> Iterator[tuple[build.AnnotationQuery, str]]:
             "{{node}} is {{standing}}",
             "orange",
         ),
+        ("Simulated", f"{SIMULATED} == 1", "{{cluster}} is simulated", "yellow"),
         ("Elections", f"{term} > {before}", "{{group}}: a new term", "purple"),
     ):
         query = build.AnnotationQuery().name(name).datasource(SOURCE).enable(True)

@@ -218,7 +218,7 @@ def silent(shows: Callable[[str], bool], asked: list[Asked]) -> list[str]:
 
 
 def test_every_query_shows_a_run_second_by_second(shown: Shown) -> None:
-    assert silent(shown.second_by_second, QUERIES) == []
+    assert silent(shown.second_by_second, QUERIES) == ["annotation Simulated"], "its nodes are real"
 
 
 def test_every_query_of_results_shows_what_a_run_left_for_node_exporter(shown: Shown) -> None:

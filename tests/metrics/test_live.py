@@ -242,7 +242,7 @@ def test_fifty_nodes_make_a_bounded_number_of_series() -> None:
     assert len(figures.values["raftfleet_raft_term"]) == 150
     assert set(nodes_of(figures, "raftfleet_raft_leader_info")) == {"n1"}
     each = 3 * (5 + 1 + 1 + 1 + 2) + 4 + 1
-    assert sum(map(len, figures.values.values())) == 50 * each + 3 * 2 + 2
+    assert sum(map(len, figures.values.values())) == 50 * each + 3 * 2 + 3
     with_it = MetricsServer(0, live.figures).start()
     families = list(plain(fetch(with_it.url).decode()))
     with_it.close()

@@ -35,6 +35,7 @@ class _Run(Record, frozen=True):
     failover: Interval | None
     group: str
     page: str
+    simulated: bool
 
     @property
     def when(self) -> str:
@@ -54,12 +55,14 @@ def _run(row: RunRow) -> _Run:
         stamp = datetime.strptime(named[1], "%Y%m%dT%H%M%SZ").replace(tzinfo=UTC).timestamp()
     else:  # somebody gave it another name
         stamp = folder.stat().st_mtime
+    drills = named[2] if named else folder.name
     return _Run(
         name=folder.name,
-        what=named[2] if named else folder.name,
+        what=f"{drills} (simulated)" if row.simulated else drills,
         began=stamp,
         verdict=row.verdict,
         failover=row.failover,
         group=row.group,
         page=f"{folder.name}/{REPORT}" if (folder / REPORT).is_file() else "",
+        simulated=row.simulated,
     )

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import threading
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
 from raftfleet.systems.log_rules import load_log_rules
-from raftfleet.systems.protocol import System
+from raftfleet.systems.protocol import AccessError, System
 from raftfleet.transport.protocol import Command
 
 from . import logs
@@ -19,7 +20,7 @@ from .check_cluster import check_cluster
 from .check_host import host_command, problems_of
 from .config_files import SERVER, files_of
 from .discovery import PRESET, Discovery
-from .program_version import program_version
+from .program_version import SIMULATOR_NAME, program_name, program_version
 from .settings import settings_of
 from .status import read_status
 from .store import delete_register, read_registers, set_register, stored_tenants
@@ -86,6 +87,13 @@ class RobustMQ(System):
     def version(self, at: Access, *, timeout: float) -> str:
         """The version that was compiled into the node's program."""
         return program_version(at, timeout=timeout)
+
+    def is_simulated(self, at: Access, *, timeout: float) -> bool:
+        """Ask the node for its program's name; without a response, go by `robustmq_binary`."""
+        with suppress(AccessError):
+            if name := program_name(at, timeout=timeout):
+                return name == SIMULATOR_NAME
+        return at.node.variables.get(f"{PREFIX}binary") == SIMULATOR
 
     def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
         """The timing of elections, as `robustmq_era`, where the version of the program tells it."""

@@ -14,14 +14,17 @@ import msgspec
 if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access
 
-__all__ = ["program_version"]
+__all__ = ["SIMULATOR_NAME", "program_name", "program_version"]
 
 _INITIALIZE = json.dumps({"jsonrpc": "2.0", "id": 1, "method": "initialize"}).encode()
 _OK = 200
+SIMULATOR_NAME = "raftfleet-simulator"
+"""The program name that a simulated node reports."""
 
 
 class _Server(msgspec.Struct, frozen=True):
-    version: str
+    version: str = ""
+    name: str = ""
 
 
 class _Result(msgspec.Struct, frozen=True, rename="camel"):
@@ -37,11 +40,20 @@ def program_version(at: Access, *, timeout: float) -> str:
 
     It takes no token, and changes nothing.
     """
+    return _server_info(at, timeout).version
+
+
+def program_name(at: Access, *, timeout: float) -> str:
+    """Return the name that a node's program reports, or "". Raises `AccessError`."""
+    return _server_info(at, timeout).name
+
+
+def _server_info(at: Access, timeout: float) -> _Server:
     headers = {"content-type": "application/json"}
     answer = at.request("http", "POST", "/mcp", timeout=timeout, body=_INITIALIZE, headers=headers)
     if answer.status != _OK:
-        return ""
+        return _Server()
     try:
-        return msgspec.json.decode(answer.body, type=_Answer).result.server_info.version
+        return msgspec.json.decode(answer.body, type=_Answer).result.server_info
     except (msgspec.MsgspecError, RecursionError):
-        return ""
+        return _Server()

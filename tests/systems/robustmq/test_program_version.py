@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import json
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
 
+from raftfleet.simulator.admin import IDENTITY
 from raftfleet.systems import AccessError, Answer, system_named
 
 if TYPE_CHECKING:
@@ -49,3 +52,26 @@ def test_without_an_answer_nothing_is_known(
 ) -> None:
     with pytest.raises(AccessError):
         SYSTEM.own_settings(fake_access(make_node(), {}), timeout=1)
+
+
+@pytest.mark.parametrize(
+    ("response", "binary", "simulated"),
+    [
+        (Answer(200, {}, json.dumps(IDENTITY).encode()), "", True),
+        (Answer(200, {}, json.dumps(IDENTITY).encode()), "/opt/broker-server", True),
+        (told("0.4.11"), "simulator", False),
+        (Answer(404, {}, b""), "", False),
+        (None, "simulator", True),
+        (None, "/opt/broker-server", False),
+    ],
+)
+def test_the_running_program_decides_whether_a_node_is_simulated(
+    make_node: MakeNode,
+    fake_access: type[RecordedAccess],
+    response: Answer | None,
+    binary: str,
+    simulated: bool,
+) -> None:
+    node = replace(make_node(), variables={"robustmq_binary": binary})
+    at = fake_access(node, {MCP: response} if response else {})
+    assert SYSTEM.is_simulated(at, timeout=1) is simulated

@@ -22,13 +22,13 @@
       .call(d3.axisLeft(y).ticks(5).tickFormat((value) => `${value} s`).tickSize(LEFT - width));
     const marks = svg.append("g").selectAll("a").data(runs).join("a")
       .attr("href", (run) => run.page ? run.page.split("/").map(encodeURIComponent).join("/") : null)
-      .attr("class", (run) => run.verdict);
+      .attr("class", (run) => run.verdict).attr("opacity", (run) => run.simulated ? 0.35 : null);
     marks.append("rect")
       .attr("x", (run) => x(run.began * 1000) - 4).attr("width", 8).attr("rx", 2)
       .attr("y", ({ failover: [lo, hi] }) => y(hi ?? longest) - 3)
       .attr("height", ({ failover: [lo, hi] }) => y(lo) - y(hi ?? longest) + 6);
-    marks.append("title").text(({ name, failover: [lo, hi], group }) =>
-      `${name}: ${hi === null ? `more than ${lo.toFixed(2)}` : `${lo.toFixed(2)}–${hi.toFixed(2)}`} s, ${group}`);
+    marks.append("title").text(({ name, failover: [lo, hi], group, simulated }) =>
+      `${name}${simulated ? " (simulated)" : ""}: ${hi === null ? `more than ${lo.toFixed(2)}` : `${lo.toFixed(2)}–${hi.toFixed(2)}`} s, ${group}`);
     for (const row of document.querySelectorAll("tr[data-what]")) {
       row.hidden = Boolean(filter.value) && row.dataset.what !== filter.value;
     }
