@@ -1,7 +1,8 @@
-"""Connections to hosts: commands, streams, files and ports, over SSH or on this machine.
+"""Run commands, transfer files and forward ports on hosts, over SSH or locally.
 
-`protocol` says what a transport can do. `Fleet` keeps the transports of an inventory and works on
-many hosts at once. Fabric and paramiko are imported when the first SSH transport is made.
+`protocol` defines the `Transport` interface. `Fleet` holds one transport per inventory host and
+operates on many hosts in parallel. Fabric and paramiko are imported only when the first SSH
+transport is created.
 """
 
 from __future__ import annotations

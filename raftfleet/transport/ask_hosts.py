@@ -1,8 +1,8 @@
-"""Ask several hosts at once, without waiting long for one that does not answer.
+"""Query several hosts in parallel without waiting long for an unresponsive host.
 
-A dead host and a slow one look the same from here. But the hosts of one fleet are similar: a host
-is taken for dead when it has been silent for three times as long as the slowest of the others
-needed. Until the first host has answered, all are waited for.
+The controller cannot tell a dead host from a slow host, but the hosts of one inventory are usually
+similar. A host is therefore considered dead when connecting to it has taken three times as long as
+the slowest successful connection. No host is abandoned until at least one connection has succeeded.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 __all__ = ["SILENT_HOST_TIMEOUT", "UnreachableTransport", "ask_all"]
 
 SILENT_HOST_TIMEOUT: Final = 1.0
-"""Seconds to wait for a silent host where nothing is changed; more if the other hosts are slow."""
+"""Minimum seconds that read-only commands wait for an unresponsive host."""
 
 _TIMES_THE_SLOWEST: Final = 3
 _TURN: Final = 0.1
@@ -42,16 +42,18 @@ def ask_all(
     timeout: float,
     max_parallel: int = FORKS,
 ) -> Iterator[tuple[str, T | RaftfleetError]]:
-    """Connect to all hosts and ask them, ``max_parallel`` at a time; yield (host, answer) as they come.
+    """Connect to all hosts and query them in parallel, yielding (host, result) as each finishes.
 
-    A `RaftfleetError` takes the place of an answer; anything else that is raised is raised here. A
-    host that is not reached within ``timeout`` seconds although others are is given up; the attempt
-    goes on until its own deadline. A host that was reached may take any time to answer.
+    At most ``max_parallel`` hosts are queried concurrently. A `RaftfleetError` is yielded as the
+    host's result. Any other exception is raised.
+
+    Once one host is connected, a host that takes more than ``timeout`` seconds to connect is
+    abandoned. Its connection attempt continues in the background until its own deadline. There is
+    no time limit on the query of a connected host.
     """
     question = _Question(reach, ask, clock, hosts)
-    for _ in range(
-        min(max_parallel, len(hosts))
-    ):  # daemons, so that the process can end while one still runs
+    for _ in range(min(max_parallel, len(hosts))):
+        # Daemon threads let the process exit while an abandoned attempt is still running.
         threading.Thread(target=question.work, name="ask hosts", daemon=True).start()
     while question.open:
         yield from question.answers()
@@ -59,7 +61,7 @@ def ask_all(
 
 
 class UnreachableTransport(WrappedTransport):
-    """Stands in for a host that was given up: every call fails at once with the reason."""
+    """A placeholder transport for an unreachable host. Every call raises the original error."""
 
     def __init__(self, within: Transport, error: UnreachableError) -> None:
         super().__init__(within)
@@ -71,7 +73,7 @@ class UnreachableTransport(WrappedTransport):
 
 
 class _Question(Generic[T]):
-    """One question to several hosts; ``open`` are those whose answer is still waited for."""
+    """The shared state of one query that is sent to several hosts in parallel."""
 
     def __init__(
         self,
@@ -86,12 +88,12 @@ class _Question(Generic[T]):
         self._clock = clock
         self._turn = threading.Condition()
         self._unasked = list(hosts)[::-1]
-        self._began: dict[str, float] = {}  # of those that were not reached so far
+        self._began: dict[str, float] = {}  # when each pending connection attempt started
         self._slowest: float | None = None
         self._results: dict[str, T | Exception] = {}
 
     def work(self) -> None:
-        """Ask one host after another until all have been asked."""
+        """Connect to and query hosts from the queue until it is empty."""
         while True:
             with self._turn:
                 if not self._unasked:
@@ -105,7 +107,7 @@ class _Question(Generic[T]):
                     took = self._clock.monotonic() - self._began.pop(host)
                     self._slowest = max(took, self._slowest or 0.0)
                 result = self._ask(host)
-            except Exception as error:  # noqa: BLE001 - raised where the answers are waited for
+            except Exception as error:  # noqa: BLE001 - re-raised in the caller's thread
                 result = error
             with self._turn:
                 self._began.pop(host, None)
@@ -113,7 +115,7 @@ class _Question(Generic[T]):
                 self._turn.notify_all()
 
     def answers(self) -> Iterator[tuple[str, T | RaftfleetError]]:
-        """Wait up to 0.1 s for answers; yield them."""
+        """Wait up to 0.1 s for finished queries and yield their results."""
         with self._turn:
             if not self._results:
                 self._clock.wait(self._turn, _TURN)
@@ -126,7 +128,7 @@ class _Question(Generic[T]):
             yield host, one
 
     def silent(self, timeout: float) -> Iterator[tuple[str, UnreachableError]]:
-        """Give up hosts that take much longer than the others did; yield them with the reason."""
+        """Abandon hosts that are much slower to connect than the rest, yielding an error for each."""
         with self._turn:
             if self._slowest is None:
                 return

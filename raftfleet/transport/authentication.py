@@ -1,8 +1,8 @@
-"""Logging in: which keys are tried, in which order, and what the error says when none is accepted.
+"""SSH public key authentication: the order in which keys are tried, and login errors.
 
-The keys named by the user come first, each as a certificate before it is tried bare; then, unless
-only those may be used, the other keys of the SSH agent. So a long list in the agent does not use up
-the attempts that a server allows (MaxAuthTries).
+Keys that the user configured are tried first, each with its certificate before the plain key. The
+remaining keys of the SSH agent follow, unless IdentitiesOnly is set. This order prevents an agent
+with many keys from using up the server's MaxAuthTries.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Keyring"]
 
-_SHOWN = 6  # keys named in an error
+_SHOWN = 6  # maximum number of keys listed in an error
 
 
 class _Candidate(Record, frozen=True):
@@ -40,7 +40,7 @@ class _Candidate(Record, frozen=True):
 
 
 class _Agent(AgentSSH):
-    """The agent at a socket; the one at $SSH_AUTH_SOCK is found by paramiko alone."""
+    """An SSH agent client for any socket path. paramiko's own supports only $SSH_AUTH_SOCK."""
 
     def __init__(self, path: str, seconds: float) -> None:
         super().__init__()
@@ -58,7 +58,11 @@ class _Agent(AgentSSH):
 
 
 class _AgentCertificate(AgentKey):
-    """A certificate that an agent holds: shown whole, and signed for under its own name."""
+    """A certificate held by an SSH agent.
+
+    The whole certificate is sent to the server, and it also identifies the key in signing requests
+    to the agent.
+    """
 
     def __init__(self, agent: _Agent, key: AgentKey) -> None:
         super().__init__(agent, key.blob, key.comment)
@@ -69,9 +73,9 @@ class _AgentCertificate(AgentKey):
 
 
 class Keyring:
-    """The keys for one host, in the order in which they are tried. A context manager.
+    """The SSH keys to try when logging in to one host, in order. Use it as a context manager.
 
-    Raises AuthenticationError when a key that must be there is not, or needs a passphrase.
+    Raises AuthenticationError if a required key file is missing or needs a passphrase.
     """
 
     def __init__(self, host: str, options: SshOptions, deadline: Deadline) -> None:
@@ -149,14 +153,14 @@ class Keyring:
             yield from self._with_certificates(f"{key.comment or 'a key'} of the agent", key, None)
         if self._agent is not None:
             for one in self._agent_keys():
-                # A certificate may be all that an agent has of a key.
+                # The agent may hold a certificate without the corresponding plain key.
                 if "-cert-" in one.get_name() and bare_key(one.blob) not in seen:
                     yield self._labelled(f"{one.comment} of the agent", self._certificate(one))
 
     def _with_certificates(
         self, label: str, key: paramiko.PKey, path: Path | None
     ) -> Iterator[_Candidate]:
-        """Yield a key with each certificate for it, and then the bare key."""
+        """Yield one candidate for each certificate of a key, followed by the plain key."""
         for file, blob in certificates_beside(path, self._options.certificates, key.asbytes()):
             certified = _copy(key, self._agent)
             certified.public_blob = blob
@@ -176,9 +180,10 @@ class Keyring:
         return _Candidate(f"{label} ({kind} {key.fingerprint})", key)
 
     def authenticate(self, transport: FixedTransport) -> None:
-        """Log in; paramiko's client calls this once it has checked the host key.
+        """Log in to the host. paramiko calls this after it has verified the host key.
 
-        Raises AuthenticationError, and SSHException or OSError when the connection fails.
+        Raises AuthenticationError if no key is accepted, and SSHException or OSError if the
+        connection fails.
         """
         tried: list[str] = []
         for one in self._candidates:
@@ -199,7 +204,7 @@ class Keyring:
         raise self._failure(tried, None)
 
     def _give_up(self, transport: FixedTransport, tried: list[str], error: Exception) -> None:
-        """Raise the error for a failed attempt; return if the next key may be tried."""
+        """Raise if a failed login attempt is fatal. Return if the next key can be tried."""
         if "cannot be used for signing" in str(error):
             raise self._failure(tried, "the SSH agent refused to sign with that key") from error
         if disconnect_reason := transport.disconnect_reason:
@@ -207,7 +212,7 @@ class Keyring:
                 tried, f"it ended the connection: {disconnect_reason}", count=len(tried)
             ) from error
         if not transport.is_active() or "timeout" in str(error).lower():
-            # paramiko uses the same class when the connection broke or stalled while logging in.
+            # paramiko raises the same exception class for a broken or stalled connection.
             raise paramiko.SSHException(f"while logging in: {error}") from error
 
     @property
@@ -235,7 +240,7 @@ class Keyring:
 
 
 def _copy(key: paramiko.PKey, agent: _Agent | None) -> paramiko.PKey:
-    """Return the same key as another object, so that a certificate can be put on it."""
+    """Return a copy of a key, so that a certificate can be attached without changing it."""
     if isinstance(key, AgentKey):
         return AgentKey(agent, key.blob, key.comment)  # type: ignore[arg-type]
     copied: paramiko.PKey = object.__new__(type(key))

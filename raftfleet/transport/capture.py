@@ -1,4 +1,4 @@
-"""Where a command's output goes as it arrives: kept up to a cap, split into lines, or to a file."""
+"""Buffers that collect a command's output as it arrives, with bounded memory use."""
 
 from __future__ import annotations
 
@@ -12,15 +12,15 @@ LONGEST_LINE = 1024 * 1024
 
 
 class Sink(Protocol):
-    """Takes output as it comes."""
+    """A consumer of a command's output."""
 
     def feed(self, data: bytes) -> None:
-        """Take these bytes."""
+        """Consume the next chunk of output."""
         ...
 
 
 class Capture:
-    """Keeps output in linear time; beyond the cap, bytes are dropped from the middle."""
+    """An output buffer that keeps the first and last bytes when its size limit is exceeded."""
 
     def __init__(self, cap: int = CAP) -> None:
         self._head_room = cap // 2
@@ -32,11 +32,11 @@ class Capture:
 
     @property
     def truncated(self) -> bool:
-        """Whether anything was dropped."""
+        """Whether output was dropped because it exceeded the size limit."""
         return self.dropped > 0
 
     def feed(self, data: bytes) -> None:
-        """Keep these bytes; once the cap is reached, drop older ones."""
+        """Append output, dropping bytes from the middle if the size limit is exceeded."""
         room = self._head_room - len(self._head)
         if room > 0:
             self._head += data[:room]
@@ -57,15 +57,16 @@ class Capture:
         self.dropped += gone
 
     def value(self) -> bytes:
-        """Return what is kept, with a line in the gap that says how much is missing."""
+        """Return the buffered output, with a marker line in place of any dropped bytes."""
         gap = b"\n[... %d bytes dropped ...]\n" % self.dropped if self.dropped else b""
         return bytes(self._head) + gap + b"".join(self._tail)
 
 
 class Lines:
-    """Splits output into lines; one longer than 1 MiB comes in pieces.
+    """An output buffer that is read line by line.
 
-    Beyond the cap the oldest unread lines are dropped, so nobody has to read.
+    A line longer than 1 MiB is delivered in pieces. When the size limit is exceeded, the oldest
+    unread lines are dropped, so memory stays bounded even without a reader.
     """
 
     def __init__(self, cap: int = CAP) -> None:
@@ -76,7 +77,7 @@ class Lines:
         self.truncated = False
 
     def feed(self, data: bytes) -> None:
-        """Take these bytes."""
+        """Append a chunk of output and split it into lines."""
         *lines, rest = data.split(b"\n")
         for line in lines:
             self._add(bytes(self._rest + line))
@@ -94,11 +95,11 @@ class Lines:
             self.truncated = True
 
     def any(self) -> bool:
-        """Whether a whole line is there."""
+        """Return whether a complete line is available."""
         return bool(self._whole)
 
     def take(self) -> bytes | None:
-        """Return the next whole line without its newline, or None."""
+        """Remove and return the next complete line without its newline, or None."""
         if not self._whole:
             return None
         line = self._whole.popleft()
@@ -106,21 +107,22 @@ class Lines:
         return line
 
     def take_rest(self) -> bytes | None:
-        """Return what follows the last newline, once no more will come, or None."""
+        """Remove and return the unterminated last line, or None. Call this at end of output."""
         rest = bytes(self._rest)
         self._rest.clear()
         return rest or None
 
     def unread(self) -> bytes:
-        """Return what has not been read."""
+        """Return all buffered output that has not been read yet."""
         return b"".join(line + b"\n" for line in self._whole) + bytes(self._rest)
 
 
 class Framed:
-    """Passes on what follows the mark's line, and remembers the process group it names.
+    """An output filter that separates a command's output from the login shell's output.
 
-    What comes before the mark was printed by the login shell. It is kept (up to 64 KiB) because it
-    is the only explanation when the mark never comes.
+    The host prints a marker line with the command's process group ID before the command starts.
+    Everything after that line is passed to the sink. Up to 64 KiB of earlier output is kept,
+    because it is the only diagnostic if the command never starts.
     """
 
     def __init__(self, mark: bytes, sink: Sink) -> None:
@@ -130,7 +132,7 @@ class Framed:
         self.group: int | None = None
 
     def feed(self, data: bytes) -> None:
-        """Take these bytes."""
+        """Consume a chunk of output, passing it on once the marker line has been seen."""
         if self.group is not None:
             self._sink.feed(data)
             return
@@ -138,7 +140,7 @@ class Framed:
         at = self.noise.find(self._mark)
         end = self.noise.find(b"\n", at) if at >= 0 else -1
         if end < 0:
-            # The mark may still be arriving, so its last bytes must stay.
+            # Keep the end of the buffer, which may hold the first part of the marker.
             del self.noise[: max(0, len(self.noise) - 65536)]
             return
         self.group = int(self.noise[at + len(self._mark) : end])

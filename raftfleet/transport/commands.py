@@ -1,4 +1,4 @@
-"""Run, stream, send and fetch, for any transport that can start a command."""
+"""Command execution and file transfer, shared by the SSH and local transports."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _CLOCK = SystemClock()
 
 
 class CommandTransport(abc.ABC):
-    """The part of a transport that is the same over SSH and on this machine."""
+    """Base class of the SSH and local transports. Subclasses implement starting a command."""
 
     def __init__(self, host: str) -> None:
         self._host = host
@@ -43,17 +43,18 @@ class CommandTransport(abc.ABC):
 
     @abc.abstractmethod
     def _begin(self, command: Command, feed: Feed | None, out: Sink, deadline: Deadline) -> Running:
-        """Start a command; without a feed its input stays open for `Running.send`.
+        """Start a command. If ``feed`` is None, its stdin stays open for `Running.send`.
 
-        UnreachableError: it does not run. TimeoutError, `Broken`: it may run or not.
+        After UnreachableError the command has not started. After TimeoutError or `Broken` it may or
+        may not have started.
         """
 
     def run(self, command: Command, *, timeout: float, stdin: bytes = b"") -> Outcome:
-        """Run a command to its end; on timeout its remote process group is ended.
+        """Run a command and wait for it to finish. On timeout, kill its process group.
 
-        The end of a command is the end of its output: a child left in the background that keeps it
-        open counts as still running, unless the command may leave it. UnreachableError if no
-        connection can be had, TaskError if the host does not let us become the user.
+        A command is finished when its output is closed. A background child that keeps the output
+        open therefore counts as still running, unless ``may_leave_children`` is set. Raises
+        UnreachableError if connecting fails, and TaskError if switching to the become user fails.
         """
         out = Capture()
         return self._perform(command, BytesFeed(stdin), out, timeout, capture=out)
@@ -67,7 +68,7 @@ class CommandTransport(abc.ABC):
         *,
         capture: Capture | None = None,
     ) -> Outcome:
-        """Run a command with its output going to a sink."""
+        """Run a command to completion, writing its stdout to ``out``."""
         began = time.monotonic()
         deadline = Deadline.after(timeout, _CLOCK)
         try:
@@ -94,7 +95,7 @@ class CommandTransport(abc.ABC):
             running.close()
 
     def _checked(self, command: Command, running: Running, outcome: Outcome) -> Outcome:
-        """Raise when the exit status is that of the login shell or sudo, not of the command."""
+        """Return the outcome, or raise if the login shell or sudo exited before the command ran."""
         if isinstance(outcome, Exited | Signalled) and not running.begun:
             raise self._not_begun(command, running)
         return outcome
@@ -102,7 +103,7 @@ class CommandTransport(abc.ABC):
     def _not_begun(self, command: Command, running: Running) -> RaftfleetError:
         said = running.refusal
         if command.become is not None and "sudo" in said:
-            # A shell that finds no sudo names itself first, by all of our script.
+            # If sudo is missing, the shell prefixes its error with our whole script. Strip that.
             lines = (line for line in said.splitlines() if "sudo" in line)
             why = "; ".join(re.sub(r".*(?=sudo: )", "", line) for line in lines)
             return TaskError(
@@ -115,9 +116,9 @@ class CommandTransport(abc.ABC):
         )
 
     def open(self, command: Command, *, timeout: float) -> CommandStream:
-        """Start a command and read its output as it comes; ``timeout`` is for its beginning.
+        """Start a command and return a stream of its output.
 
-        UnreachableError if it has not begun by then.
+        Raises UnreachableError if the command has not started within ``timeout`` seconds.
         """
         deadline = Deadline.after(timeout, _CLOCK)
         lines = Lines()
@@ -160,7 +161,7 @@ class CommandTransport(abc.ABC):
             self._under_way.discard(one)
 
     def _end_all(self) -> None:
-        """End every running command, in all threads."""
+        """Terminate all running commands, including those started by other threads."""
         with self._under_way_lock:
             under_way = list(self._under_way)
         for one in under_way:
@@ -179,10 +180,10 @@ class CommandTransport(abc.ABC):
         become: str | None = None,
         progress: Progress | None = None,
     ) -> Transfer:
-        """Bring a file to the host: nothing is sent if the host has a file with the same digest.
+        """Upload a file, unless the host already has a file with the same digest.
 
-        The mode is set either way. If the connection breaks, a new one is opened and the transfer
-        continues where it stopped. TaskError names host, path and the cause.
+        The file mode is set in both cases. If the connection breaks, the upload resumes over a new
+        connection. Raises TaskError with the host, the path and the cause.
         """
         return files.put(
             self._host,
@@ -204,7 +205,7 @@ class CommandTransport(abc.ABC):
         timeout: float,
         become: str | None = None,
     ) -> Transfer:
-        """Fetch a file from ``offset`` on; the target then holds exactly those bytes."""
+        """Download a file from byte ``offset`` to its end, replacing the contents of ``target``."""
         return files.get(
             self._host,
             self._perform,
@@ -221,7 +222,7 @@ def _with_environment(command: Command, feed: Feed) -> Feed:
 
 
 def _sudo_hint(why: str) -> str:
-    """Return a hint for what sudo complained about."""
+    """Return a hint for an error message from sudo."""
     for words, hint in {
         "not found": "install sudo there, or log in as that user (ansible_user)",
         "tty": "its sudoers file asks for a terminal: remove `Defaults requiretty`",

@@ -1,4 +1,4 @@
-"""Open an SSH connection: ssh_config, keys, throttling, retries, errors with hints."""
+"""Open SSH connections, with throttling, retries and errors that explain the failure."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 __all__ = ["connect"]
 
 ATTEMPTS = 3
-AT_ONCE = 8  # sshd drops some of more than 10 connections that have not logged in (MaxStartups)
+AT_ONCE = 8  # sshd starts dropping connections at 10 unauthenticated ones (MaxStartups)
 
 _Target = tuple[object, ...]
 _gates: dict[_Target, threading.BoundedSemaphore] = {}
@@ -36,11 +36,11 @@ _gates_lock = threading.Lock()
 
 
 def connect(host: str, options: SshOptions, deadline: Deadline, jumps: Jumps = ()) -> SshConnection:
-    """Open a connection to a host; the deadline bounds everything, retries included.
+    """Open an SSH connection to a host. The deadline covers all steps, including retries.
 
-    Raises `AuthenticationError`, `HostKeyError` or `UnreachableError`, and `UsageError` when
-    ssh_config cannot be followed. Only network failures are retried: a refused key would be refused
-    again.
+    Only network failures are retried, because a rejected key would be rejected again. Raises
+    `AuthenticationError`, `HostKeyError` or `UnreachableError`, and `UsageError` if ssh_config is
+    invalid or uses an unsupported setting.
     """
     options = resolve(host, options, deadline)
     if options.connect_timeout < deadline.left:
@@ -55,7 +55,7 @@ def connect(host: str, options: SshOptions, deadline: Deadline, jumps: Jumps = (
 
 
 def _jump_failed(host: str, name: str, error: UnreachableError) -> UnreachableError:
-    """Return the error for a host whose jump host failed."""
+    """Return the error for a host that is unreachable because its jump host failed."""
     prefix = "" if error.message.startswith(f"{name} via ") else f"{name}: "
     hint = error.hint
     if isinstance(error, AuthenticationError):
@@ -74,7 +74,7 @@ def _try(
             with _gate(host, options, deadline):
                 return _attempt(host, options, keyring, deadline, jumps)
         except (paramiko.SSHException, OSError, EOFError) as error:
-            # With jitter, or all hosts would be retried at the same moment.
+            # Add jitter so that hosts are not all retried at the same moment.
             pause = random.uniform(0.1, 0.3) * attempt  # noqa: S311 - not a secret
             if attempt == ATTEMPTS or deadline.left <= pause:
                 late = deadline.passed or isinstance(error, TimeoutError)
@@ -88,7 +88,7 @@ def _try(
 
 @contextlib.contextmanager
 def _gate(host: str, options: SshOptions, deadline: Deadline) -> Iterator[None]:
-    """Limit how many connect to one address and port at the same time."""
+    """Limit the number of concurrent connection attempts to one address and port."""
     # Behind different jump hosts the same address can belong to different machines.
     target = (options.address, options.port, options.jump, options.proxy_command)
     with _gates_lock:
@@ -122,7 +122,7 @@ def _attempt(
         hint = f"{error.hint}. {more}" if error.hint else more
         raise HostKeyError(error.message, hint=hint) from error
     except (paramiko.SSHException, OSError, EOFError) as error:
-        # The wire below knows better why the connection broke.
+        # The underlying socket has a more precise reason than paramiko's exception.
         if wire.last_output is not None:
             raise paramiko.SSHException(f"ProxyCommand ended: {wire.last_output}") from error
         if wire.reason not in {None, "the connection was closed"}:

@@ -1,4 +1,4 @@
-"""Lets http.client speak through a tunnel, with one deadline for the whole exchange."""
+"""A socket adapter that runs http.client over a tunnel with one overall deadline."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ __all__ = ["DeadlineSocket", "left"]
 
 
 def left(until: float) -> float:
-    """Return the seconds until a time of our monotonic clock; raise `TimeoutError` after it."""
+    """Return the seconds left until a monotonic time. Raise `TimeoutError` if it has passed."""
     seconds = until - time.monotonic()
     if seconds <= 0:
         raise TimeoutError
@@ -21,27 +21,27 @@ def left(until: float) -> float:
 
 
 class DeadlineSocket:
-    """The part of a socket that http.client uses, with one deadline for all operations."""
+    """The subset of the socket interface that http.client uses, with one deadline for all calls."""
 
     def __init__(self, tunnel: Tunnel, until: float) -> None:
         self.tunnel = tunnel
         self.until = until
 
     def sendall(self, data: bytes) -> None:
-        """Send everything before the deadline."""
+        """Send all of ``data`` before the deadline."""
         self.tunnel.sendall(data, timeout=left(self.until))
 
     def makefile(self, mode: str) -> io.BufferedReader:
-        """Return the reading end."""
+        """Return a buffered reader for the response."""
         del mode
         return io.BufferedReader(_SocketReader(self))
 
     def close(self) -> None:
-        """Do nothing: http.client calls this before the answer has been read."""
+        """Do nothing, because http.client calls this before the response body has been read."""
 
 
 class _SocketReader(io.RawIOBase):
-    """What http.client reads from."""
+    """A raw stream that reads from the tunnel of a `DeadlineSocket`."""
 
     def __init__(self, sock: DeadlineSocket) -> None:
         self._sock = sock

@@ -1,4 +1,8 @@
-"""Send and fetch files with shell commands: the host checks, renames and cleans up by itself."""
+"""Upload and download files with shell commands.
+
+The host verifies, renames and cleans up uploaded files itself, so a broken connection never leaves
+an incomplete target file.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +41,7 @@ _CLOCK = SystemClock()
 
 
 class _CutError(Exception):
-    """The connection broke during a transfer; ``error`` is raised after the last attempt."""
+    """The connection broke during a transfer. ``error`` is raised if no retry succeeds."""
 
     def __init__(self, error: UnreachableError) -> None:
         super().__init__(error.message)
@@ -45,7 +49,7 @@ class _CutError(Exception):
 
 
 class _Job(Record):
-    """A transfer that is under way; raises as `put` does, and `_CutError`."""
+    """The host, user and deadline of a file transfer, and its retry logic."""
 
     host: str
     perform: Perform
@@ -54,7 +58,10 @@ class _Job(Record):
     deadline: Deadline
 
     def do(self, line: str, feed: Feed, out: Sink, what: Callable[[], str]) -> int:
-        """Run one command of it and return its exit status, 0 or `shell.PART_GONE`."""
+        """Run one command of the transfer and return its exit status, 0 or `shell.PART_GONE`.
+
+        Any other outcome raises an exception.
+        """
         outcome = self.perform(Command(line, become=self.become), feed, out, self.deadline.left)
         if isinstance(outcome, Exited) and outcome.status in {0, shell.PART_GONE}:
             return outcome.status
@@ -64,7 +71,7 @@ class _Job(Record):
         raise error
 
     def until_done(self, once: Callable[[int], Transfer | None]) -> Transfer:
-        """Make attempts until one returns a result; the first one must find the host."""
+        """Retry until an attempt returns a result. A host that was never reached is not retried."""
         cut: UnreachableError | None = None
         for attempt in attempts(self.deadline):
             try:
@@ -84,7 +91,7 @@ class _Job(Record):
 
 
 class _Put(Record):
-    """A file on its way to a host."""
+    """The state of one file upload across its attempts."""
 
     job: _Job
     source: Source
@@ -95,7 +102,7 @@ class _Put(Record):
     sent: bool = False
 
     def attempt(self, number: int) -> Transfer | None:
-        """Check how much the host has and send the rest; None if that part is gone by then."""
+        """Send the bytes that the host is missing. Return None if its partial file vanished."""
         size, digest = self.source.size, self.source.digest
         output = Capture()
         look = shell.same(
@@ -110,8 +117,7 @@ class _Put(Record):
         if word == "same":
             if self.progress is not None:
                 self.progress(size, size)
-            # The file may have arrived whole, with the connection broken before the host could say
-            # so.
+            # An earlier attempt may have completed just before its connection broke.
             return Transfer(changed=self.sent, size=size, digest=digest)
         offset = min(int(there), size) if there.isdecimal() else 0
         self.sent = True
@@ -149,11 +155,10 @@ def put(
     become: str | None,
     progress: Progress | None,
 ) -> Transfer:
-    """Bring a file to the host unless it has one with the same digest.
+    """Upload a file, unless the host already has a file with the same digest.
 
-    If the connection breaks, a new one is opened within ``timeout`` and the transfer continues
-    where it stopped. Raises TaskError if the host cannot take it, UnreachableError if the host
-    stops answering.
+    If the connection breaks, the upload resumes over a new connection within ``timeout``. Raises
+    TaskError if the host cannot store the file, and UnreachableError if the host stops responding.
     """
     job = _Job(host, perform, become, timeout, Deadline.after(timeout, _CLOCK))
     name = secrets.token_hex(4)
@@ -171,10 +176,10 @@ def get(
     timeout: float,
     become: str | None,
 ) -> Transfer:
-    """Fetch a file from ``offset`` on; the target then holds exactly those bytes.
+    """Download a file from byte ``offset`` to its end, replacing ``target`` atomically.
 
-    Size and digest are of what was fetched. If the connection breaks it starts from the beginning,
-    because the file may have changed. Raises as `put` does; the target appears whole or not at all.
+    The returned size and digest describe the downloaded bytes. If the connection breaks, the
+    download restarts, because the file may have changed. Raises the same errors as `put`.
     """
     job = _Job(host, perform, become, timeout, Deadline.after(timeout, _CLOCK))
 
@@ -188,7 +193,7 @@ def get(
 
 
 def _failed(host: str, what: str, outcome: Outcome, timeout: float) -> RaftfleetError:
-    """Return the error for a transfer that did not work."""
+    """Return the error for a failed transfer command."""
     if isinstance(outcome, Lost):
         return UnreachableError(f"{host}: connection lost, cannot {what}: {outcome.reason}")
     if isinstance(outcome, TimedOut):
@@ -206,7 +211,7 @@ def _failed(host: str, what: str, outcome: Outcome, timeout: float) -> Raftfleet
 
 
 def remedy(complaint: str) -> str | None:
-    """Return a hint for a host's complaint about writing a file, None for an unknown one."""
+    """Return a hint for a host's error message about writing a file, or None if there is none."""
     for words, hint in {
         "No space left": "the host's disk is full; nothing was left behind",
         "Disk quota": "the host's quota is used up; nothing was left behind",

@@ -1,4 +1,4 @@
-"""Many hosts at once: a pool of threads, transports kept open, results as they come."""
+"""Keep one transport per inventory host and operate on many hosts in parallel."""
 
 from __future__ import annotations
 
@@ -26,15 +26,15 @@ __all__ = ["FORKS", "Fleet", "FleetProgress", "make_transport"]
 
 _SSH = "raftfleet.transport.ssh"
 FORKS = 20
-CLOSE_TIMEOUT = 5.0  # seconds for calls still under way when a fleet is closed
+CLOSE_TIMEOUT = 5.0  # seconds to wait for running calls when a fleet is closed
 T = TypeVar("T")
 
 
 def make_transport(host_name: str, options: SshOptions | LocalOptions) -> Transport:
-    """Return a transport for a host; nothing is connected yet."""
+    """Create the transport for a host without connecting to it."""
     if isinstance(options, LocalOptions):
         return LocalTransport(host_name)
-    # Fabric and paramiko take long to import, so only when they are needed. ssh can answer meanwhile.
+    # Fabric and paramiko are slow to import, so import them on demand and run `ssh -G` meanwhile.
     if _SSH not in sys.modules:
         ask_ahead(host_name, options)
     from raftfleet.transport.ssh import SshTransport  # noqa: PLC0415
@@ -43,20 +43,21 @@ def make_transport(host_name: str, options: SshOptions | LocalOptions) -> Transp
 
 
 class FleetProgress(Protocol):
-    """Called from time to time with the number of bytes sent to one host so far, and the total.
+    """A callback that receives the progress of an upload to several hosts.
 
-    Called from the pool's threads, several at once.
+    It is called concurrently from the threads of the pool.
     """
 
     def __call__(self, host: str, done: int, total: int) -> None:
-        """Take note."""
+        """Report that ``done`` of ``total`` bytes have been sent to ``host``."""
         ...
 
 
 class Fleet:
-    """The transports of an inventory's hosts, by inventory name.
+    """The transports of an inventory's hosts, keyed by inventory name.
 
-    Two names for one machine have two transports. A context manager that closes them all.
+    Two inventory names for the same machine get separate transports. Used as a context manager, it
+    closes all transports on exit.
     """
 
     def __init__(
@@ -77,7 +78,7 @@ class Fleet:
         self._futures: set[concurrent.futures.Future[Any]] = set()
 
     def of(self, host: str) -> Transport:
-        """Return the transport of a host, made on first use and kept."""
+        """Return the transport of a host, creating it on first use."""
         with self._lock:
             if host not in self._options:
                 raise UsageError(f"{host} is not a host of the inventory")
@@ -88,10 +89,10 @@ class Fleet:
     def each(
         self, hosts: Iterable[str], function: Callable[[Transport], T]
     ) -> Iterator[tuple[str, T | Exception]]:
-        """Call a function for several hosts at once; yield (host, result) as they finish.
+        """Call a function for several hosts in parallel, yielding (host, result) as each finishes.
 
-        An exception takes the place of the result. All calls are under way or queued when this
-        returns; leaving the iterator early cancels those that have not begun.
+        An exception is yielded as the host's result. All calls are running or queued when this
+        method returns. Abandoning the iterator cancels the calls that have not started.
         """
         transports = {host: self.of(host) for host in hosts}
         pool = self._threads()
@@ -111,7 +112,7 @@ class Fleet:
         become: str | None = None,
         progress: FleetProgress | None = None,
     ) -> Iterator[tuple[str, Transfer | Exception]]:
-        """Send one file to several hosts at once; ``timeout`` is for each of them."""
+        """Upload one file to several hosts in parallel. ``timeout`` applies to each host."""
 
         def send(transport: Transport) -> Transfer:
             report = functools.partial(progress, transport.host) if progress else None
@@ -130,9 +131,9 @@ class Fleet:
             return self._pool
 
     def close(self) -> None:
-        """Close every connection; commands still running are ended.
+        """Close all connections and terminate running commands.
 
-        Calls of `each` that still go on, and open their connection again, are given 5 s.
+        Calls started by `each` may still be running and may reconnect. They get 5 s to finish.
         """
         with self._lock:
             pool, self._pool = self._pool, None
@@ -147,7 +148,7 @@ class Fleet:
             concurrent.futures.wait(running, timeout=0.1)
             _close(transports, self._forks)
         if pool is not None and not running:
-            pool.shutdown(wait=True)  # all calls are over: the threads only have to end
+            pool.shutdown(wait=True)  # all calls have finished, so this does not block
 
     def __enter__(self) -> Self:
         return self
@@ -164,7 +165,7 @@ def _close(transports: list[Transport], forks: int) -> None:
 def _collected(
     futures: dict[concurrent.futures.Future[T], str],
 ) -> Iterator[tuple[str, T | Exception]]:
-    # Not as_completed: it waits for ever for a call that was cancelled before it began.
+    # as_completed would wait forever for a call that was cancelled before it started.
     finished: queue.SimpleQueue[concurrent.futures.Future[T]] = queue.SimpleQueue()
     for future in futures:
         future.add_done_callback(finished.put)
@@ -173,7 +174,7 @@ def _collected(
             future = finished.get()
             try:
                 yield futures[future], future.result()
-            except Exception as error:  # noqa: BLE001 - every error is the result of its host
+            except Exception as error:  # noqa: BLE001 - yielded as the result for this host
                 yield futures[future], error
     finally:
         for future in futures:

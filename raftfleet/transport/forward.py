@@ -1,4 +1,4 @@
-"""A TCP port of the host's network, reachable on this machine's loopback."""
+"""Local port forwarding over an SSH connection, like ``ssh -L``."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _BLOCK = 64 * 1024
 
 
 class Forwarder:
-    """Listens on 127.0.0.1 and carries every connection through the host."""
+    """A listener on 127.0.0.1 that forwards each accepted connection through an SSH host."""
 
     def __init__(
         self,
@@ -75,11 +75,11 @@ class Forwarder:
             self._spawn(self._carry, client)
 
     def _carry(self, client: socket.socket) -> None:
-        """Carry one connection in both directions until both sides are done."""
+        """Relay one connection in both directions until both sides have closed it."""
         try:
             link, channel = self._tunnel()
         except (UnreachableError, Broken, Refused, TimeoutError):
-            # The client must see a reset, not an empty answer.
+            # Reset the connection, so that the client does not see an empty response.
             client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             self._hang_up(client)
             return
@@ -104,7 +104,7 @@ class Forwarder:
         client.close()
 
     def close(self) -> None:
-        """Stop listening and close all connections; harmless when repeated."""
+        """Stop listening and close all forwarded connections. Safe to call more than once."""
         with self._lock:
             self._closed = True
             sockets, threads = list(self._sockets), list(self._threads)
@@ -123,7 +123,7 @@ class Forwarder:
 
 
 def _upstream(client: socket.socket, channel: paramiko.Channel) -> bool:
-    """Carry what the client sends; True when it ended by itself and that was passed on."""
+    """Relay the client's data to the channel. Return True if its EOF was forwarded too."""
     try:
         while data := client.recv(_BLOCK):
             while data:

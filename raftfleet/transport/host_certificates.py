@@ -1,6 +1,6 @@
-"""Certificates of hosts, as an @cert-authority of known_hosts signs them.
+"""Validate SSH host certificates signed by a @cert-authority in known_hosts.
 
-Source: PROTOCOL.certkeys of OpenSSH, and sshd(8), SSH_KNOWN_HOSTS FILE FORMAT.
+See PROTOCOL.certkeys in OpenSSH, and SSH_KNOWN_HOSTS FILE FORMAT in sshd(8).
 """
 
 from __future__ import annotations
@@ -17,13 +17,13 @@ from raftfleet.record import Record
 
 __all__ = ["HostCertificate"]
 
-_SMALLEST_AUTHORITY = 1024  # bits of RSA, fixed in OpenSSH
+_SMALLEST_AUTHORITY = 1024  # minimum size of an RSA CA key in bits, hard-coded in OpenSSH
 
 
 class HostCertificate(Record, frozen=True):
-    """A certificate that a host showed.
+    """An SSH certificate presented by a host.
 
-    ``signer`` is the public key that signed it, ``signed_with`` the algorithm.
+    ``signer`` is the public key of the CA, and ``signed_with`` is the signature algorithm.
     """
 
     text: str
@@ -32,20 +32,20 @@ class HostCertificate(Record, frozen=True):
 
     @classmethod
     def of(cls, key: paramiko.PKey) -> HostCertificate | None:
-        """Return the certificate that came with a host's key, None for a key without one.
+        """Return the certificate attached to a host key, or None for a plain key.
 
-        Raises ValueError for an incomplete one; ssh ends the connection then.
+        Raises ValueError if the certificate is truncated. ssh also disconnects in that case.
         """
         shown = key.public_blob
         if shown is None or "-cert-" not in shown.key_type:
             return None
         message = paramiko.Message(shown.key_blob)
         kind = message.get_text()
-        for _ in range(2 if "ed25519" in kind else 3):  # a nonce, and the numbers of the key
+        for _ in range(2 if "ed25519" in kind else 3):  # the nonce and the key's parameters
             message.get_binary()
         message.get_int64()  # serial
-        message.get_int()  # user's or host's
-        message.get_binary()  # name
+        message.get_int()  # certificate type (user or host)
+        message.get_binary()  # key ID
         message.get_binary()  # principals
         message.get_int64()  # valid from
         message.get_int64()  # valid until
@@ -58,14 +58,14 @@ class HostCertificate(Record, frozen=True):
         return cls(text, signer, paramiko.Message(signature).get_text())
 
     def problem(self, name: str, allowed: tuple[str, ...]) -> str | None:
-        """Return why it is not valid for the name, None when it is.
+        """Return why the certificate is not valid for a host name, or None if it is valid.
 
-        The caller checks that its signer is trusted. ``allowed`` are the algorithms with which it
-        may be signed. Raises ValueError when it is forged.
+        The caller must check that the signer is trusted. ``allowed`` lists the permitted signature
+        algorithms. Raises ValueError if the certificate is forged.
         """
         try:
             shown = ssh.load_ssh_public_identity(self.text.encode())
-            assert isinstance(shown, ssh.SSHCertificate)  # noqa: S101 - its type says so
+            assert isinstance(shown, ssh.SSHCertificate)  # noqa: S101 - implied by the key type
             authority = shown.signature_key()
             if self.signed_with.startswith("sk-"):
                 return "it is signed with a security key, which is not supported"

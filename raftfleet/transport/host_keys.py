@@ -1,9 +1,9 @@
-"""The host keys a project remembers: one file in OpenSSH's format that only raftfleet writes.
+"""Verify SSH host keys, and record new keys in the project's known_hosts file.
 
-An unknown key is accepted once and remembered (OpenSSH's accept-new), `strict` refuses it, a
-changed key is always an error. Other files may be read as well; they are never written. Several
-threads and processes may connect to a new host at the same moment: the first one writes, the others
-compare.
+An unknown key is accepted and recorded (OpenSSH's accept-new), unless checking is strict. A changed
+key is always an error. Other known_hosts files are read but never written. If several threads or
+processes connect to a new host concurrently, the first records the key and the rest verify against
+it.
 """
 
 from __future__ import annotations
@@ -44,15 +44,15 @@ _CERTIFICATE = "-cert-v01@openssh.com"
 
 
 def known_as(address: str, port: int) -> str:
-    """Return the name under which OpenSSH files the key of an address and port."""
+    """Return the name that OpenSSH uses in known_hosts for an address and port."""
     return address if port == 22 else f"[{address}]:{port}"
 
 
 class Known(Record, frozen=True):
-    """A remembered key and the line of the file it stands on.
+    """An entry of a known_hosts file: a public key and the file and line that contain it.
 
-    ``marker`` is ``cert-authority`` for a key that signs certificates of hosts, ``revoked`` for
-    one that must never be trusted again.
+    ``marker`` is ``cert-authority`` for a CA key, ``revoked`` for a revoked key, and empty for an
+    ordinary host key.
     """
 
     file: Path
@@ -62,7 +62,11 @@ class Known(Record, frozen=True):
 
 
 class KnownHosts:
-    """A known_hosts file; None for one that remembers nothing. ``also`` are read as well."""
+    """The known_hosts files that are used to verify a host.
+
+    New keys are written to ``path``, or are not recorded if it is None. The files in ``also`` are
+    only read.
+    """
 
     def __init__(self, path: Path | None, also: tuple[Path, ...] = ()) -> None:
         self.path = path
@@ -70,11 +74,11 @@ class KnownHosts:
 
     @property
     def files(self) -> str:
-        """The files in which keys are looked up, for people."""
+        """The paths of all known_hosts files, as a comma-separated list for messages."""
         return ", ".join(str(one) for one in (self.path, *self._also) if one is not None)
 
     def look_up(self, name: str) -> list[Known]:
-        """Return every key remembered for a host; lines that cannot be read are skipped."""
+        """Return all known_hosts entries for a host. Malformed lines are skipped."""
         files = [one for one in (self.path, *self._also) if one is not None]
         return [known for file in files for known in self._look_into(file, name)]
 
@@ -89,7 +93,7 @@ class KnownHosts:
                 yield Known(file, number, key, marker)
 
     def remember(self, name: str, key: paramiko.PKey) -> list[Known]:
-        """Add a key unless the host has one by now; return the keys it had before."""
+        """Record a host key unless the host already has one. Return the existing entries."""
         if self.path is None:
             return []
         try:
@@ -105,7 +109,7 @@ class KnownHosts:
 
     @contextlib.contextmanager
     def _locked(self) -> Iterator[None]:
-        # The lock is another file, because every write replaces this one.
+        # Lock a separate file, because every write replaces the known_hosts file.
         path = self._path()
         path.parent.mkdir(parents=True, exist_ok=True)
         with _lock, path.with_name(f"{path.name}.lock").open("w") as lock:
@@ -127,7 +131,7 @@ class KnownHosts:
             raise
 
     def _path(self) -> Path:
-        assert self.path is not None  # noqa: S101 - callers have looked
+        assert self.path is not None  # noqa: S101 - checked by the caller
         return self.path
 
 
@@ -141,7 +145,10 @@ def _bytes(path: Path) -> bytes:
 
 
 def _names(patterns: str, name: str) -> bool:
-    """Whether the first field of a line names the host: in clear, hashed, or by a pattern."""
+    """Return whether the host field of a known_hosts line matches a name.
+
+    The field can hold plain names, hashed names and patterns.
+    """
     found = False
     for pattern in patterns.split(","):
         if pattern.startswith("|1|"):
@@ -156,17 +163,18 @@ def _names(patterns: str, name: str) -> bool:
 
 
 def _matches(name: str, pattern: str) -> bool:
-    """Match as OpenSSH does: only ``*`` and ``?`` are special."""
+    """Match a name against an OpenSSH pattern, in which only ``*`` and ``?`` are special."""
     name, pattern = name.lower(), pattern.lower()
-    if "*" not in pattern and "?" not in pattern:  # fnmatch would make a regular expression of each
+    if "*" not in pattern and "?" not in pattern:  # avoid compiling a regex for every plain name
         return name == pattern
     return fnmatch.fnmatchcase(name, pattern.replace("[", "[[]"))
 
 
 class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
-    """Accepts or refuses the key of one host, for paramiko's client, which itself knows none.
+    """A paramiko policy that verifies one host's key and rejects every key that ssh rejects.
 
-    ``address`` is the name that a certificate must be for. Everything that ssh refuses is refused.
+    paramiko's client is given no known keys, so it consults this policy for every connection.
+    ``address`` is the principal that a host certificate must list.
     """
 
     def __init__(
@@ -188,7 +196,7 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
         self._transport: FixedTransport | None = None
 
     def prefer(self, make: Callable[..., FixedTransport]) -> Callable[..., FixedTransport]:
-        """Return a maker of transports that ask for a key of a type that is remembered first."""
+        """Wrap a paramiko transport factory so that it prefers the host's known key types."""
         known = [*self._look_up(), *self._without_port()]
         types = {one.key.kind for one in known if not one.marker}
         vouched = any(one.marker == "cert-authority" for one in known)
@@ -199,8 +207,7 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
                 return False
             return ("ssh-rsa" if kind.startswith("rsa-") else kind) not in types
 
-        # As ssh does: ask for a certificate even if no authority is known, because its signer may
-        # be revoked.
+        # Like ssh, request a certificate even if no CA is known, because its signer may be revoked.
         wanted = tuple(sorted(self._rules.algorithms, key=later))
 
         def making(*arguments: Any, **options: Any) -> FixedTransport:
@@ -211,7 +218,7 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
         return making
 
     def no_common_type(self) -> HostKeyError:
-        """Return the error for a host that has no key of an accepted type."""
+        """Return the error for a host that offers none of the accepted host key algorithms."""
         types = self._transport.host_key_types_offered if self._transport else ()
         return HostKeyError(
             f"{self._host} has no host key of a type that we take; it offers {', '.join(types)}",
@@ -220,17 +227,16 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
         )
 
     def _look_up(self) -> list[Known]:
-        """Return what is known of the host."""
         return self._known_hosts.look_up(self._name)
 
     def _without_port(self) -> list[Known]:
-        """Return the keys remembered without the port: as with ssh, one of them may match."""
+        """Return the entries recorded without a port number, which ssh uses as a fallback."""
         if self._address == self._name:
             return []
         return self._known_hosts.look_up(self._address)
 
     def missing_host_key(self, client: Any, hostname: str, key: paramiko.PKey) -> None:  # noqa: ARG002
-        """Accept the remembered key, or the first key of a new host; refuse any other."""
+        """Accept a known key, a valid certificate or a new host's first key. Otherwise raise."""
         if isinstance(key, paramiko.RSAKey) and key.get_bits() < self._rules.smallest_rsa:
             raise HostKeyError(
                 f"{self._host} shows an RSA key of {key.get_bits()} bits, and RequiredRSASize is "
@@ -257,7 +263,7 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
     def _refuse_revoked(
         self, key: paramiko.PKey, certificate: HostCertificate | None, known: list[Known]
     ) -> None:
-        """Refuse a revoked key, and everything that a revoked authority has signed."""
+        """Raise HostKeyError if the host key, or the CA that signed it, is revoked."""
         signer = certificate.signer if certificate else None
         shown = f"{key.get_name()} {key.fingerprint}"
         for one in known:
@@ -281,7 +287,7 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
             )
 
     def _problem(self, certificate: HostCertificate | None, known: list[Known]) -> str | None:
-        """Return why the host's certificate is not accepted; empty when it showed none."""
+        """Return why the certificate is rejected, None if it is valid, or "" if there is none."""
         if certificate is None:
             return ""
         authorities = {one.key.blob for one in known if one.marker == "cert-authority"}
@@ -290,7 +296,7 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
         return certificate.problem(self._address, self._rules.signed_with)
 
     def _meet(self, key: paramiko.PKey, problem: str | None) -> None:
-        """Remember the key of a new host, unless that is forbidden."""
+        """Record the key of a new host, or raise HostKeyError if checking is strict."""
         shown = f"{self._name} {key.get_name()} {key.fingerprint}"
         certificate = f"; its certificate does not help: {problem}" if problem else ""
         if self._strict:
@@ -305,7 +311,7 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
             raise self._changed(key, known)
 
     def _changed(self, key: paramiko.PKey, known: list[Known]) -> HostKeyError:
-        """Return the error for a key that is not the one remembered."""
+        """Return the error for a host key that differs from the recorded key."""
         files = dict.fromkeys(one.file for one in known)
         places = ", ".join(
             f"{file}, line {', '.join(str(one.line) for one in known if one.file == file)}"

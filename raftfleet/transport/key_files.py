@@ -1,4 +1,4 @@
-"""Key files: the public half without a passphrase, the private one, and certificates."""
+"""Read SSH private keys, public keys and certificates from files."""
 
 from __future__ import annotations
 
@@ -35,20 +35,20 @@ _MAGIC = b"openssh-key-v1\0"
 
 
 class PublicKey(Record, frozen=True):
-    """A public key as the files of ssh hold it; ``kind`` is its type: ssh-ed25519."""
+    """An SSH public key in wire format. ``kind`` is its type, such as ``ssh-ed25519``."""
 
     kind: str
     blob: bytes
 
 
 def public_key(text: str) -> PublicKey | None:
-    """Read ``TYPE BASE64 [comment]``, a line of a .pub file or the end of one of known_hosts."""
+    """Parse ``TYPE BASE64 [comment]`` from a .pub or known_hosts line. Return None if invalid."""
     kind, encoded = (*text.split(maxsplit=2), "", "")[:2]
     with contextlib.suppress(ValueError, paramiko.SSHException, UnknownKeyType):
         blob = base64.b64decode(encoded, validate=True)
         if not kind or paramiko.Message(blob).get_text() != kind:
             return None
-        # A type that paramiko does not know may still be compared.
+        # A key of a type that paramiko does not support can still be compared.
         with contextlib.suppress(UnknownKeyType):
             paramiko.PKey.from_type_string(kind, blob)
         return PublicKey(kind, blob)
@@ -56,15 +56,16 @@ def public_key(text: str) -> PublicKey | None:
 
 
 class KeyFile(Record, frozen=True):
-    """A file that may hold a private key; ``required`` makes it an error when it does not."""
+    """The path of a private key. If ``required`` is set, an unusable file is an error."""
 
     path: Path
     required: bool = False
 
     def load(self, host: str, notes: list[str], *, agent: bool) -> paramiko.PKey | None:
-        """Return the private key; when there is none, raise if it is required, else note why.
+        """Load the private key, or append the reason to ``notes`` and return None.
 
-        ``agent`` says whether an agent was asked for it first.
+        Raises AuthenticationError instead if the file is required. ``agent`` is whether an SSH
+        agent was already searched for this key.
         """
         try:
             return paramiko.PKey.from_path(self.path)
@@ -72,7 +73,7 @@ class KeyFile(Record, frozen=True):
             why, hint = "does not exist", "see ansible_ssh_private_key_file"
         except OSError as error:
             why, hint = f"cannot be read: {error.strerror}", None
-        except Exception as error:  # noqa: BLE001 - paramiko raises many kinds
+        except Exception as error:  # noqa: BLE001 - paramiko raises many exception types
             why, hint = self._why(error, agent=agent)
         if self.required:
             raise AuthenticationError(f"{host}: the key file {self.path} {why}", hint=hint)
@@ -101,10 +102,10 @@ class KeyFile(Record, frozen=True):
 
 
 def public_half(path: Path) -> bytes | None:
-    """Return the public key that belongs to a file: its own, or the one in FILE.pub.
+    """Return the public key of a key file, read from the file itself or from FILE.pub.
 
-    A private key in OpenSSH's format carries it in clear, whatever its passphrase
-    (PROTOCOL.key of OpenSSH).
+    A private key in OpenSSH format stores its public key unencrypted, even if it has a passphrase
+    (see PROTOCOL.key in OpenSSH).
     """
     return _public_text(path) or _header(path) or _public_text(path.with_name(f"{path.name}.pub"))
 
@@ -112,7 +113,7 @@ def public_half(path: Path) -> bytes | None:
 def certificates_beside(
     path: Path | None, named: tuple[Path, ...], blob: bytes
 ) -> Iterator[tuple[Path, PublicBlob]]:
-    """Yield the certificates for a key: of the files that were named, and of FILE-cert.pub."""
+    """Yield the certificates for a key that are in the ``named`` files or in FILE-cert.pub."""
     stem = path and (path.with_suffix("") if path.suffix == ".pub" else path)
     beside = (stem.with_name(f"{stem.name}-cert.pub"),) if stem else ()
     for file in dict.fromkeys((*named, *beside)):
@@ -123,7 +124,7 @@ def certificates_beside(
 
 
 def bare_key(certificate: bytes) -> bytes | None:
-    """Return the public key inside a certificate; None for what is none that can be read."""
+    """Return the public key inside a certificate, or None if the data is not a certificate."""
     kind = paramiko.Message(certificate).get_text()
     text = f"{kind} ".encode() + base64.b64encode(certificate)
     try:

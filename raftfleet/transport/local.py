@@ -1,4 +1,4 @@
-"""This machine as a host: commands run as child processes."""
+"""The transport for ``ansible_connection: local``, which runs commands as child processes."""
 
 from __future__ import annotations
 
@@ -33,16 +33,16 @@ if TYPE_CHECKING:
 __all__ = ["LocalTransport", "SocketTunnel"]
 
 
-END_TIMEOUT = 5.0  # seconds for ending a process group: TERM, half a second, KILL, and some room
+END_TIMEOUT = 5.0  # seconds to kill a process group: SIGTERM, 0.5 s, SIGKILL, plus a margin
 _CLOCK = SystemClock()
 _BLOCK = 64 * 1024
 
 
 class LocalTransport(CommandTransport):
-    """Runs commands here, each in a process group of its own."""
+    """A transport that runs each command on the controller in a new process group."""
 
     def connect(self, *, timeout: float) -> None:
-        """Do nothing: this machine is always there."""
+        """Do nothing, because local commands need no connection."""
 
     def _begin(
         self,
@@ -54,27 +54,27 @@ class LocalTransport(CommandTransport):
         return _Process(command, feed, out)
 
     def forward(self, host: str, port: int, *, timeout: float) -> Endpoint:  # noqa: ARG002
-        """Return the port itself: it is reached as this machine sees it."""
+        """Return the given address unchanged, because a local transport needs no forwarding."""
         return Endpoint(host, port, lambda: None)
 
     def tunnel(self, host: str, port: int, *, timeout: float) -> SocketTunnel:
-        """Connect to the port as this machine sees it."""
+        """Open a direct TCP connection from the controller."""
         return SocketTunnel(host, port, timeout=timeout)
 
     def close(self) -> None:
-        """End every command that still runs."""
+        """Terminate all running commands."""
         self._end_all()
 
 
 class _Process:
-    """A child in a session of its own."""
+    """A local command that runs as a child process in a new session."""
 
     def __init__(self, command: Command, feed: Feed | None, out: Sink) -> None:
         self._began = time.monotonic()
         self._become = command.become
         self._may_leave = command.may_leave_children
         self._err = Capture()
-        # Output of sudo is not the command's, and a command that sudo refuses has not begun.
+        # The marker separates sudo's output from the command's, and shows that sudo succeeded.
         mark = shell.mark(secrets.token_hex(8))
         self._framed = Framed(mark, self._err) if command.become else None
         prelude = f'echo "{mark.decode()}$$" >&2' if command.become else ""
@@ -86,14 +86,14 @@ class _Process:
         self._closed = False
         texts = (shell.inner(command, prelude), "sh", command.line)
         self._child = subprocess.Popen(
-            # UTF-8 as over SSH, whatever this machine's locale is.
+            # Use UTF-8 regardless of the local locale, as the SSH transport does.
             ["/bin/sh", "-c", *(text.encode("utf-8", "surrogateescape") for text in texts)],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             start_new_session=True,
         )
-        # Closing a descriptor does not wake a thread that waits on it; this one does.
+        # Closing a file descriptor does not wake a thread that polls it, so use an eventfd.
         self._wake = os.eventfd(0, os.EFD_CLOEXEC | os.EFD_NONBLOCK)
         self._exit = os.pidfd_open(self._child.pid)
         self._selector = selectors.DefaultSelector()
@@ -111,12 +111,12 @@ class _Process:
 
     @property
     def begun(self) -> bool:
-        """Whether the command is known to have begun."""
+        """Whether the command is known to have started."""
         return self._framed is None or self._framed.group is not None
 
     @property
     def refusal(self) -> str:
-        """The output that came instead of the command."""
+        """The last output of the shell or sudo, which explains why the command did not start."""
         return self._noise.decode("utf-8", "replace").strip()[-500:]
 
     @property
@@ -124,7 +124,7 @@ class _Process:
         return bytes(self._framed.noise) if self._framed else b""
 
     def _watch(self, pipe: IO[bytes] | None, sink: Sink) -> None:
-        assert pipe is not None  # noqa: S101 - asked for above
+        assert pipe is not None  # noqa: S101 - created with subprocess.PIPE
         os.set_blocking(pipe.fileno(), False)
         self._selector.register(pipe, selectors.EVENT_READ, lambda: self._receive(pipe, sink))
 
@@ -137,8 +137,8 @@ class _Process:
             self._outputs -= 1
 
     def _feed_it(self) -> None:
-        """Write as much input as the pipe takes."""
-        assert self._stdin is not None  # noqa: S101 - registered with it
+        """Write as much input as the stdin pipe accepts without blocking."""
+        assert self._stdin is not None  # noqa: S101 - only registered if it exists
         try:
             if not self._piece and self._feed is not None:
                 self._piece = self._feed.read(_BLOCK)
@@ -162,7 +162,7 @@ class _Process:
         return self._closed or (exited and (self._outputs == 0 or self._left))
 
     def drive(self, deadline: Deadline, enough: Callable[[], bool] = lambda: False) -> bool:
-        """Move bytes until the command has ended or ``enough``; False if the deadline is first."""
+        """Do I/O until the command finishes or ``enough()`` is true. Return False on timeout."""
         with self._driving:
             while not enough() and not self._finished:
                 leaving = self._may_leave and self._child.returncode is not None
@@ -175,7 +175,7 @@ class _Process:
             return True
 
     def send(self, data: bytes, deadline: Deadline) -> None:
-        """Send input while another thread may drive; `OSError` when not all was sent."""
+        """Write to stdin, possibly while another thread reads. Raise `OSError` if incomplete."""
         with self._sending:
             if self._closed or self._stdin is None:
                 raise BrokenPipeError(errno.EPIPE, "the command was closed")
@@ -188,7 +188,7 @@ class _Process:
                     data = data[os.write(self._stdin.fileno(), data) :]
 
     def fields(self, stdout: bytes, *, truncated: bool) -> OutcomeFields:
-        """Return what every outcome holds, as of now."""
+        """Return the current values of the fields that all `Outcome` types share."""
         return {
             "stdout": stdout,
             "stderr": self._err.value(),
@@ -199,7 +199,7 @@ class _Process:
         }
 
     def outcome(self, stdout: bytes = b"", *, truncated: bool = False) -> Outcome:
-        """Return what became of a command that has ended."""
+        """Return the outcome of the finished command."""
         fields = self.fields(stdout, truncated=truncated)
         status = self._child.returncode
         if status is None:
@@ -212,8 +212,8 @@ class _Process:
         return Exited(status=status, **fields)
 
     def end(self) -> bool:
-        """End the process group; return whether it is known to be gone."""
-        if self._finished:  # another group may have its number by now
+        """Kill the command's process group. Return whether it is confirmed to be gone."""
+        if self._finished:  # the process group ID may have been reused
             return self._child.returncode is not None
         said = Capture()
         command = Command(shell.ending(self._child.pid), become=self._become)
@@ -225,7 +225,7 @@ class _Process:
         return said.value() == b"gone\n"
 
     def close(self) -> None:
-        """Close the pipes; harmless when repeated. A child that still runs is killed."""
+        """Close the pipes and kill the child if it is still running. Safe to call more than once."""
         with self._closing:
             if self._closed:
                 return
@@ -246,9 +246,9 @@ class _Process:
 
 
 class SocketTunnel:
-    """A socket as a `raftfleet.transport.protocol.Tunnel`.
+    """A direct TCP connection that implements `raftfleet.transport.protocol.Tunnel`.
 
-    It waits by itself: a socket's own timeout takes two more system calls for each request.
+    It waits with poll(), because setting socket timeouts costs two more system calls per request.
     """
 
     def __init__(self, host: str, port: int, *, timeout: float) -> None:
@@ -257,7 +257,7 @@ class SocketTunnel:
         self._socket.settimeout(0)
 
     def sendall(self, data: bytes, *, timeout: float) -> None:
-        """Send everything."""
+        """Send all of ``data`` within ``timeout`` seconds."""
         until, rest = time.monotonic() + timeout, memoryview(data)
         while rest:
             try:
@@ -266,26 +266,26 @@ class SocketTunnel:
                 self._is_ready(select.POLLOUT, left(until))
 
     def recv(self, size: int, *, timeout: float) -> bytes:
-        """Return what has arrived, nothing at the end."""
+        """Return up to ``size`` received bytes, or empty bytes at EOF."""
         if not self._is_ready(select.POLLIN, timeout):
             raise TimeoutError
         return self._socket.recv(size)
 
     @property
     def pending(self) -> bool:
-        """Whether something waits to be received, the end among it."""
+        """Whether data or EOF can be received without blocking."""
         return self._is_ready(select.POLLIN, 0)
 
     def _is_ready(self, event: int, seconds: float) -> bool:
         poller = select.poll()
         try:
             poller.register(self._socket, event)
-        except ValueError:  # we have closed it, which the next call on it says
+        except ValueError:  # the socket is closed, which the next call on it reports
             return True
         return bool(poller.poll(1000 * seconds))
 
     def close(self) -> None:
-        """Close, and wake a thread that waits for data."""
+        """Close the connection and wake any thread that is blocked in `recv`."""
         with contextlib.suppress(OSError):
             self._socket.shutdown(socket.SHUT_RDWR)
         self._socket.close()

@@ -1,4 +1,4 @@
-"""Programs of ours for the Python of a host, which may be 3.6."""
+"""Convert raftfleet's remote Python scripts to syntax that Python 3.6 on a host can run."""
 
 from __future__ import annotations
 
@@ -10,11 +10,14 @@ from typing import Final
 __all__ = ["for_old_python"]
 
 _PARSING: Final = threading.Lock()
-"""Until 3.11.8, Python fails now and then when two threads parse: "AST constructor recursion depth mismatch"."""
+"""Serialises parsing, which is not thread-safe before Python 3.11.8.
+
+Concurrent calls occasionally fail with "AST constructor recursion depth mismatch".
+"""
 
 
 class _Plain(ast.NodeTransformer):
-    """Removes what an old Python does not know, and what no host needs."""
+    """Removes type annotations and the imports that support them."""
 
     def visit_FunctionDef(self, node: ast.FunctionDef) -> ast.AST:
         node.returns = None
@@ -24,7 +27,7 @@ class _Plain(ast.NodeTransformer):
         return self.generic_visit(node)
 
     def visit_AnnAssign(self, node: ast.AnnAssign) -> ast.AST:
-        assert node.value is not None  # noqa: S101 - no program of ours only declares
+        assert node.value is not None  # noqa: S101 - our scripts have no bare annotations
         return ast.copy_location(ast.Assign([node.target], node.value), node)
 
     def visit_ImportFrom(self, node: ast.ImportFrom) -> ast.AST | None:
@@ -33,7 +36,7 @@ class _Plain(ast.NodeTransformer):
 
 @cache
 def for_old_python(program: str) -> str:
-    """Return a program as Python 3.6 can run it."""
+    """Return a script's source without type annotations, so that Python 3.6 can run it."""
     with _PARSING:
         tree = ast.parse(program)
     return ast.unparse(ast.fix_missing_locations(_Plain().visit(tree)))

@@ -1,4 +1,4 @@
-"""How a host is reached, read from its inventory variables."""
+"""Connection options of a host, read from its Ansible inventory variables."""
 
 from __future__ import annotations
 
@@ -27,11 +27,11 @@ CONNECT_TIMEOUT = 10.0
 
 
 class LocalOptions(Record, frozen=True, kw_only=True):
-    """The host is this machine itself; no connection is made."""
+    """Options for a host that is the controller itself, which needs no connection."""
 
 
 class SshQuestion(Record, frozen=True):
-    """What ``ssh -G`` is asked about a host.
+    """The host name and arguments with which ``ssh -G`` is run to resolve ssh_config.
 
     ``config`` is the file to read instead of ~/.ssh/config and /etc/ssh/ssh_config, or ``none``.
     """
@@ -48,10 +48,10 @@ _SIGNATURES = (
 
 
 class HostKeyRules(Record, frozen=True, kw_only=True):
-    """Which host keys are accepted; by default those that OpenSSH accepts.
+    """The ssh_config settings that restrict which host keys are accepted, with OpenSSH's defaults.
 
-    ``algorithms`` are HostKeyAlgorithms, ``signed_with`` is CASignatureAlgorithms, ``smallest_rsa``
-    RequiredRSASize (bits), and ``revoked`` the file of RevokedHostKeys.
+    ``algorithms`` is HostKeyAlgorithms, ``signed_with`` is CASignatureAlgorithms, ``smallest_rsa``
+    is RequiredRSASize in bits, and ``revoked`` is the RevokedHostKeys file.
     """
 
     algorithms: tuple[str, ...] = (
@@ -64,45 +64,43 @@ class HostKeyRules(Record, frozen=True, kw_only=True):
 
 
 class SshOptions(Record, frozen=True, kw_only=True):
-    """The host is reached over SSH.
+    """Options for connecting to a host over SSH.
 
-    With a ``question``, the other fields hold only the inventory's values, and `resolve` fills in
-    what ssh_config adds. Without one, ssh_config is not read.
+    If ``question`` is set, the other fields hold only the inventory's values, and `resolve` adds
+    the settings from ssh_config. Otherwise ssh_config is not read.
     """
 
     address: str
     port: int = 22
     user: str | None = None
-    """None: the user who runs raftfleet."""
+    """The login user. None means the user who runs raftfleet."""
     key_file: Path | None = None
-    """A key that must exist; then only it and ``identities`` are tried."""
+    """A private key file that must exist. If set, only this key and ``identities`` are tried."""
     known_hosts: Path | None = None
-    """Where a new host key is remembered; None: in no file."""
+    """The file in which new host keys are recorded. None means that they are not recorded."""
     strict: bool = False
-    """Refuse a host whose key is not known. One with a changed key is refused either way."""
+    """Whether to reject unknown host keys. A changed host key is always rejected."""
     connect_timeout: float = CONNECT_TIMEOUT
-    """Seconds for connecting as a whole: name lookup, jumps, key exchange, authentication and
-    retries."""
+    """Seconds allowed for connecting, including DNS, jump hosts, authentication and retries."""
     keepalive: float = 15.0
-    """Seconds without traffic after which the host is asked whether it is there."""
+    """Idle seconds after which a keepalive is sent (ServerAliveInterval)."""
     unanswered: int = 3
-    """So many such questions in a row end the connection."""
+    """Consecutive unanswered keepalives that close the connection (ServerAliveCountMax)."""
     identities: tuple[Path, ...] = ()
-    """Keys that are tried first if they exist. Without any, those of the SSH agent and
-    ``~/.ssh/id_*`` are."""
+    """Key files to try first (IdentityFile). By default the agent and ``~/.ssh/id_*`` are used."""
     identities_only: bool = False
-    """Try no others."""
+    """Whether to skip agent keys that are not configured as identities (IdentitiesOnly)."""
     certificates: tuple[Path, ...] = ()
     agent: str | None = None
-    """The agent's socket, ``none`` for no agent, None for $SSH_AUTH_SOCK."""
+    """The SSH agent's socket path. ``none`` disables the agent, and None means $SSH_AUTH_SOCK."""
     trusted: tuple[Path, ...] = ()
-    """More files with known host keys."""
+    """Additional known_hosts files, which are read but never written."""
     host_key_alias: str | None = None
-    """The name under which the host's key is looked up, instead of its address."""
+    """The name to look up in known_hosts instead of the address (HostKeyAlias)."""
     host_key_rules: HostKeyRules = HostKeyRules()
-    """What else makes a host key refused."""
+    """Restrictions on host key algorithms and sizes, and revoked keys."""
     family: str = "any"
-    """``any``, ``inet`` or ``inet6``."""
+    """The address family: ``any``, ``inet`` or ``inet6``."""
     bind_address: str | None = None
     jump: SshOptions | None = None
     proxy_command: str | None = None
@@ -110,7 +108,7 @@ class SshOptions(Record, frozen=True, kw_only=True):
 
     @property
     def name(self) -> str:
-        """The machine's name as the user wrote it."""
+        """The host name as the user wrote it, before ssh_config is applied."""
         return self.question.host if self.question else self.address
 
     def __str__(self) -> str:
@@ -120,7 +118,7 @@ class SshOptions(Record, frozen=True, kw_only=True):
 
 
 _ARGUMENTS = ("ansible_ssh_args", "ansible_ssh_common_args", "ansible_ssh_extra_args")
-# Where both are set the one with ssh in it wins, as in Ansible.
+# If both aliases are set, the ansible_ssh_* variable wins, as in Ansible.
 _HOST = ("ansible_ssh_host", "ansible_host")
 _PORT = ("ansible_ssh_port", "ansible_port")
 _USER = ("ansible_ssh_user", "ansible_user")
@@ -137,7 +135,7 @@ CONNECTION_VARIABLES = (
 )
 """The inventory variables that `options_from_variables` reads."""
 
-# These say how Ansible itself uses ssh, or hold facts it has found; raftfleet does not need them.
+# These tune Ansible's own use of ssh and have no effect on raftfleet.
 _IGNORED = {
     "ansible_ssh_control_path", "ansible_ssh_control_path_dir", "ansible_ssh_pipelining",
     "ansible_ssh_reconnection_retries", "ansible_ssh_retries", "ansible_ssh_transfer_method",
@@ -153,10 +151,11 @@ _SECRETS = (
 def options_from_variables(
     host_name: str, variables: Mapping[str, object], *, project_known_hosts: Path
 ) -> SshOptions | LocalOptions:
-    """Read the connection variables of one host; `UsageError` names the one that is wrong.
+    """Build a host's connection options from its inventory variables.
 
-    Arguments for ssh come in Ansible's order, in which the first value wins: ``ansible_ssh_args``,
-    the variables, ``ansible_ssh_common_args``, ``ansible_ssh_extra_args``, and then ssh_config.
+    ssh arguments are applied in Ansible's order, and the first value wins: ``ansible_ssh_args``,
+    individual variables, ``ansible_ssh_common_args``, ``ansible_ssh_extra_args``, then ssh_config.
+    Raises `UsageError` with the name of an invalid variable.
     """
     read = _Variables(host_name, variables)
     kind = (read.text("ansible_connection") or "ssh").removeprefix("ansible.builtin.")
@@ -186,7 +185,7 @@ def options_from_variables(
 def add_defaults(
     variables: Mapping[str, object], otherwise: Mapping[str, object]
 ) -> dict[str, object]:
-    """Return the variables with those defaults that they do not set, under any alias."""
+    """Return the variables plus each default that is not already set under any of its aliases."""
     names_set = {name for names in _ALIASES if any(map(variables.get, names)) for name in names}
     return {
         **{name: value for name, value in otherwise.items() if name not in names_set},
@@ -206,7 +205,7 @@ class _Variables(Record, frozen=True):
     variables: Mapping[str, object]
 
     def text(self, *names: str) -> str | None:
-        """Return the first of these variables that is set, as text."""
+        """Return the value of the first of the named variables that is set, as a string."""
         for name in names:
             value = self.variables.get(name)
             if value is None or value == "":
@@ -219,11 +218,11 @@ class _Variables(Record, frozen=True):
         return None
 
     def arguments(self, name: str) -> Arguments:
-        """Read one of the variables that hold arguments for ssh."""
+        """Parse a variable that holds ssh arguments, such as ``ansible_ssh_common_args``."""
         return read_arguments(f"{self.host_name}: {name}", self.text(name) or "")
 
     def ssh_arguments(self) -> Arguments:
-        """Return the arguments for ssh that the variables stand for, in Ansible's order."""
+        """Return the ssh arguments equivalent to the connection variables, in Ansible's order."""
         words: list[str] = []
         checking = self._flag(*_CHECKING)
         if checking is not None:
@@ -264,7 +263,7 @@ class _Variables(Record, frozen=True):
         return None
 
     def refuse_unsupported(self) -> None:
-        """Refuse unknown variables, and those of Ansible that have no effect here."""
+        """Raise UsageError for password variables and unsupported ``ansible_ssh_*`` variables."""
         for name in _SECRETS:
             if self.variables.get(name) is not None:
                 raise UsageError(
@@ -278,7 +277,7 @@ class _Variables(Record, frozen=True):
             if not name.startswith("ansible_ssh_") or name in known:
                 continue
             if name.startswith("ansible_ssh_host_key_") and name.endswith(("_public", "_keytype")):
-                continue  # a fact
+                continue  # a fact gathered by Ansible
             if name == "ansible_ssh_executable" and Path(str(self.text(name))).name == "ssh":
                 continue
             close = nearest(name, known)
@@ -289,7 +288,10 @@ class _Variables(Record, frozen=True):
 
 
 def ssh_words(options: SshOptions) -> list[str]:
-    """Return the arguments for `ssh`, without the address; of equal options the first counts."""
+    """Return the `ssh` command-line options for a host, without the destination.
+
+    The user's options come first, because ssh uses the first value of a repeated option.
+    """
     question = options.question
     words = [*question.arguments] if question else []
     if question and question.config is not None:

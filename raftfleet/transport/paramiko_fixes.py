@@ -1,23 +1,23 @@
-"""Corrections of paramiko that are only possible in its private methods.
+"""Workarounds for paramiko problems that can only be fixed through its private methods.
 
-* Ciphers that today's processors do fast (AES-GCM) come last in its list; here they come first.
-* It drops the message that names the signal which ended a command (RFC 4254, section 6.10).
-* Its own thread answers the host's CLOSE of a channel while another thread may be about to send
-  data or EOF on it. Sent after that answer, they make sshd drop the whole connection ("ieof packet
-  referred to nonexistent channel"). Here the thread that uses a channel answers, with
-  `close_channel`.
-* Its own thread waits for a key exchange to end before it sends, though only that thread can end
-  it: after 512 MB the connection hung for 30 s and broke. Here it sends its messages after the
-  exchange.
-* It forgets a channel whose opening took too long: the host would keep the session for ever and
-  soon refuse new ones (MaxSessions). Such a channel is closed when it opens after all.
-* Its keepalive asks for no answer, so a dead peer is not noticed while a jump host or a proxy still
-  acknowledges for it. Here it asks as OpenSSH does.
-* A connection that breaks while keys are first exchanged leaves a timer's thread behind for 15 s.
-* A writer can only block until its window opens; here an event is set for it.
-* It logs why a host says it ends the connection and forgets it; here it is kept.
-* It asks for certificates of hosts last, so that it never sees one; here the order can be chosen.
-* It says that a host has no key of a type we take, and not which it has; here they are kept.
+* paramiko ranks the hardware-accelerated AES-GCM ciphers last. We rank them first.
+* It discards the exit-signal message (RFC 4254, section 6.10). We keep the signal name.
+* Its transport thread acknowledges a channel CLOSE while another thread may be about to send
+  data or EOF on that channel. sshd then drops the whole connection ("ieof packet referred to
+  nonexistent channel"). We let the thread that uses the channel acknowledge, in `close_channel`.
+* Its transport thread waits for a rekey to finish before sending, although only that thread can
+  finish it. After 512 MB the connection hangs for 30 s and breaks. We queue those messages until
+  the rekey is done.
+* It leaks a channel whose opening timed out, so the host eventually refuses new sessions
+  (MaxSessions). We close such a channel when its confirmation arrives.
+* Its keepalives request no reply, so a dead peer behind a jump host or proxy goes unnoticed. We
+  request a reply, as OpenSSH does.
+* It leaks a timer thread for 15 s if the connection breaks during the first key exchange. We
+  cancel the timer.
+* A writer can wait for window space only by blocking. We set an event when the window opens.
+* It only logs the server's disconnect reason. We store the reason.
+* It ranks host certificates last, so it never receives one. We make the order configurable.
+* It does not report which host key algorithms the server offered. We store them.
 """
 
 # mypy: disable-error-code="attr-defined"
@@ -49,7 +49,7 @@ __all__ = ["FixedTransport", "close_channel", "keep_alive"]
 
 
 class FixedTransport(paramiko.Transport):
-    """paramiko's transport with these corrections."""
+    """A paramiko transport with workarounds for rekeying, channel closing and keepalives."""
 
     _preferred_ciphers = (
         "aes128-gcm@openssh.com",
@@ -72,7 +72,7 @@ class FixedTransport(paramiko.Transport):
 
     @property
     def preferred_keys(self) -> tuple[str, ...]:
-        """The types of host keys to ask for, best first."""
+        """The host key algorithms to request, most preferred first."""
         return tuple(one for one in self.host_key_types if one in self._key_info)
 
     def _really_parse_kex_init(self, *arguments: Any, **options: Any) -> dict[str, Any]:
@@ -81,11 +81,11 @@ class FixedTransport(paramiko.Transport):
         return parsed
 
     def send_keepalive(self) -> None:
-        """Send a request that every host answers, even if it does not know it."""
+        """Send a keepalive request that every SSH server replies to, if only with a failure."""
         message = paramiko.Message()
         message.add_byte(cMSG_GLOBAL_REQUEST)
         message.add_string("keepalive@openssh.com")
-        message.add_boolean(True)  # noqa: FBT003 - it wants an answer
+        message.add_boolean(True)  # noqa: FBT003 - the want-reply flag
         self._send_user_message(message)
 
     def _parse_disconnect(self, message: paramiko.Message) -> None:
@@ -93,7 +93,7 @@ class FixedTransport(paramiko.Transport):
         self.disconnect_reason = message.get_text().strip() or None
 
     def run(self) -> None:
-        """Serve the connection; always stop the timer of its first key exchange."""
+        """Run the transport thread, and cancel the handshake timer when the thread exits."""
         try:
             super().run()
         finally:
@@ -106,14 +106,14 @@ class FixedTransport(paramiko.Transport):
             super()._send_user_message(data)  # type: ignore[misc]
 
     def _new_keys(self, message: paramiko.Message) -> None:
-        """Finish a key exchange, and send the messages that waited for it."""
+        """Finish a key exchange and send the messages that were queued during it."""
         self._parse_newkeys(message)
         put_off, self._put_off = self._put_off, []
         for data in put_off:
             self._send_user_message(data)
 
     def _opened(self, message: paramiko.Message) -> None:
-        """Close a channel that opens after its caller has given up."""
+        """Handle a channel open confirmation, closing the channel if its caller has timed out."""
         start = message.packet.tell()
         ours, theirs = message.get_int(), message.get_int()
         message.packet.seek(start)
@@ -124,10 +124,10 @@ class FixedTransport(paramiko.Transport):
 
 
 def keep_alive(transport: FixedTransport, wire: Wire, seconds: float, unanswered: int) -> None:
-    """Send a keepalive whenever nothing was sent for ``seconds``; 0: never.
+    """Send a keepalive after every ``seconds`` of inactivity. A value of 0 disables keepalives.
 
-    The connection is broken when nothing at all was heard for as long as ``unanswered``
-    questions take. Routers that forget idle connections see traffic either way.
+    The connection is aborted if nothing is received for ``unanswered`` intervals. The traffic also
+    stops routers from dropping an idle connection.
     """
     sent = 0.0
 
@@ -144,7 +144,7 @@ def keep_alive(transport: FixedTransport, wire: Wire, seconds: float, unanswered
 
     transport.packetizer.set_keepalive(seconds, ask)
     if seconds:
-        wire.idle = min(IDLE, seconds / 2)  # it is only asked between two reads
+        wire.idle = min(IDLE, seconds / 2)  # paramiko checks its keepalive timer only between reads
 
 
 def _close_message(number: int) -> paramiko.Message:
@@ -155,7 +155,7 @@ def _close_message(number: int) -> paramiko.Message:
 
 
 def close_channel(channel: paramiko.Channel) -> None:
-    """Close a channel, or confirm that the host did; nothing may be sent on it after this."""
+    """Close a channel, or acknowledge the server's close. Nothing may be sent on it afterwards."""
     carrier: Any = channel.transport
     with channel.lock:
         owed, channel.owed = getattr(channel, "owed", False), False
@@ -167,7 +167,7 @@ def close_channel(channel: paramiko.Channel) -> None:
 
 
 def _closed(channel: paramiko.Channel, message: paramiko.Message) -> None:  # noqa: ARG001
-    """Note that the host closed a channel; it must be confirmed unless we closed it first."""
+    """Handle the server's channel close, leaving the acknowledgement to `close_channel`."""
     carrier: Any = channel.transport
     with channel.lock:
         answered = channel.closed
@@ -179,7 +179,7 @@ def _closed(channel: paramiko.Channel, message: paramiko.Message) -> None:  # no
 
 
 def _request(channel: paramiko.Channel, message: paramiko.Message) -> None:
-    """Handle a request on a channel, the one that names a fatal signal too."""
+    """Handle a channel request, and record the signal name if it is exit-signal."""
     start = message.packet.tell()
     if message.get_text() == "exit-signal":
         message.get_boolean()

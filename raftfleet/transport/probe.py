@@ -1,7 +1,7 @@
-"""Measure how fast a host answers, and find what is unusual about it.
+"""Measure a host's command latency and detect problems with its setup, for `raftfleet ping`.
 
-Nothing is left on the host. A program is written to /tmp, run and removed, because nothing else
-shows whether programs may run from there.
+The probe leaves nothing on the host. It writes a script to /tmp, runs it and removes it, because
+that is the only reliable way to detect a noexec mount.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ _SLOW_SHELL = 0.03
 _CLOCK_OFF = 0.5
 _TICK = 0.01
 
-# The login shell replaced itself by this process, so the process is as old as the login shell.
+# The login shell execs this process, so the process's age is the login shell's startup time.
 _AGE = "read -r up _ </proc/uptime; read -r s </proc/$$/stat; set -- ${s##*) }; echo $up ${20}"
 
 _FACTS = r"""
@@ -49,12 +49,13 @@ fi
 
 
 class Health(Record, frozen=True, kw_only=True):
-    """What was found out about a host; times in seconds.
+    """The results of probing a host. Times are in seconds.
 
-    ``shell_cost`` is what the login shell takes of each command, known to some milliseconds.
-    ``clock`` is how far the host's wall clock is ahead of ours, between these two bounds. ``via``
-    are the jump hosts, the nearest to us first. ``become`` is the user that sudo was to switch to,
-    and ``become_fails`` why it did not. ``lacks`` says what a drill of its node needs and it does not have.
+    ``shell_cost`` is the login shell's startup time per command, accurate to about 10 ms. ``clock``
+    holds the lower and upper bounds of how far the host's wall clock is ahead of the controller's.
+    ``via`` lists the jump hosts, starting at the controller. ``become`` is the sudo target user,
+    and ``become_fails`` is the error if sudo failed. ``lacks`` lists the requirements for drills
+    that the host does not meet.
     """
 
     host: str
@@ -76,14 +77,14 @@ class Health(Record, frozen=True, kw_only=True):
     lacks: tuple[str, ...] = ()
 
     def as_json(self) -> dict[str, object]:
-        """Return it as JSON has it."""
+        """Return the fields as a JSON-serialisable dictionary."""
         return {**asdict(self), "programs": sorted(self.programs)}
 
 
 def probe(transport: Transport, *, become: str | None) -> Health:
-    """Connect if necessary, run a few commands, and return what they show.
+    """Connect to a host and run a few commands to measure its latency and check its setup.
 
-    Raises UnreachableError when the host cannot be reached or runs no commands.
+    Raises UnreachableError if the host is unreachable or cannot run commands.
     """
     began = time.monotonic()
     transport.connect(timeout=_TIMEOUT)
@@ -126,14 +127,14 @@ def _run(transport: Transport, line: str) -> Outcome:
 
 
 def _age(outcome: Outcome) -> Iterator[float]:
-    """Yield the age of the process that replaced the login shell, exact to 10 ms or so."""
+    """Yield the login shell's startup time, accurate to about 10 ms, if the host reported it."""
     words = outcome.out.split()
     if len(words) == 2:
         yield max(0.0, float(words[0]) - int(words[1]) * _TICK)
 
 
 def _one_session(transport: Transport) -> bool:
-    """Whether the host refuses a second command while one runs (MaxSessions 1)."""
+    """Return whether the host refuses a second concurrent command (MaxSessions 1)."""
     with transport.open(Command("echo; exec sleep 60"), timeout=_TIMEOUT) as stream:
         next(stream.lines(timeout=_TIMEOUT), None)
         try:
@@ -143,13 +144,13 @@ def _one_session(transport: Transport) -> bool:
 
 
 def _clock(transport: Transport) -> tuple[float, float] | None:
-    """Return bounds of how far the host's wall clock is ahead: it was read while we waited."""
+    """Return lower and upper bounds of the host's wall clock offset from the controller."""
     sent = time.time()
     outcome = _run(transport, "date +%s.%N")
     received = time.time()
     try:
         theirs = float(outcome.out)
-    except ValueError:  # a date without %N
+    except ValueError:  # this date command does not support %N
         return None
     return theirs - received, theirs - sent
 
@@ -164,7 +165,7 @@ def _become_fails(transport: Transport, user: str) -> str:
 
 
 def concerns(health: Health) -> Iterator[str]:
-    """Yield what is unusual about a host and what follows from it, one sentence each."""
+    """Yield one warning for each problem that probing found on a host."""
     cost = health.shell_cost
     if cost > _SLOW_SHELL:
         where = (

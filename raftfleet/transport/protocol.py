@@ -1,9 +1,8 @@
-"""What every connection to a host can do, and the possible outcomes.
+"""The `Transport` interface for reaching a host, and the possible outcomes of a command.
 
-A lost connection is not reported as a failed command, nor a failed command as "unreachable": `run`
-returns an `Outcome` for whatever happened to the command and raises
-`raftfleet.errors.UnreachableError` only when no connection could be had at all. Every call has its
-own deadline in seconds; none takes much longer than that.
+A lost connection and a failed command are never confused. `run` returns an `Outcome` for anything
+that happened to the command. It raises `raftfleet.errors.UnreachableError` only if no connection
+could be established. Every call takes a timeout in seconds and returns soon after it expires.
 """
 
 from __future__ import annotations
@@ -33,22 +32,21 @@ __all__ = [
 
 @dataclass(frozen=True, slots=True)
 class Command:
-    """A line for the host's POSIX shell (`sh -c`), with any login shell.
+    """A command line to run on a host with `sh -c`, regardless of the user's login shell.
 
-    ``env`` is added to the environment and ``cwd`` entered first; a missing ``cwd`` fails the
-    command. ``become`` names the user to become with ``sudo -n``.
+    ``env`` is added to the environment. ``cwd`` is the working directory, and the command fails if
+    it does not exist. ``become`` is the user to switch to with ``sudo -n``.
 
-    ``resumable`` is for a command that must not be done twice and whose end must be known: the
-    host keeps a record of it, so that it goes on when the connection breaks and its outcome is
-    fetched over the next one. It costs some milliseconds, its output comes at its end, and what a
-    child in the background says after that is lost. Ended by a signal, it shows the exit status
-    that a shell has for that (128 plus its number). One that is ``patient`` too waits for a new
-    connection as long as it has time.
+    Set ``resumable`` for a command that must run at most once and whose result must be known. The
+    command keeps running if the connection breaks, and the host stores its result for the next
+    connection. This costs a few milliseconds. Output is delivered when the command finishes, and
+    later output of background children is lost. Death by a signal is reported as exit status 128
+    plus the signal number. If ``patient`` is also set, reconnection is retried until the timeout.
 
-    ``may_leave_children``: a child in the background that holds on to the output does not hold the
-    command up. It has ended when it has exited and nothing was said for a second.
+    With ``may_leave_children``, a background child that keeps the output open does not block the
+    command. The command is finished when it has exited and produced no output for one second.
 
-    ``keeps_input``, for `Transport.open`: standard input stays open, for `Stream.send`.
+    With ``keeps_input``, `Transport.open` leaves stdin open for `Stream.send`.
     """
 
     line: str
@@ -63,11 +61,12 @@ class Command:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Outcome:
-    """What became of a command; one of `Exited`, `Signalled`, `TimedOut`, `Lost`.
+    """The result of running a command: `Exited`, `Signalled`, `TimedOut` or `Lost`.
 
-    ``stdout`` and ``stderr`` hold what arrived until then; output beyond a cap is dropped from
-    the middle and ``truncated`` is set. ``began`` and ``ended`` are our monotonic clock, around
-    the whole exchange. ``preamble`` is what the login shell said before the command began.
+    ``stdout`` and ``stderr`` hold the output received. If it exceeds the size limit, the middle is
+    dropped and ``truncated`` is set. ``began`` and ``ended`` enclose the whole call on the
+    controller's monotonic clock. ``preamble`` is the login shell's output from before the command
+    started.
     """
 
     stdout: bytes = b""
@@ -79,37 +78,40 @@ class Outcome:
 
     @property
     def ok(self) -> bool:
-        """Whether the command ran to its end and its exit status is 0."""
+        """Whether the command exited with status 0."""
         return isinstance(self, Exited) and self.status == 0
 
     @property
     def out(self) -> str:
-        """Standard output as text; bytes that are not UTF-8 are replaced."""
+        """Standard output decoded as UTF-8, with invalid bytes replaced."""
         return self.stdout.decode("utf-8", "replace")
 
     @property
     def err(self) -> str:
-        """Standard error as text; bytes that are not UTF-8 are replaced."""
+        """Standard error decoded as UTF-8, with invalid bytes replaced."""
         return self.stderr.decode("utf-8", "replace")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Exited(Outcome):
-    """The command ended by itself with this exit status."""
+    """The outcome of a command that exited normally, with its exit status."""
 
     status: int
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Signalled(Outcome):
-    """The command was ended by a signal, named without SIG (``KILL``)."""
+    """The outcome of a command that was killed by a signal, named without SIG (``KILL``)."""
 
     signal: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TimedOut(Outcome):
-    """The deadline passed; ``ended_remote`` says whether its process group is known to be gone."""
+    """The outcome of a command that did not finish within its timeout.
+
+    ``ended_remote`` is whether its process group on the host is confirmed to be gone.
+    """
 
     after: float
     ended_remote: bool = False
@@ -117,14 +119,14 @@ class TimedOut(Outcome):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Lost(Outcome):
-    """The connection broke: whether the command ran to its end is not known."""
+    """The outcome of a command whose connection broke. It may or may not have completed."""
 
     reason: str
 
 
 @dataclass(frozen=True, slots=True)
 class Transfer:
-    """What a put or get did: whether bytes were sent at all, how many, and their SHA-256."""
+    """The result of a file transfer: whether any bytes were copied, the size and the SHA-256."""
 
     changed: bool
     size: int
@@ -133,7 +135,7 @@ class Transfer:
 
 @dataclass(frozen=True, slots=True)
 class Endpoint:
-    """Where a forwarded TCP port is reached on this machine; `close` ends the forwarding."""
+    """The local address of a forwarded TCP port. Call `close` to stop forwarding."""
 
     host: str
     port: int
@@ -141,33 +143,34 @@ class Endpoint:
 
 
 class Progress(Protocol):
-    """Called from time to time with the number of bytes sent so far, and the total."""
+    """A callback that receives the progress of an upload."""
 
     def __call__(self, done: int, total: int) -> None:
-        """Take note."""
+        """Report that ``done`` of ``total`` bytes have been sent."""
         ...
 
 
 class Stream(Protocol):
-    """A running command whose output is read as it comes; a context manager that ends it."""
+    """A running command whose output is read incrementally. Leaving its context kills it."""
 
     def lines(self, *, timeout: float) -> Iterator[bytes]:
-        """Yield lines without their newline; stop when the command ends or no line comes in time."""
+        """Yield output lines without newlines until the command ends or a line times out."""
         ...
 
     def send(self, data: bytes, *, timeout: float) -> None:
-        """Send input to a command that ``keeps_input``; any thread may, also while another reads.
+        """Write to the stdin of a command that was started with ``keeps_input``.
 
-        Raises `OSError` when not all of it was sent: `TimeoutError` when the time was too short.
+        Any thread can call this, even while another thread reads. Raises `OSError` if not all data
+        was sent, which is a `TimeoutError` if the timeout expired.
         """
         ...
 
     def outcome(self, *, timeout: float) -> Outcome:
-        """Wait for the command's end."""
+        """Wait for the command to finish and return its outcome."""
         ...
 
     def close(self) -> None:
-        """End the remote process group and free the session."""
+        """Kill the command's process group on the host and release its SSH session."""
         ...
 
     def __enter__(self) -> Self:
@@ -175,37 +178,37 @@ class Stream(Protocol):
         ...
 
     def __exit__(self, *_: object) -> None:
-        """Close it."""
+        """Close the stream."""
         ...
 
 
 class Tunnel(Protocol):
-    """A TCP connection, carried by the connection to a host; one thread uses it, any may close it.
+    """A TCP connection that is opened from a host and relayed to the controller.
 
-    ``timeout`` is in seconds: `TimeoutError` when it passes, another `OSError` when the
-    connection breaks.
+    One thread sends and receives, and any thread can close it. Calls raise `TimeoutError` after
+    ``timeout`` seconds, and another `OSError` if the connection breaks.
     """
 
     def sendall(self, data: bytes, *, timeout: float) -> None:
-        """Send everything."""
+        """Send all of ``data`` within ``timeout`` seconds."""
         ...
 
     def recv(self, size: int, *, timeout: float) -> bytes:
-        """Return what has arrived, at most ``size`` bytes; nothing at the end."""
+        """Return up to ``size`` received bytes, or empty bytes at EOF."""
         ...
 
     @property
     def pending(self) -> bool:
-        """Whether something waits to be received, the end among it."""
+        """Whether data or EOF can be received without blocking."""
         ...
 
     def close(self) -> None:
-        """Close, and wake a thread that waits for data; harmless when repeated."""
+        """Close the connection and wake any blocked reader. Safe to call more than once."""
         ...
 
 
 class Transport(Protocol):
-    """One host, one connection that is opened on first use and kept."""
+    """A connection to one host, which is opened on first use and then reused."""
 
     @property
     def host(self) -> str:
@@ -213,15 +216,15 @@ class Transport(Protocol):
         ...
 
     def connect(self, *, timeout: float) -> None:
-        """Open the connection now; a call on an open one does nothing."""
+        """Open the connection now, unless it is already open."""
         ...
 
     def run(self, command: Command, *, timeout: float, stdin: bytes = b"") -> Outcome:
-        """Run a command to its end; on timeout its remote process group is ended."""
+        """Run a command and wait for it to finish. On timeout, kill its process group."""
         ...
 
     def open(self, command: Command, *, timeout: float) -> Stream:
-        """Start a command and read its output as it comes."""
+        """Start a command and return a stream of its output."""
         ...
 
     def put(
@@ -234,10 +237,10 @@ class Transport(Protocol):
         become: str | None = None,
         progress: Progress | None = None,
     ) -> Transfer:
-        """Bring a file to the host: nothing is sent if the host has a file with the same digest.
+        """Upload a file, unless the host already has a file with the same digest.
 
-        The bytes are written to another file, which is then renamed, so there is never half a file.
-        If the connection breaks, a new one is opened and the transfer continues where it stopped.
+        The data is written to a temporary file and renamed, so the target is never incomplete. If
+        the connection breaks, the upload resumes over a new connection.
         """
         ...
 
@@ -250,19 +253,19 @@ class Transport(Protocol):
         timeout: float,
         become: str | None = None,
     ) -> Transfer:
-        """Fetch a file from ``offset`` on, so that a log can be followed."""
+        """Download a file, starting at byte ``offset`` so that a growing log can be followed."""
         ...
 
     def forward(self, host: str, port: int, *, timeout: float) -> Endpoint:
-        """Reach a TCP port as the host sees it, through the connection."""
+        """Forward a local TCP port to an address that is reachable from the host."""
         ...
 
     def tunnel(self, host: str, port: int, *, timeout: float) -> Tunnel:
-        """Connect to a TCP port as the host sees it, without a listener in between.
+        """Open a TCP connection from the host to an address, without a local listening port.
 
-        Raises `ConnectionRefusedError` when the host could not connect, `TimeoutError`,
-        `raftfleet.errors.ForwardingError` when the host does not do this for us, and its parent
-        `UnreachableError` when there is no connection to the host.
+        Raises `ConnectionRefusedError` if the host cannot connect, and `TimeoutError` on timeout.
+        Raises `raftfleet.errors.ForwardingError` if sshd prohibits forwarding, and its base class
+        `UnreachableError` if the host itself is unreachable.
         """
         ...
 

@@ -1,12 +1,13 @@
-"""Run commands whose result survives a broken connection, because the host keeps a record of it.
+"""Run commands at most once, and recover their results after a broken connection.
 
-The output and exit status of such a command go into a record: a directory named by a token of ours,
-which only the user who runs it may enter. The command only runs if its directory did not exist;
-otherwise the script waits for the end of the first run. So after a broken connection the same
-command is simply sent again, and nothing is done twice.
+The host stores the command's output and exit status in a record: a private directory named by a
+random token. The command runs only if that directory does not exist yet. Otherwise the wrapper
+script waits for the first run to finish. It is therefore safe to send the same command again after
+a connection breaks.
 
-A record is removed by the next recorded command, or else after ten minutes. It costs the host about
-four more processes a command, which is why not every command has one.
+A later resumable command removes the record once its result has been delivered, or once it is ten
+minutes old. A record costs the host about four extra processes, so commands opt in with
+``Command.resumable``.
 """
 
 from __future__ import annotations
@@ -28,10 +29,10 @@ if TYPE_CHECKING:
 __all__ = ["Records"]
 
 _CLOCK = SystemClock()
-_KEPT = 600  # seconds; much longer than any command is retried
-_AGE = 1  # seconds that the host must have been up before our first attempt
+_KEPT = 600  # seconds that a record is kept, much longer than any command is retried
+_AGE = 1  # seconds that the host must have been up before the first attempt
 
-# $1 is the command's own line. The prefix keeps our variables apart from the command's.
+# $1 is the command line. The rf_ prefix keeps these variables apart from the command's.
 _SCRIPT = r"""
 if [ -w /run ]; then rf_root=/run/raftfleet
 elif [ -w /var/lib ]; then rf_root=/var/lib/raftfleet
@@ -101,16 +102,17 @@ _REASONS = {
 
 
 class Records:
-    """Runs commands of one host with records; threads may share it."""
+    """Runs resumable commands on one host. Threads can share an instance."""
 
     def __init__(self, run: Callable[[Command, float, bytes], Outcome]) -> None:
         self._run = run
         self._delivered = ""
 
     def run(self, command: Command, *, timeout: float, stdin: bytes = b"") -> Outcome:
-        """Run a command exactly once, even if the connection breaks, and return its outcome.
+        """Run a command at most once, reconnecting if necessary, and return its outcome.
 
-        `Lost` if that cannot be known; raises UnreachableError if there never was a connection.
+        Returns `Lost` if the result cannot be recovered. Raises UnreachableError if no connection
+        was ever established.
         """
         token = secrets.token_hex(8)
         began = time.monotonic()
@@ -132,22 +134,22 @@ class Records:
                     raise
                 continue
             if not (isinstance(outcome, Lost) and interrupted(outcome)) or _is_final(outcome):
-                # After a retry the first attempt may still start late, and must then find the
-                # record.
+                # Keep the record after a retry. The first attempt may still start late, and must
+                # then find it.
                 self._delivered = token if attempt == 1 else ""
                 return _timed(outcome, began, timeout)
             lost = lost or outcome
-        assert lost is not None  # noqa: S101 - every other way out has been taken
+        assert lost is not None  # noqa: S101 - all other cases have returned or raised
         return replace(lost, began=began, ended=time.monotonic())
 
 
 def _is_final(outcome: Lost) -> bool:
-    """Whether the host itself says that the outcome is lost."""
+    """Return whether the host reported that the result is lost, so that retrying is useless."""
     return outcome.reason in _REASONS.values()
 
 
 def _recorded(command: Command, token: str, size: int, since: float, forget: str) -> Command:
-    """Return the command that runs another one with a record, or waits for its end."""
+    """Wrap a command in the script that records its result or waits for an earlier run."""
     given = {
         "token": token,
         "size": size,
@@ -161,14 +163,14 @@ def _recorded(command: Command, token: str, size: int, since: float, forget: str
 
 
 def _timed(outcome: Outcome, began: float, timeout: float) -> Outcome:
-    """Return an outcome that counts from the first attempt."""
+    """Return the outcome with its timing measured from the first attempt."""
     if isinstance(outcome, TimedOut):
         return replace(outcome, began=began, after=timeout)
     return replace(outcome, began=began)
 
 
 def _read_result(outcome: Outcome, token: str) -> Outcome:
-    """Return `Lost` if the script reports that it has no result of the command."""
+    """Return the outcome, converted to `Lost` if the wrapper script reports it has no result."""
     if isinstance(outcome, Exited) and outcome.status == 125:
         word, _, reason = outcome.err.strip().rpartition(" ")
         if word == f"rf-{token}":

@@ -1,4 +1,4 @@
-"""Retry what a broken connection interrupted."""
+"""Retry with backoff for operations that a broken connection interrupted."""
 
 from __future__ import annotations
 
@@ -18,18 +18,18 @@ if TYPE_CHECKING:
 __all__ = ["ATTEMPTS", "CLOSED", "attempts", "interrupted"]
 
 ATTEMPTS = 8
-_SLOWEST = 20  # from this attempt on the pauses no longer grow
+_SLOWEST = 20  # the backoff stops growing at this attempt
 CLOSED = "the connection was closed from here"
 
 
 def attempts(deadline: Deadline, *, patient: bool = False) -> Iterator[int]:
-    """Yield 1, 2, ... while there is time for another attempt, with growing pauses in between.
+    """Yield attempt numbers from 1 until the deadline, sleeping with backoff between them.
 
-    There are a few, or with ``patient`` as many as there is time for.
+    There are at most `ATTEMPTS` attempts, unless ``patient`` is set.
     """
     for attempt in itertools.count(1) if patient else range(1, ATTEMPTS + 1):
         yield attempt
-        # With jitter, or all hosts behind one broken router would be retried at the same moment.
+        # Add jitter so that hosts behind one failed router are not all retried at the same moment.
         pause = random.uniform(0.05, 0.15) * min(attempt, _SLOWEST)  # noqa: S311 - not a secret
         if deadline.left <= pause:
             return
@@ -37,5 +37,5 @@ def attempts(deadline: Deadline, *, patient: bool = False) -> Iterator[int]:
 
 
 def interrupted(outcome: Outcome) -> bool:
-    """Whether a command ended because the connection broke, not because we closed it."""
+    """Return whether a command was lost to a broken connection rather than a deliberate close."""
     return isinstance(outcome, Lost) and outcome.reason != CLOSED

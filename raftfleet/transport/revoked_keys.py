@@ -1,4 +1,4 @@
-"""The file of RevokedHostKeys: a list of public keys, or a binary one that ssh-keygen made (KRL)."""
+"""Check host keys against RevokedHostKeys: a list of public keys or a binary OpenSSH KRL."""
 
 from __future__ import annotations
 
@@ -20,10 +20,11 @@ _TIMEOUT = 10.0  # seconds for ssh-keygen, which only reads two files
 
 
 def revoked_by(path: Path, shown: str, blobs: set[bytes]) -> str | None:
-    """Return the place that revokes a host's key, or None.
+    """Return the file (and line) that revokes a host key, or None if the key is not revoked.
 
-    ``shown`` is the key or certificate as a line of text, ``blobs`` are the keys in it: the host's
-    and its signer's. As with ssh, no host is accepted if the file cannot be read: `UsageError`.
+    ``shown`` is the key or certificate as a line of text. ``blobs`` holds the host's key and its
+    signer's key. Raises `UsageError` if the file is unreadable, in which case ssh also rejects
+    every host.
     """
     try:
         data = path.read_bytes()
@@ -49,7 +50,7 @@ def revoked_by(path: Path, shown: str, blobs: set[bytes]) -> str | None:
 
 
 def _in_binary_list(path: Path, shown: str) -> bool:
-    """Ask ssh-keygen, because such a list may also name serial numbers, names and fingerprints."""
+    """Check a key against a KRL with ssh-keygen, which also handles serials, IDs and hashes."""
     with tempfile.NamedTemporaryFile("w", suffix=".pub", encoding="ascii") as file:
         file.write(f"{shown}\n")
         file.flush()

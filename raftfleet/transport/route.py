@@ -1,8 +1,8 @@
-"""Reach a host directly, through jump hosts (ProxyJump), or through a command (ProxyCommand).
+"""Connect to a host's SSH port directly, through ProxyJump hosts or through a ProxyCommand.
 
-All hosts behind a jump host share one connection to it, with one login and one key exchange. It is
-closed with the last of them, and opened again when it is lost. Connections through it end in a
-socket pair. So every wire is a socket, and closing it never has to wait.
+All hosts behind a jump host share one SSH connection to it. That connection is closed when its last
+user is done, and is reopened if it breaks. Connections through it are relayed over a socket pair,
+so every route is a real socket that can be closed without blocking.
 """
 
 from __future__ import annotations
@@ -36,15 +36,16 @@ if TYPE_CHECKING:
 __all__ = ["open_wire"]
 
 _BLOCK = 64 * 1024
-_END_TIMEOUT = 1.0  # seconds for a command or a thread to end
+_END_TIMEOUT = 1.0  # seconds to wait for a ProxyCommand or a relay thread to exit
 
 
 def open_wire(
     host: str, options: SshOptions, deadline: Deadline, connect: Connect, jumps: Jumps
 ) -> Wire:
-    """Connect to a host's SSH port; raises OSError, or UnreachableError when a jump host fails.
+    """Open a socket to a host's SSH port over its configured route.
 
-    ``connect`` opens the connection to a jump host; ``jumps`` are those already passed.
+    ``connect`` opens the connection to a jump host. ``jumps`` lists the jump hosts that are already
+    being connected, to detect loops. Raises OSError, or UnreachableError if a jump host fails.
     """
     if options.proxy_command is not None:
         return CommandWire(options.proxy_command)
@@ -92,7 +93,7 @@ def _through(
 
 
 class _Hop:
-    """The connection to a jump host, for as long as it is used."""
+    """A shared, reference-counted SSH connection to a jump host."""
 
     def __init__(self, options: SshOptions) -> None:
         self._options = options
@@ -104,9 +105,10 @@ class _Hop:
         self._problem: Exception | None = None
 
     def borrow(self, deadline: Deadline, connect: Connect, jumps: Jumps) -> SshConnection:
-        """Return the live connection; if it fails, all who wait for it get the same error.
+        """Take a reference to the connection, opening it if necessary.
 
-        After a timeout, callers that have more time try again.
+        If connecting fails, all waiting callers get the same error. If it times out, callers with a
+        later deadline try again.
         """
         with self._changed:
             self._users += 1
@@ -124,7 +126,7 @@ class _Hop:
                     break
                 attempt = self._attempts
                 if not self._changed.wait_for(
-                    lambda: self._attempts != attempt,  # noqa: B023 - called within the round
+                    lambda: self._attempts != attempt,  # noqa: B023 - called within this iteration
                     deadline.left,
                 ):
                     raise TimeoutError(f"{self._options.name} was still being connected to")
@@ -157,7 +159,7 @@ class _Hop:
                 self._changed.notify_all()
 
     def give_back(self) -> None:
-        """Stop using the connection; the last user closes it."""
+        """Release a reference to the connection. Releasing the last reference closes it."""
         with _lock, self._changed:
             self._users -= 1
             if self._users:
@@ -179,7 +181,7 @@ def _hop(options: SshOptions) -> _Hop:
 
 
 class _TunnelWire(Wire):
-    """A wire through a channel of another connection."""
+    """A socket that is relayed through a channel of a jump host's SSH connection."""
 
     def __init__(
         self,
@@ -207,7 +209,7 @@ class _TunnelWire(Wire):
         with contextlib.suppress(OSError, EOFError):
             while data := self._theirs.recv(_BLOCK):
                 self._channel.sendall(data)
-        # Without a limit: a slow jump host is not given up because one host behind it is.
+        # No deadline here, because abandoning one host must not abort the shared connection.
         with contextlib.suppress(Exception):
             close_channel(self._channel)
 
@@ -221,7 +223,7 @@ class _TunnelWire(Wire):
             self._theirs.shutdown(socket.SHUT_RDWR)
 
     def close(self) -> None:
-        """Close the channel, and the connection below when nobody else needs it."""
+        """Close the channel and release the connection to the jump host."""
         super().close()
         with self._closing:
             if self._over:
@@ -236,17 +238,17 @@ class _TunnelWire(Wire):
 
 
 class CommandWire(Wire):
-    """A wire whose data goes through a command (ProxyCommand), run as OpenSSH runs it.
+    """A socket that is connected to the stdin and stdout of a ProxyCommand.
 
-    The command gets a session of its own. Otherwise Ctrl-C at the terminal would end it too, and
-    raftfleet needs the connection to clean up.
+    The command runs in a new session, so that Ctrl-C does not kill it. raftfleet still needs the
+    connection to clean up after an interrupt.
     """
 
     def __init__(self, command: str) -> None:
         ours, theirs = socket.socketpair()
         super().__init__(ours)
         self._closing = threading.Lock()
-        self._errors = tempfile.TemporaryFile()  # noqa: SIM115 - closed with the wire
+        self._errors = tempfile.TemporaryFile()  # noqa: SIM115 - closed in close()
         try:
             self._process = subprocess.Popen(
                 [os.environ.get("SHELL") or "/bin/sh", "-c", f"exec {command}"],
@@ -263,16 +265,16 @@ class CommandWire(Wire):
             theirs.close()
 
     def close(self) -> None:
-        """Close the command's pipes, and end it if it does not exit."""
+        """Close the socket, and kill the ProxyCommand if it does not exit by itself."""
         super().close()
-        # A second caller waits until the command's last output is there.
+        # The lock makes a second caller wait until last_output has been set.
         with self._closing:
             if not self._errors.closed:
                 self._end()
 
     def _end(self) -> None:
         with contextlib.suppress(subprocess.TimeoutExpired):
-            # It usually exits by itself at the end of its input, and its output is then complete.
+            # The command usually exits at EOF. Waiting for that gives us its complete output.
             self._process.wait(0.2)
         for number in (signal.SIGTERM, signal.SIGKILL):
             if self._process.poll() is not None:

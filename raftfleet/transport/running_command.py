@@ -1,4 +1,4 @@
-"""What transports share about a running command: its interface, its input and its errors."""
+"""The interface, input sources and exceptions of a running command, for all transports."""
 
 from __future__ import annotations
 
@@ -23,26 +23,26 @@ __all__ = [
 ]
 
 
-SILENCE = 1.0  # seconds without output after which a child in the background is left alone
+SILENCE = 1.0  # seconds without output after which background children are no longer waited for
 
 
-class Broken(Exception):  # noqa: N818 - a state, told by the caller's own error
-    """The connection is gone; the message says why."""
+class Broken(Exception):  # noqa: N818 - internal; callers raise a public error
+    """The connection was lost. The message gives the reason."""
 
 
-class Refused(Exception):  # noqa: N818 - a state, told by the caller's own error
-    """The host answered that it will not do this; the message says why."""
+class Refused(Exception):  # noqa: N818 - internal; callers raise a public error
+    """The SSH server refused a request. The message gives the reason."""
 
 
 class Prohibited(Refused):
-    """The host is configured not to do this."""
+    """The SSH server's configuration prohibits the request."""
 
 
 class Feed(Protocol):
-    """Where standard input comes from."""
+    """A source of data for a command's standard input."""
 
     def read(self, size: int) -> bytes:
-        """Return at most this many bytes; none at the end."""
+        """Return up to ``size`` bytes, or empty bytes at EOF."""
         ...
 
 
@@ -54,26 +54,26 @@ class BytesFeed:
         self._at = 0
 
     def read(self, size: int) -> bytes:
-        """Return the next bytes; none at the end."""
+        """Return up to ``size`` bytes, or empty bytes at EOF."""
         piece = self._data[self._at : self._at + size]
         self._at += len(piece)
         return piece
 
 
 class PrefixedFeed:
-    """Standard input with something before it."""
+    """Standard input that is preceded by the line with the command's environment."""
 
     def __init__(self, environment_line: bytes, feed: Feed) -> None:
         self._first = BytesFeed(environment_line)
         self._feed = feed
 
     def read(self, size: int) -> bytes:
-        """Return the next bytes; none at the end."""
+        """Return up to ``size`` bytes, or empty bytes at EOF."""
         return self._first.read(size) or self._feed.read(size)
 
 
 class OutcomeFields(TypedDict):
-    """What every outcome holds."""
+    """The fields that all `Outcome` types share."""
 
     stdout: bytes
     stderr: bytes
@@ -84,38 +84,38 @@ class OutcomeFields(TypedDict):
 
 
 class Running(Protocol):
-    """A started command; one thread drives it, any thread may end and close it."""
+    """A started command. One thread performs its I/O, and any thread can kill or close it."""
 
     @property
     def begun(self) -> bool:
-        """Whether the command is known to have begun."""
+        """Whether the command is known to have started."""
         ...
 
     @property
     def refusal(self) -> str:
-        """The output that came instead of the command."""
+        """The last output of the shell or sudo, which explains why the command did not start."""
         ...
 
     def drive(self, deadline: Deadline, enough: Callable[[], bool] = ...) -> bool:
-        """Move bytes until the command has ended or ``enough``; False if the deadline is first."""
+        """Do I/O until the command finishes or ``enough()`` is true. Return False on timeout."""
         ...
 
     def send(self, data: bytes, deadline: Deadline) -> None:
-        """Send input from any thread but one at a time; `OSError` when not all was sent."""
+        """Write to stdin from one thread at a time. Raise `OSError` if not all data was sent."""
         ...
 
     def fields(self, stdout: bytes, *, truncated: bool) -> OutcomeFields:
-        """Return what every outcome holds, as of now."""
+        """Return the current values of the fields that all `Outcome` types share."""
         ...
 
     def outcome(self, stdout: bytes = b"", *, truncated: bool = False) -> Outcome:
-        """Return what became of a command that has ended."""
+        """Return the outcome of the finished command."""
         ...
 
     def end(self) -> bool:
-        """End the command's process group; return whether it is known to be gone."""
+        """Kill the command's process group. Return whether it is confirmed to be gone."""
         ...
 
     def close(self) -> None:
-        """Free its resources; harmless when repeated."""
+        """Release the command's resources. Safe to call more than once."""
         ...

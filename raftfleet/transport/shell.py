@@ -1,10 +1,11 @@
-"""Build the command lines sent to hosts, so that they work with every login shell.
+"""Build the command lines that are sent to hosts, so that they work with any login shell.
 
-A command is handed to ``/bin/sh`` as an argument, never pasted into a script. Over SSH the login
-shell sees one line with nothing in it that bash, dash, ksh, zsh, fish or tcsh would read in
-different ways. Before the command runs, the host prints a mark and the command's process group on
-both streams. Output before the mark is the login shell's and is left out. When a deadline passes,
-the group is ended.
+A command is passed to ``/bin/sh`` as an argument and is never pasted into a script. Over SSH, the
+login shell receives one line that bash, dash, ksh, zsh, fish and tcsh all parse in the same way.
+
+Before the command runs, the host prints a marker and the process group ID on stdout and stderr.
+Output before the marker comes from the login shell and is kept separate. The process group ID is
+used to kill the command on timeout.
 """
 
 from __future__ import annotations
@@ -32,11 +33,11 @@ __all__ = [
     "sending",
 ]
 
-CANNOT_ENTER = 125  # what env --chdir, timeout and chroot exit with when they fail themselves
-PART_GONE = 75  # EX_TEMPFAIL of sysexits.h: worth another attempt
+CANNOT_ENTER = 125  # the exit status of env --chdir, timeout and chroot for their own failures
+PART_GONE = 75  # EX_TEMPFAIL in sysexits.h, meaning that the caller should retry
 PART_TIMEOUT = 15  # seconds that a partial file is kept for the next attempt
 LONGEST = 120_000  # bytes; Linux refuses a single argument beyond 128 KiB (MAX_ARG_STRLEN)
-# Seven times as fast as coreutils where the processor knows SHA-256, and not always installed.
+# openssl is seven times as fast as sha256sum on CPUs with SHA extensions, but may be missing.
 _HASH = "hash() { openssl dgst -sha256 -r 2>/dev/null || sha256sum; }"
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*\Z")
 _RISKY = re.compile(r"[\\\n!]")
@@ -44,11 +45,10 @@ _QUOTED_RISKY = re.compile(r"[\\\n!']")
 
 
 def inner(command: Command, prelude: str = "") -> str:
-    """Return the script that sets user, folder and environment and runs ``$1``, the command.
+    """Return a script that sets the user, directory and environment, then runs the command in $1.
 
-    ``prelude`` is done first, by the user to become. The environment is not in it: everybody on the
-    host sees the arguments of sudo for as long as the command runs. `environment_line` brings it on standard
-    input.
+    ``prelude`` runs first, as the become user. The script does not contain the environment, because
+    every user on the host can read sudo's arguments. `environment_line` supplies it on stdin.
     """
     _check(command)
     if len(command.line.encode("utf-8", "surrogateescape")) > LONGEST:
@@ -59,7 +59,7 @@ def inner(command: Command, prelude: str = "") -> str:
     run = "; ".join([*([prelude] if prelude else []), *parts, 'exec /bin/sh -c "$1"'])
     if command.become is None:
         return run
-    # Without sudo if we are that user already, or root: small hosts may not have it.
+    # Minimal hosts may not have sudo. It is not needed by the target user or by root.
     user, shell = quote(command.become), f'/bin/sh -c {quote(run)} sh "$1"'
     return (
         f'test "$(id -un)" = {user} || {{ test "$(id -u)" != 0 || command -v sudo >/dev/null || '
@@ -70,7 +70,7 @@ def inner(command: Command, prelude: str = "") -> str:
 
 
 def script(command: Command) -> str:
-    """Return a command as a script of its own, with its environment and in its directory."""
+    """Return a standalone script that runs a command with its environment and working directory."""
     _check(command)
     entering = [_entering(command.cwd)] if command.cwd is not None else []
     return "\n".join([*_exports(command), *entering, command.line, ""])
@@ -92,7 +92,7 @@ _READ_ENVIRONMENT = (
 
 
 def environment_line(command: Command) -> bytes:
-    """Return the first line for standard input, which holds the environment."""
+    """Return the line that passes a command's environment on stdin, or empty bytes if none."""
     if not command.env:
         return b""
     return _octal("; ".join(_exports(command))).encode("utf-8", "surrogateescape") + b"\n"
@@ -109,21 +109,21 @@ def _entering(folder: PurePosixPath) -> str:
 
 
 def _path(path: PurePosixPath) -> str:
-    """Return a path that no command reads as an option, nor `cd` as one of its special words."""
+    """Return a path in a form that cannot be mistaken for an option or for ``cd -``."""
     return str(path) if path.is_absolute() else f"./{path}"
 
 
 def mark(token: str) -> bytes:
-    """Return what the host prints on both streams when the command with this token begins."""
+    """Return the marker that the host prints on stdout and stderr when a command starts."""
     return f"rf-{token} ".encode()
 
 
 def login_line(command: Command, token: str) -> bytes:
-    """Return the line for the login shell: print the mark and the process group, then run.
+    """Return the line for the login shell, which prints the start marker and runs the command.
 
-    The mark is split in the text, so that a login shell that echoes its commands (``set -x``) does
-    not print it. The process group is read from /proc because the login shell may have forked. The
-    mark is printed after sudo, so a command that sudo refuses has not begun.
+    The marker is split in the source text, so that a login shell with ``set -x`` does not print it.
+    The process group ID is read from /proc because the login shell may have forked. The marker is
+    printed after sudo, so a command that sudo rejects counts as not started.
     """
     say = f'echo "rf""-{token} ${{4:-$$}}"'
     prelude = (
@@ -144,9 +144,10 @@ def _too_long(line: str) -> UsageError:
 
 
 def _for_any_shell(script: str, line: str) -> str:
-    """Quote for shells that disagree about backslash, newline and ! inside single quotes.
+    """Quote a script portably. Shells differ on backslash, newline and ! in single quotes.
 
-    Each part that is decoded costs the host a process.
+    Those characters are octal-encoded only where they occur, because decoding costs the host a
+    process.
     """
     decode = 'set -- "$(printf %b "$1")"'
     if _RISKY.search(script):
@@ -161,12 +162,12 @@ def _octal(text: str) -> str:
 
 
 def ending(group: int) -> str:
-    """Return the line that ends a process group and prints ``gone``, or ``alive`` if it fails.
+    """Return a script that kills a process group and prints ``gone``, or ``alive`` on failure.
 
-    A stopped process handles TERM only after CONT. Zombies count as gone: they no longer run, and
-    on a host whose init never reaps them this would otherwise always fail. /proc is read instead of
-    using ``kill -0``, which also counts zombies and fails for processes of other users. `cat` reads
-    it at once; the shell's `read` needs a system call for every byte.
+    SIGCONT is sent too, because a stopped process does not handle SIGTERM. Zombies count as gone,
+    since some init processes never reap them. The script reads /proc because ``kill -0`` counts
+    zombies and fails for other users' processes. It uses `cat` because the shell's `read` makes one
+    system call per byte.
     """
     if group <= 1:
         raise ValueError(f"{group} is no process group to end")
@@ -199,10 +200,10 @@ echo alive
 def same(
     target: PurePosixPath, *, size: int, digest: str, mode: int, name: str | None = None
 ) -> str:
-    """Return the line that prints ``same`` if the file is already there, and sets its mode.
+    """Return a script that compares a file on the host with a size and a digest.
 
-    Partial files with this ``name`` are removed then. Otherwise it prints ``differs`` and the size
-    of the largest such part.
+    If they match, the script sets the mode, removes the partial files of the upload ``name`` and
+    prints ``same``. Otherwise it prints ``differs`` and the size of the largest partial file.
     """
     parts = f'"$t".part.{name}.*' if name else ""
     return f"""
@@ -230,14 +231,16 @@ def sending(
     attempt: int = 1,
     offset: int = 0,
 ) -> str:
-    """Return the line that reads a file from standard input and renames it when it is complete.
+    """Return a script that writes stdin to a partial file, verifies it and renames it to target.
 
-    Each attempt writes its own partial file: an earlier attempt may still run on the host, which
-    does not know yet that its connection is dead, and two inventory names of one machine may send
-    the same file at once. The first ``offset`` bytes are copied from an earlier attempt with this
-    ``name``; exit status `PART_GONE` if that is gone. A connection that breaks ends standard input
-    early: the part is then kept for `PART_TIMEOUT` seconds, for the next attempt. It is removed
-    after any other failure, and so are parts that have not changed for ten minutes.
+    Each attempt writes its own partial file. An earlier attempt may still be running on a dead
+    connection, and two inventory names of one machine may upload the same file concurrently. The
+    first ``offset`` bytes are copied from an earlier attempt of the upload ``name``. If that file
+    is gone, the script exits with `PART_GONE`.
+
+    If stdin ends early, the partial file is kept for `PART_TIMEOUT` seconds so that the next
+    attempt can resume. Any other failure removes it. A successful upload also removes partial files
+    that have not changed for ten minutes.
     """
     earlier = f"""
 for o in "$t".part.{name}.*; do
@@ -270,6 +273,6 @@ for o in "$t".part.*; do [ ! -e "$o" ] || [ -z "$(find "$o" -mmin +10 2>/dev/nul
 
 
 def fetching(source: PurePosixPath, *, offset: int) -> str:
-    """Return the line that writes a file from ``offset`` on to standard output."""
+    """Return a command that writes a file to stdout, starting at byte ``offset``."""
     path = quote(_path(source))
     return f"export LC_ALL=C; exec tail -c +{offset + 1} -- {path}"

@@ -1,8 +1,8 @@
-"""A host over SSH: commands, streams, files and ports through one connection that is kept.
+"""The SSH transport, which runs commands, transfers and tunnels over one reused connection.
 
-Files travel as standard input and output of commands, not through SFTP. That is 1.5 times as fast
-(no round trip per block), the host checks, renames and cleans up by itself even when the connection
-breaks, no session stays in use, and there is no SFTP client that threads could share by mistake.
+Files are transferred through the stdin and stdout of commands instead of SFTP. This is 1.5 times as
+fast, because there is no round trip per block. The host verifies, renames and cleans up files even
+if the connection breaks. No session stays occupied, and threads share no SFTP client.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ _SESSION_ATTEMPTS = 3
 
 
 class SshTransport(CommandTransport):
-    """One host over SSH; several threads may use it at once."""
+    """The transport for one host over SSH. It is thread-safe."""
 
     def __init__(self, host: str, options: SshOptions) -> None:
         super().__init__(host)
@@ -52,7 +52,7 @@ class SshTransport(CommandTransport):
         self._records = Records(self._run_once)
 
     def run(self, command: Command, *, timeout: float, stdin: bytes = b"") -> Outcome:
-        """Run a command to its end; a resumable one survives a broken connection."""
+        """Run a command and wait for it. A resumable command survives a broken connection."""
         how = self._records.run if command.resumable else super().run
         return how(command, timeout=timeout, stdin=stdin)
 
@@ -60,14 +60,14 @@ class SshTransport(CommandTransport):
         return super().run(command, timeout=timeout, stdin=stdin)
 
     def connect(self, *, timeout: float) -> None:
-        """Open the connection now; a call on an open one does nothing.
+        """Open the connection now, unless it is already open.
 
-        Raises UnreachableError, or its kinds AuthenticationError and HostKeyError.
+        Raises UnreachableError, or its subclasses AuthenticationError and HostKeyError.
         """
         self._connected(Deadline.after(timeout, _CLOCK))
 
     def _connected(self, deadline: Deadline) -> SshConnection:
-        """Return the live connection; open a new one if it is gone."""
+        """Return the open connection, reconnecting if it was lost."""
         if not self._lock.acquire(timeout=deadline.left):
             raise UnreachableError(f"{self._host}: the connection was still being made")
         try:
@@ -102,7 +102,7 @@ class SshTransport(CommandTransport):
         return exchange
 
     def _session(self, command: Command, out: Sink, deadline: Deadline) -> SshCommand:
-        """Open a session; a dead connection is replaced, because nothing has run yet."""
+        """Open a session, reconnecting if necessary. This is safe because nothing has run yet."""
         lost = ""
         for _ in range(_SESSION_ATTEMPTS):
             link = self._connected(deadline)
@@ -114,7 +114,7 @@ class SshTransport(CommandTransport):
                 if deadline.passed:
                     raise TimeoutError(str(error)) from error
                 lost = str(error)
-                link.wire.abort(lost)  # its own thread may not have noticed yet
+                link.wire.abort(lost)  # paramiko's thread may not have noticed yet
         raise UnreachableError(f"{self._host}: connection lost again and again: {lost}")
 
     def _no_session(self, error: Refused) -> UnreachableError:
@@ -124,10 +124,10 @@ class SshTransport(CommandTransport):
         )
 
     def forward(self, host: str, port: int, *, timeout: float) -> Endpoint:
-        """Reach a TCP port as the host sees it, through the connection.
+        """Forward a local TCP port to an address that is reachable from the host.
 
-        Connections to the endpoint use the SSH connection that is alive at that time; each is reset
-        if it is not made within ``timeout`` seconds.
+        Each accepted connection uses the current SSH connection. It is reset if the tunnel is not
+        established within ``timeout`` seconds.
         """
         self.connect(timeout=timeout)
 
@@ -141,9 +141,10 @@ class SshTransport(CommandTransport):
         return forwarder.endpoint
 
     def tunnel(self, host: str, port: int, *, timeout: float) -> ChannelTunnel:
-        """Connect to a TCP port as the host sees it, over a channel of the connection.
+        """Open a TCP connection from the host to an address, over a direct-tcpip channel.
 
-        Raises as `Transport.tunnel` says. sshd counts no such channel against MaxSessions.
+        Raises the errors listed for `Transport.tunnel`. The channel does not count against
+        MaxSessions.
         """
         deadline = Deadline.after(timeout, _CLOCK)
         link = self._connected(deadline)
@@ -161,12 +162,12 @@ class SshTransport(CommandTransport):
             raise UnreachableError(f"{self._host}: connection lost: {error}") from error
 
     def close(self) -> None:
-        """End all commands and close the connection; a later call opens a new one."""
+        """Kill all running commands and close the connection. A later call reconnects."""
         self._closings += 1
         for forwarder in list(self._forwarders):
             forwarder.close()
         self._end_all()
-        # A thread that is connecting now notices that this was closed meanwhile.
+        # If another thread is connecting, it sees the changed counter and closes its connection.
         if self._lock.acquire(timeout=GRACE):
             try:
                 self._drop(CLOSED)
@@ -175,10 +176,10 @@ class SshTransport(CommandTransport):
 
 
 class ChannelTunnel:
-    """A TCP connection made by the host, as a channel of its SSH connection.
+    """A TCP connection that the host opens and relays over an SSH channel.
 
-    A listener on this machine would need two more threads, and three more switches between threads
-    for every exchange; `tests/bench/bench_api_via.py` compares the two.
+    A local listener would need two more threads, and three more thread switches per request.
+    `tests/bench/bench_api_via.py` compares the two methods.
     """
 
     def __init__(self, link: SshConnection, channel: paramiko.Channel) -> None:
@@ -186,7 +187,7 @@ class ChannelTunnel:
         self._channel = channel
 
     def sendall(self, data: bytes, *, timeout: float) -> None:
-        """Send everything; a peer that does not read cannot hold us up."""
+        """Send all of ``data`` within ``timeout`` seconds, even if the peer stops reading."""
         self._channel.settimeout(timeout)
         try:
             with self._link.wire.limit(time.monotonic() + timeout + GRACE):
@@ -195,17 +196,17 @@ class ChannelTunnel:
             raise ConnectionResetError(str(error) or self._link.reason) from error
 
     def recv(self, size: int, *, timeout: float) -> bytes:
-        """Return what has arrived, nothing at the end."""
+        """Return up to ``size`` received bytes, or empty bytes at EOF."""
         self._channel.settimeout(timeout)
         return self._channel.recv(size)
 
     @property
     def pending(self) -> bool:
-        """Whether something waits to be received, the end among it."""
+        """Whether data or EOF can be received without blocking."""
         channel = self._channel
         ended = channel.closed or channel.eof_received or not self._link.alive
         return bool(ended or channel.recv_ready())
 
     def close(self) -> None:
-        """Close, and wake a thread that waits for data."""
+        """Close the channel and wake any thread that is blocked in `recv`."""
         self._link.shut(self._channel)

@@ -1,4 +1,4 @@
-"""Read the arguments for ssh that an inventory may hold."""
+"""Parse and validate the ssh arguments in variables such as ``ansible_ssh_common_args``."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from raftfleet.record import Record
 __all__ = ["Arguments", "read_arguments"]
 
 
-# These are passed to ssh -G, and its answer is followed.
+# These options are passed to ssh -G, and raftfleet applies the resulting values.
 _FOLLOWED = (
     "AddressFamily", "BindAddress", "CASignatureAlgorithms", "CanonicalDomains",
     "CanonicalizeFallbackLocal", "CanonicalizeHostname", "CanonicalizeMaxDots",
@@ -23,7 +23,7 @@ _FOLLOWED = (
     "UserKnownHostsFile",
 )  # fmt: skip
 
-# These are ignored: they change neither where a connection leads nor which hosts it trusts.
+# These options are ignored, because they affect neither the destination nor host key verification.
 _IGNORED = (
     "AddKeysToAgent", "BatchMode", "ChallengeResponseAuthentication", "ChannelTimeout",
     "CheckHostIP", "Ciphers", "Compression", "ConnectionAttempts", "ControlMaster", "ControlPath",
@@ -44,10 +44,10 @@ _YES_NO = {"true": "yes", "false": "no"}
 
 
 class Arguments(Record, frozen=True):
-    """Arguments for ssh, one word each, and the few that are needed before ssh -G answers.
+    """Parsed ssh arguments, and the values that are needed before ``ssh -G`` has run.
 
-    ``config`` is what -F says: a file, or ``none``. ``known_hosts`` are the files of
-    UserKnownHostsFile, ``keys`` the key files named here.
+    ``config`` is the value of -F, which is a file or ``none``. ``known_hosts`` lists the
+    UserKnownHostsFile files, and ``keys`` lists the identity files.
     """
 
     words: tuple[str, ...] = ()
@@ -56,7 +56,7 @@ class Arguments(Record, frozen=True):
     keys: tuple[str, ...] = ()
 
     def __add__(self, other: Arguments) -> Arguments:
-        """Join two; as with ssh, what came first stays."""
+        """Concatenate two argument lists. As in ssh, the first value of an option wins."""
         return Arguments(
             self.words + other.words,
             self.config or other.config,
@@ -66,7 +66,7 @@ class Arguments(Record, frozen=True):
 
 
 def read_arguments(where: str, text: str) -> Arguments:
-    """Read what is written for ssh's command line; `UsageError` names what is not supported."""
+    """Parse ssh command-line arguments. Raise `UsageError` for an unsupported argument."""
     try:
         flags = _SWITCHES + "".join(f"{flag[1]}:" for flag in sorted(_VALUED))
         pairs, rest = getopt.getopt(shlex.split(text), flags)
@@ -85,7 +85,7 @@ def _flag(where: str, flag: str, value: str) -> Arguments:
     if flag == "-p":
         _check("Port", f"{where}: -p", value)
     if flag == "-F":
-        # ssh is asked once with all arguments, and takes one -F only.
+        # ssh accepts only one -F, so keep it separate from the other arguments.
         return Arguments(config=value)
     if flag == "-i":
         return Arguments(words, keys=(value,))
@@ -93,7 +93,7 @@ def _flag(where: str, flag: str, value: str) -> Arguments:
 
 
 def _keyword(where: str, text: str) -> Arguments:
-    # As ssh takes it: Name=Value, Name Value, Name = Value.
+    # ssh accepts Name=Value, Name Value and Name = Value.
     name, value = (*re.split(r"\s*=\s*|\s+", text.strip(), maxsplit=1), "")[:2]
     known = {one.lower(): one for one in (*_FOLLOWED, *_IGNORED, *_TWICE)}
     keyword = known.get(name.lower())
@@ -114,14 +114,13 @@ def _keyword(where: str, text: str) -> Arguments:
 
 
 def _check(keyword: str, where: str, value: str) -> None:
-    """Refuse a wrong value here, because ssh would not name the variable."""
+    """Validate an option's value here, because ssh's own error would not name the variable."""
     low = value.lower()
     if keyword == "Port" and not (value.isascii() and value.isdigit() and 0 < int(value) < 65536):
         raise UsageError(f"{where}: {value!r} is not a port", hint="a number from 1 to 65535")
     if keyword == "ConnectTimeout" and not (value.isascii() and value.isdigit() and int(value)):
         raise UsageError(f"{where}: {value!r} is not a number of seconds")
-    # `no` and `off` of OpenSSH also accept a changed key, with only a warning; raftfleet does not
-    # allow that.
+    # In OpenSSH, `no` and `off` also accept a changed key with a warning. raftfleet never does.
     accepted = {"yes", "true", "no", "false", "off", "accept-new"}
     if keyword == "StrictHostKeyChecking" and low not in accepted:
         raise UsageError(f"{where}: {value!r} is not supported", hint="use yes or accept-new")

@@ -1,8 +1,8 @@
 """Run one command in one SSH session.
 
-One thread does everything. An event is set when output arrives, when the channel closes, when its
-window opens and when the connection is lost. Then both output streams are read (they share one
-window, so both must be emptied), and as much input is sent as fits. The exit status comes last.
+A single thread does all I/O. It waits for an event that is set when output arrives, the channel
+closes, the window opens or the connection is lost. It then drains stdout and stderr, which share
+one window, and sends as much input as fits. The exit status is read last.
 """
 
 from __future__ import annotations
@@ -31,31 +31,31 @@ if TYPE_CHECKING:
 
 __all__ = ["SshCommand"]
 
-RESPONSE_TIMEOUT = 2.0  # seconds for a host's first answer when a command is to be ended
-END_TIMEOUT = 5.0  # seconds for ending it: TERM, half a second, KILL, and some for a busy host
+RESPONSE_TIMEOUT = 2.0  # seconds for the host to start the script that kills a command
+END_TIMEOUT = 5.0  # seconds for that script: SIGTERM, 0.5 s, SIGKILL, plus a margin for a busy host
 T = TypeVar("T")
 _CLOCK = SystemClock()
-_READ = 2 * 1024 * 1024  # a whole window at once: taking part of a buffer moves the rest
-_NOT_YET = -1  # paramiko's value for an exit status that never came
+_READ = 2 * 1024 * 1024  # read a whole window, because a partial read copies the rest of the buffer
+_NOT_YET = -1  # paramiko's exit status when none has been received
 
 
-_FULL = 0.005  # seconds until input is offered again when there was no room for it
-_BURST = 0.1  # seconds in which delayed output arrives once the connection works again
+_FULL = 0.005  # seconds to wait before retrying a send when the window is full
+_BURST = 0.1  # seconds to wait for delayed output once the connection responds again
 
 
 class _Wakeup(threading.Event):
-    """An event that paramiko's buffers set, and that only its reader clears."""
+    """An event that paramiko's buffers can set but not clear."""
 
     def clear(self) -> None:
-        """Do nothing: paramiko calls this for an empty buffer, while the other may hold data."""
+        """Do nothing. paramiko calls this when one buffer is empty, but the other may hold data."""
 
     def reset(self) -> None:
-        """Clear the event; check everything after this."""
+        """Clear the event. The caller must then check all wake-up conditions."""
         super().clear()
 
 
 class SshCommand:
-    """A running command in its own session."""
+    """A command that runs in its own SSH session."""
 
     def __init__(
         self,
@@ -66,7 +66,7 @@ class SshCommand:
         *,
         spare: bool = False,
     ) -> None:
-        """Open the session; raises as `SshConnection.session` does."""
+        """Open the session. Raises the same errors as `SshConnection.session`."""
         token = secrets.token_hex(8)
         self._line = shell.login_line(command, token)
         self._become = command.become
@@ -89,27 +89,27 @@ class SshCommand:
         self._channel.in_stderr_buffer.set_event(self._wakeup)
 
     def start(self, feed: Feed | None, deadline: Deadline) -> None:
-        """Start the command; raises as `SshConnection.session` does.
+        """Start the command. If ``feed`` is None, its stdin stays open for `send`.
 
-        Without a feed its input stays open, for `send`.
+        Raises the same errors as `SshConnection.session`.
         """
         self._link.execute(self._channel, self._line, deadline)
         self._feed = feed
 
     @property
     def begun(self) -> bool:
-        """Whether the command is known to have begun."""
+        """Whether the command is known to have started."""
         return self._streams[0].group is not None
 
     @property
     def refusal(self) -> str:
-        """What the login shell printed instead of starting the command."""
+        """The last output of the shell or sudo, which explains why the command did not start."""
         output = self.fields(b"", truncated=False)["preamble"]
         return output.decode("utf-8", "replace").strip()[-500:]
 
     @property
     def finished(self) -> bool:
-        """Whether no more output will come."""
+        """Whether the command has ended and all of its output has been read."""
         channel = self._channel
         if self._left:
             return True
@@ -118,7 +118,7 @@ class SshCommand:
         return bool(ended) and not channel.recv_ready() and not channel.recv_stderr_ready()
 
     def drive(self, deadline: Deadline, enough: Callable[[], bool] = lambda: False) -> bool:
-        """Move bytes until the command has ended or ``enough``; False if the deadline is first."""
+        """Do I/O until the command finishes or ``enough()`` is true. Return False on timeout."""
         with self._link.wire.limit(deadline.at + GRACE):
             while not enough() and not self.finished:
                 self._wakeup.reset()
@@ -132,13 +132,13 @@ class SshCommand:
             return True
 
     def _listen(self, deadline: Deadline) -> None:
-        """Wait until something happens; a command that has exited may leave its children behind."""
+        """Wait for channel activity, and detect when only background children keep it open."""
         timeout = SILENCE if self._may_leave else math.inf
         woken = self._wakeup.wait(min(deadline.left, timeout))
         exited = self._may_leave and self._channel.status_event.is_set()
         if exited and not woken and not deadline.passed:
-            # The connection itself may be stuck. Then the missing output comes with the next
-            # answer.
+            # The silence may be a stalled connection. If so, the delayed output arrives with the
+            # reply to a keepalive.
             self._left = self._link.answers() and not self._wakeup.wait(_BURST)
 
     def _receive(self) -> None:
@@ -149,7 +149,7 @@ class SshCommand:
             err.feed(self._guarded(lambda: channel.recv_stderr(_READ), b""))
 
     def _guarded(self, use: Callable[[], T], otherwise: T) -> T:
-        """Use the channel; an error there breaks the connection, which ends the command."""
+        """Call a channel operation. Return a fallback on error, and abort on a protocol error."""
         try:
             return use()
         except OSError:
@@ -159,7 +159,7 @@ class SshCommand:
             return otherwise
 
     def _send(self, deadline: Deadline) -> None:
-        """Send input while there is room; stop when output arrives."""
+        """Send input until the window is full or output is waiting to be read."""
         channel = self._channel
         while self._feed is not None and channel.send_ready() and not channel.closed:
             if not self._piece:
@@ -169,7 +169,7 @@ class SshCommand:
                 self._guarded(channel.shutdown_write, None)
                 return
             piece = self._piece
-            sent = self._guarded(lambda: channel.send(piece), 0)  # noqa: B023 - called at once
+            sent = self._guarded(lambda: channel.send(piece), 0)  # noqa: B023 - called directly
             if sent == 0:
                 return
             self._piece = piece[sent:]
@@ -178,7 +178,7 @@ class SshCommand:
                 return
 
     def send(self, data: bytes, deadline: Deadline) -> None:
-        """Send input while another thread may drive; `OSError` when not all was sent."""
+        """Write to stdin, possibly while another thread reads. Raise `OSError` if incomplete."""
         channel, link = self._channel, self._link
         with link.wire.limit(deadline.at + GRACE):
             while data:
@@ -189,13 +189,13 @@ class SshCommand:
                 if deadline.passed:
                     raise TimeoutError("the command does not read its input")
                 piece = data
-                sent = self._guarded(lambda: channel.send(piece), 0)  # noqa: B023 - called at once
+                sent = self._guarded(lambda: channel.send(piece), 0)  # noqa: B023 - called directly
                 data = data[sent:]
                 if not sent:
                     time.sleep(_FULL)
 
     def fields(self, stdout: bytes, *, truncated: bool) -> OutcomeFields:
-        """Return what every outcome holds, as of now."""
+        """Return the current values of the fields that all `Outcome` types share."""
         return {
             "stdout": stdout,
             "stderr": self._err.value(),
@@ -206,7 +206,7 @@ class SshCommand:
         }
 
     def outcome(self, stdout: bytes = b"", *, truncated: bool = False) -> Outcome:
-        """Return the outcome of a command that has ended; the exit status is read last."""
+        """Return the outcome of the finished command."""
         channel, link = self._channel, self._link
         fields = self.fields(stdout, truncated=truncated)
         if not channel.eof_received and not link.alive:
@@ -219,19 +219,19 @@ class SshCommand:
         return Exited(status=channel.exit_status, **fields)
 
     def end(self) -> bool:
-        """End the command's process group on the host; return whether it is known to be gone.
+        """Kill the command's process group on the host. Return whether it is confirmed gone.
 
-        If the host does not answer even this, the connection is broken off, as it is of no use.
+        If the host does not respond, the connection is unusable and is aborted.
         """
         group = self._streams[0].group
         if group is None:
             return False
-        if self.finished:  # another group may have its number by now
+        if self.finished:  # the process group ID may have been reused
             return not isinstance(self.outcome(), Lost)
         return self._end_group(group)
 
     def close(self) -> None:
-        """Release the session; harmless when repeated."""
+        """Release the SSH session. Safe to call more than once."""
         with self._closing:
             if not self._open:
                 return
@@ -248,7 +248,7 @@ class SshCommand:
         return output.value() == b"gone\n"
 
     def _run_ending(self, command: Command, output: Capture) -> None:
-        """Run the command that ends the group; TimeoutError, earlier if the host is silent."""
+        """Run the kill script. Raise TimeoutError early if the host does not respond at all."""
         deadline = Deadline.after(END_TIMEOUT, _CLOCK)
         sign = Deadline.after(RESPONSE_TIMEOUT, _CLOCK)
         ending = SshCommand(self._link, command, output, sign, spare=True)

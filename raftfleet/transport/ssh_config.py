@@ -1,8 +1,8 @@
-"""What ssh_config says about a host, as ssh itself understands it.
+"""Resolve a host's ssh_config settings by running ``ssh -G``.
 
-Include, Match, canonical names and the rule that the first value wins are OpenSSH's own, of whatever
-release is installed. Tokens in file names and commands are left in its answer; they are replaced
-here (ssh_config(5), TOKENS).
+The installed OpenSSH handles Include, Match, host name canonicalisation and precedence. It leaves
+tokens such as ``%h`` in file names and commands, so they are expanded here (see TOKENS in
+ssh_config(5)).
 """
 
 from __future__ import annotations
@@ -37,8 +37,8 @@ __all__ = ["ask", "ask_ahead", "command", "destination", "home", "hops", "resolv
 _DEFAULT_KEYS = {f"~/.ssh/id_{kind}" for kind in ("rsa", "ecdsa", "ecdsa_sk", "ed25519")} | {
     f"~/.ssh/id_{kind}" for kind in ("ed25519_sk", "xmss", "dsa", "mldsa44_ed25519")
 }
-# raftfleet does not support these, and cannot ignore them: they say where to connect or whom to
-# trust.
+# Unsupported keywords, with their harmless values. They cannot be ignored, because they affect the
+# destination, authentication or host key verification.
 _UNSUPPORTED = {
     "bindinterface": {"none"},
     "knownhostscommand": {"none"},
@@ -49,10 +49,10 @@ _NOT_GIVEN = {"none", "0", ""}
 
 
 def resolve(host: str, options: SshOptions, deadline: Deadline) -> SshOptions:
-    """Return the options with what ssh_config adds; each question is asked once per process.
+    """Return the options with the host's ssh_config settings applied.
 
-    Raises `UsageError` when ssh does not understand its configuration, or when it holds what
-    raftfleet cannot follow, and `UnreachableError` when ssh does not answer in time.
+    The output of ``ssh -G`` is cached for the life of the process. Raises `UsageError` if the
+    configuration is invalid or unsupported, and `UnreachableError` if ssh times out.
     """
     if options.question is None:
         return options
@@ -68,7 +68,7 @@ def resolve(host: str, options: SshOptions, deadline: Deadline) -> SshOptions:
 
 
 def ask_ahead(host: str, options: SshOptions) -> None:
-    """Let ssh answer in the background; `resolve` waits for that, and raises what is wrong."""
+    """Run ``ssh -G`` in the background to fill the cache. `resolve` reports any error later."""
     if (question := options.question) is None:
         return
 
@@ -80,30 +80,30 @@ def ask_ahead(host: str, options: SshOptions) -> None:
 
 
 def hops(host: str, options: SshOptions, deadline: Deadline) -> tuple[str, ...]:
-    """Return the names of the jump hosts of a host, the nearest to us first.
+    """Return the names of a host's jump hosts, starting with the nearest to the controller.
 
-    Raises as `resolve` does. Call it only for a connected host: a circle of jump hosts would never
-    end.
+    Call this only for a connected host, because it does not detect ProxyJump loops. Raises the same
+    errors as `resolve`.
     """
     jump = resolve(host, options, deadline).jump
     return (*hops(jump.name, jump, deadline), jump.name) if jump else ()
 
 
 class _Reader(Record, frozen=True):
-    """Reads an answer of ssh."""
+    """Converts the output of ``ssh -G`` to `SshOptions`."""
 
     host: str
     options: SshOptions
     answer: Answer
 
     def one(self, keyword: str) -> str | None:
-        """Return the value of a keyword; None for one that is not set."""
+        """Return the value of a keyword, or None if it is not set."""
         value = self.answer.get(keyword, ("",))[0]
         return None if value.lower() in _NOT_GIVEN else value
 
     def read(self) -> SshOptions:
         given, question = self.options, self.options.question
-        assert question is not None  # noqa: S101 - callers have looked
+        assert question is not None  # noqa: S101 - checked by resolve
         identities = self._identities()
         known_hosts, trusted = self._known_hosts()
         timeout, alive = self.one("connecttimeout"), self.one("serveraliveinterval")
@@ -147,9 +147,9 @@ class _Reader(Record, frozen=True):
         return tuple(Path(one) for one in files if one.lower() != "none")
 
     def _known_hosts(self) -> tuple[Path | None, tuple[Path, ...]]:
-        """Return the file that is written, and those in which keys are looked up as well.
+        """Return the known_hosts file for new keys, and the additional read-only files.
 
-        By default, keys are remembered in the project, and ssh's files are only read.
+        By default new keys are recorded in the project's file, and OpenSSH's files are only read.
         """
         users = self.answer.get("userknownhostsfile", ("",))[0].split()
         usual = [f"{home()}/.ssh/known_hosts", f"{home()}/.ssh/known_hosts2"]
@@ -178,7 +178,7 @@ class _Reader(Record, frozen=True):
         )
 
     def _algorithms(self, keyword: str) -> tuple[str, ...]:
-        """Return algorithms without those of security keys, which paramiko cannot check."""
+        """Return an algorithm list without the sk-* algorithms, which paramiko cannot verify."""
         names = (self.one(keyword) or "").split(",")
         return tuple(one for one in names if one and not one.startswith("sk-"))
 
@@ -197,15 +197,15 @@ class _Reader(Record, frozen=True):
         return expand(value) if value else None
 
     def _jump(self, expand: Callable[[str], str]) -> SshOptions | None:
-        """Return the last jump host; it is reached through the ones before it, as with ssh.
+        """Return the options for the last jump host, which is reached through the earlier ones.
 
-        Options for the host itself do not apply to the jump host: ssh only passes on the name of
-        the configuration file.
+        As in ssh, the target's options do not apply to the jump host. Only the configuration file
+        is passed on.
         """
         value = self.one("proxyjump")
         if value is None:
             return None
-        assert self.options.question is not None  # noqa: S101 - callers have looked
+        assert self.options.question is not None  # noqa: S101 - checked by resolve
         *before, last = expand(value).split(",")
         user, address, port = destination(last, f"{self.host}: ProxyJump: ")
         arguments: list[str] = []
@@ -226,9 +226,9 @@ _DESTINATION = re.compile(
 
 
 def destination(text: str, setting: str) -> tuple[str | None, str, str | None]:
-    """Take ``user@host:port`` apart; an IPv6 address with a port stands in brackets.
+    """Split ``[user@]host[:port]`` into its parts. An IPv6 address is written in brackets.
 
-    Raises `UsageError` that begins with the ``setting`` the text is from.
+    Raises `UsageError` with ``setting`` as the prefix of its message.
     """
     found = _DESTINATION.fullmatch(text.strip())
     if found is None:
@@ -240,14 +240,14 @@ def destination(text: str, setting: str) -> tuple[str | None, str, str | None]:
 
 
 def _file(text: str) -> Path:
-    """Expand ``~`` as ssh does: the home of the password file, whatever $HOME says."""
+    """Expand ``~`` as ssh does, using the home directory from the passwd entry and not $HOME."""
     if text == "~" or text.startswith("~/"):
         return Path(home() + text[1:])
     return Path(text).expanduser()
 
 
 class _Tokens:
-    """The tokens of ssh_config(5)."""
+    """Expands the ``%`` tokens described in ssh_config(5)."""
 
     def __init__(self, host: str, original_name: str, options: SshOptions, jump: str) -> None:
         name = socket.gethostname()
@@ -268,7 +268,7 @@ class _Tokens:
         }
 
     def expand(self, text: str) -> str:
-        """Replace ``%h`` and its like, and ``${NAME}`` by the environment."""
+        """Expand tokens such as ``%h``, and environment variables written as ``${NAME}``."""
         return re.sub(r"%(.?)|\$\{(\w+)\}", self._one, text)
 
     def _one(self, found: re.Match[str]) -> str:
@@ -285,7 +285,7 @@ _ANYBODY = "raftfleet-any-host"
 _ORDINARY = re.compile(r"[A-Za-z0-9._:-]+(%[A-Za-z0-9._-]+)?")
 _LINE = re.compile(r"\s*([A-Za-z0-9]+)(?:\s*=\s*|\s+)(.*?)\s*")
 _TELLS_APART = {"match", "hostname", "proxyjump", "canonicalizehostname", "canonicaldomains"}
-_DEEPEST = 16  # as many files as OpenSSH reads inside each other
+_DEEPEST = 16  # OpenSSH's limit on nested Include directives
 
 _asking: dict[SshQuestion, threading.Lock] = {}
 _answers: dict[SshQuestion, Answer] = {}
@@ -294,22 +294,22 @@ _lock = threading.Lock()
 
 @functools.cache
 def home() -> str:
-    """Return the home that ssh takes: the password file's, whatever $HOME says."""
+    """Return the user's home directory from the passwd entry. Like ssh, ignore $HOME."""
     return pwd.getpwuid(os.getuid()).pw_dir
 
 
 def command(question: SshQuestion) -> list[str]:
-    """Return the command that asks a question."""
-    # ssh reads the files of user and machine only by default: -F replaces both.
+    """Return the ``ssh -G`` command line that prints a host's configuration."""
+    # -F replaces both the user's and the system-wide configuration file.
     config = [] if question.config is None else ["-F", question.config]
     return ["ssh", "-G", "-T", *config, *question.arguments, "--", question.host]
 
 
 def ask(host: str, question: SshQuestion, deadline: Deadline) -> Answer:
-    """Return ssh's answer, its keywords in small letters.
+    """Return a host's settings as printed by ``ssh -G``, keyed by lowercase keyword.
 
-    Raises `UsageError` when ssh is not there or does not understand its configuration, and
-    `UnreachableError` when it does not answer in time.
+    Raises `UsageError` if ssh is missing or rejects its configuration, and `UnreachableError` if it
+    times out.
     """
     if not _same_for_all(question):
         return _ask_once(host, question, deadline)
@@ -363,7 +363,7 @@ def _ask(host: str, question: SshQuestion, deadline: Deadline) -> Answer:
 
 
 def _same_for_all(question: SshQuestion) -> bool:
-    """Whether the answer is the same for every host; false when in doubt."""
+    """Return whether ``ssh -G`` is certain to print the same settings for every host."""
     arguments = " ".join(question.arguments).lower()
     if "%" in arguments or "-j" in arguments or any(one in arguments for one in _TELLS_APART):
         return False
@@ -372,7 +372,7 @@ def _same_for_all(question: SshQuestion) -> bool:
 
 @functools.cache
 def _tells_nobody_apart(config: str | None) -> bool:
-    """Whether a configuration has no settings for particular hosts."""
+    """Return whether the ssh configuration has no host-specific settings."""
     if config == "none":
         return True
     files = [Path(home(), ".ssh/config"), Path("/etc/ssh/ssh_config")]
@@ -385,7 +385,10 @@ def _tells_nobody_apart(config: str | None) -> bool:
 
 
 def _lines(file: Path, depth: int) -> Iterator[tuple[str, str]]:
-    """Yield keyword and value of every line; what cannot be followed counts as a Match."""
+    """Yield (keyword, value) for each line of an ssh_config file and its includes.
+
+    An include that cannot be followed is yielded as a Match line, so it counts as host-specific.
+    """
     try:
         text = file.read_text("utf-8", "replace")
     except FileNotFoundError:

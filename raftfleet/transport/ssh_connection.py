@@ -1,6 +1,6 @@
-"""One live SSH connection: Fabric's `Connection` on paramiko, made to keep deadlines.
+"""An open SSH connection, built on Fabric and paramiko, whose calls all respect deadlines.
 
-This module alone touches Fabric, which is not typed; nothing of it shows outside.
+Fabric has no type annotations, so it is used only in this module.
 """
 
 from __future__ import annotations
@@ -28,10 +28,10 @@ if TYPE_CHECKING:
 
 __all__ = ["GRACE", "SshConnection"]
 
-GRACE = 1.0  # seconds after a call's deadline until its connection is broken off
-SILENCE = 5.0  # seconds after which a peer that owes an answer is taken for dead
+GRACE = 1.0  # seconds after a call's deadline until its connection is aborted
+SILENCE = 5.0  # seconds without a reply after which the peer is considered dead
 SESSION_RETRY_SECONDS = 0.5  # seconds to retry when a host refuses the only session
-SESSIONS = 8  # of the 10 that sshd allows (MaxSessions); the rest is for ending commands
+SESSIONS = 8  # sshd allows 10 (MaxSessions); the other two are reserved for killing commands
 _PROHIBITED = 1  # RFC 4254, section 5.1
 
 # Without this handler every lost connection would print a traceback to the terminal.
@@ -39,7 +39,7 @@ logging.getLogger("paramiko").addHandler(logging.NullHandler())
 
 
 class SshConnection:
-    """An authenticated connection and what can be opened on it."""
+    """An authenticated SSH connection on which sessions and tunnels can be opened."""
 
     def __init__(self, connection: Any, wire: Wire, transport: FixedTransport) -> None:
         self._connection = connection
@@ -58,9 +58,8 @@ class SshConnection:
         keyring: Keyring,
         deadline: Deadline,
     ) -> SshConnection:
-        """Exchange keys and log in over a wire; what paramiko raises passes through."""
-        # The options say how a host is reached: no ~/.fabric.yaml, nor what paramiko would make
-        # of ~/.ssh/config.
+        """Perform the key exchange and log in over a socket. paramiko's exceptions propagate."""
+        # Only our options apply. Fabric must not read ~/.fabric.yaml or ~/.ssh/config.
         config = fabric.Config(lazy=True, ssh_config=paramiko.SSHConfig())
         seconds = max(deadline.left, 0.001)
         connection = fabric.Connection(
@@ -92,22 +91,23 @@ class SshConnection:
 
     @property
     def alive(self) -> bool:
-        """Whether the connection is up and the peer has not been silent for too long."""
+        """Whether the connection is up and no request has gone unanswered for too long."""
         up = self._transport.is_active() and self.wire.reason is None
         return up and self.wire.silence < SILENCE
 
     @property
     def reason(self) -> str:
-        """Why the connection is gone."""
+        """The reason why the connection was closed or lost."""
         if self.wire.reason:
             return self.wire.reason
         problem = self._transport.get_exception()
         return str(problem) if problem and str(problem) else "the host closed the connection"
 
     def session(self, deadline: Deadline, *, spare: bool = False) -> paramiko.Channel:
-        """Open a session; `TimeoutError` at the deadline, `Broken`, `Refused`.
+        """Open a session channel, which the caller must close with `release`.
 
-        ``spare`` takes one that is reserved for ending commands. Close the session with `release`.
+        ``spare`` uses one of the sessions that are reserved for killing commands. Raises
+        `TimeoutError` at the deadline, `Broken` or `Refused`.
         """
         if not spare and not self._sessions.acquire(timeout=deadline.left):
             raise TimeoutError(f"{SESSIONS} commands run on this connection already")
@@ -120,9 +120,9 @@ class SshConnection:
             raise
 
     def _session(self, deadline: Deadline) -> paramiko.Channel:
-        """Retry until there is one: sshd frees a session a little after it was closed.
+        """Open a session, retrying refusals because sshd frees closed sessions with a delay.
 
-        If the host refuses although no other session is open, retrying for long is useless.
+        If no other session is open, a refusal is probably permanent and is retried only briefly.
         """
         alone = Deadline.after(SESSION_RETRY_SECONDS, deadline.clock)
         pause = 0.005
@@ -139,7 +139,7 @@ class SshConnection:
                 pause = min(pause * 2, 0.2)
 
     def release(self, channel: paramiko.Channel, *, spare: bool = False) -> None:
-        """Close a session's channel and make room for another."""
+        """Close a session's channel and free its slot for another session."""
         try:
             self.shut(channel)
         finally:
@@ -153,11 +153,11 @@ class SshConnection:
             self._sessions.release()
 
     def tunnel(self, host: str, port: int, deadline: Deadline) -> paramiko.Channel:
-        """Open a TCP connection from the host; raises as `session` does."""
+        """Open a channel to a TCP address through the host. Raises the same errors as `session`."""
         return self._channel("direct-tcpip", (host, port), deadline)
 
     def shut(self, channel: paramiko.Channel) -> None:
-        """Close a channel, without blocking if the peer no longer reads."""
+        """Close a channel without blocking, even if the peer has stopped reading."""
         with (
             self.wire.limit(time.monotonic() + GRACE),
             contextlib.suppress(EOFError, OSError, paramiko.SSHException),
@@ -165,19 +165,19 @@ class SshConnection:
             close_channel(channel)
 
     def execute(self, channel: paramiko.Channel, line: bytes, deadline: Deadline) -> None:
-        """Run a line in a session; raises as `session` does."""
+        """Start a command line in a session. Raises the same errors as `session`."""
         with self._translated(deadline):
             channel.exec_command(line)
 
     def _channel(
         self, kind: str, target: tuple[str, int] | None, deadline: Deadline
     ) -> paramiko.Channel:
-        """Open a channel; a session is `Broken` early, when nothing is heard for `SILENCE` seconds.
+        """Open a channel. For a session, raise `Broken` after `SILENCE` seconds without traffic.
 
-        To open a session, a host only has to answer. If it is silent, the connection is lost: a
-        router may have dropped it while it was idle. A host that still sends anything is only slow,
-        and gets all the time until the deadline. So does a tunnel, because the host itself has to
-        connect for it.
+        Opening a session needs only a reply, so silence means that the connection is lost. For
+        example, a router may have dropped it while it was idle. A host that still sends data is
+        just slow and gets the full deadline. So does a tunnel, because the host must first connect
+        to the tunnel's target.
         """
         source = None if target is None else ("127.0.0.1", 0)
         soon = Deadline.after(SILENCE, deadline.clock)
@@ -189,7 +189,7 @@ class SshConnection:
                     seconds = max(until.left, 0.001)
                     return self._transport.open_channel(kind, target, source, timeout=seconds)
             except TimeoutError:
-                # A jump host that waits for the next host is not silent.
+                # A jump host that is waiting for the next host still replies to keepalives.
                 if target is None or not self.answers():
                     self.wire.misses(sent)
                 if until is deadline:
@@ -198,10 +198,10 @@ class SshConnection:
                     reason = f"nothing was heard for {SILENCE:g} s"
                     self.wire.abort(reason)
                     raise Broken(reason) from None
-        raise AssertionError  # pragma: no cover - the last turn returns or raises
+        raise AssertionError  # pragma: no cover - the last iteration returns or raises
 
     def answers(self) -> bool:
-        """Whether the host has sent something recently, or answers an empty request."""
+        """Return whether the host has sent data recently or replies to a keepalive."""
         sent = time.monotonic()
         if sent - self.wire.heard < GRACE:
             return True
@@ -228,7 +228,7 @@ class SshConnection:
             raise Broken(self.wire.reason or str(error) or self.reason) from error
 
     def close(self, reason: str = "the connection was closed") -> None:
-        """Close the connection; its thread has ended when this returns."""
+        """Close the connection and wait for paramiko's transport thread to exit."""
         self.wire.abort(reason)
         with contextlib.suppress(Exception):
             self._connection.close()

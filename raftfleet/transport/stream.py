@@ -17,13 +17,13 @@ if TYPE_CHECKING:
 __all__ = ["CommandStream"]
 
 _CLOCK = SystemClock()
-_OUTCOME_TIMEOUT = 0.5  # seconds for the outcome of a command that was just ended
+_OUTCOME_TIMEOUT = 0.5  # seconds to wait for the outcome of a command that was just killed
 
 
 class CommandStream:
-    """Lines of one running command; leaving the ``with`` block ends it on the host.
+    """The output lines of a running command. Leaving the ``with`` block kills the command.
 
-    One thread reads; others may `send`, and `close`, which makes the reader's iterator stop.
+    One thread reads. Other threads can call `send`, or call `close` to stop the reader's iterator.
     """
 
     def __init__(
@@ -38,9 +38,10 @@ class CommandStream:
         self._outcome: Outcome | None = None
 
     def lines(self, *, timeout: float) -> Iterator[bytes]:
-        """Yield lines without their newline; stop when the command ends or none comes in time.
+        """Yield output lines without newlines until the command ends or a line times out.
 
-        ``timeout`` (seconds) is for each line. Iterating again goes on where this stopped.
+        ``timeout`` is in seconds and applies to each line. A later call continues with the next
+        line.
         """
         while (line := self._next(timeout)) is not None:
             yield line
@@ -57,14 +58,14 @@ class CommandStream:
             return line if line is not None else self._lines.take_rest()
 
     def send(self, data: bytes, *, timeout: float) -> None:
-        """Send input to a command that keeps it open; raises `OSError` when not all was sent."""
-        with self._sending:  # one after the other, so that lines stay whole
+        """Write to the command's stdin. Raise `OSError` if not all data was sent."""
+        with self._sending:  # keeps lines from different threads from interleaving
             self._running.send(data, Deadline.after(timeout, _CLOCK))
 
     def outcome(self, *, timeout: float) -> Outcome:
-        """Wait for the command's end; unread output is in ``stdout``.
+        """Wait for the command to finish and return its outcome, with unread output in ``stdout``.
 
-        A command still running at the deadline goes on and is reported as `TimedOut`.
+        A command that is still running at the timeout is reported as `TimedOut` but is not killed.
         """
         with self._reading:
             if self._outcome is None:
@@ -79,7 +80,7 @@ class CommandStream:
         return self._running.outcome(self._lines.unread(), truncated=self._lines.truncated)
 
     def close(self) -> None:
-        """End the remote process group and free the session; harmless when repeated."""
+        """Kill the command's process group and release its session. Safe to call more than once."""
         with self._closing:
             if self._outcome is None:
                 self._stop()
@@ -87,8 +88,8 @@ class CommandStream:
             self._forget(self)
 
     def _stop(self) -> None:
-        # Do not signal a command that has ended by itself: another group may have its number by
-        # now.
+        # Do not signal a command that has already exited, because its process group ID may have
+        # been reused.
         if not self._reading.acquire(blocking=False):
             self._running.end()
             # The reader returns when the output ends, or else when the command is closed.

@@ -1,4 +1,4 @@
-"""Text files of ssh as people save them: with a byte order mark, Windows line ends, umlauts."""
+"""Decode OpenSSH text files, tolerating a BOM, Windows line endings and non-ASCII comments."""
 
 from __future__ import annotations
 
@@ -15,10 +15,9 @@ __all__ = ["decode", "lines_of"]
 
 
 def decode(path: Path, data: bytes) -> str:
-    """Return the text of a file; `UsageError` for UTF-16, which ssh does not read either.
+    """Decode a file's contents. Raise `UsageError` for UTF-16, which ssh cannot read either.
 
-    Only comments may hold letters that are not ASCII, so it does not matter which 8-bit code page
-    they are in.
+    Non-ASCII characters can occur only in comments, so their 8-bit encoding does not matter.
     """
     if marked_encoding(data) not in {None, "utf-8-sig"} or b"\0" in data[:200]:
         raise UsageError(
@@ -29,5 +28,5 @@ def decode(path: Path, data: bytes) -> str:
 
 
 def lines_of(path: Path, data: bytes) -> list[str]:
-    """Return the lines of a file, without their ends and the spaces around them."""
+    """Return the lines of a file without line endings or surrounding whitespace."""
     return [line.strip(" \t") for line in re.split(r"\r\n|\r|\n", decode(path, data))]

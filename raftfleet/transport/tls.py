@@ -28,10 +28,10 @@ _OURS_REFUSED = re.compile("ALERT_.*CERTIFICATE|ALERT_UNKNOWN_CA")
 
 
 class TlsTunnel:
-    """A `Tunnel` under TLS; the handshake is done when it has been made.
+    """A TLS connection on top of a `Tunnel`. The constructor performs the handshake.
 
-    ``name`` must be in the certificate, and ``what`` describes the connection in errors. Raises
-    `CertificateError` for a certificate that is not trusted, `OSError` for all other errors.
+    ``name`` must match the server's certificate, and ``what`` identifies the connection in errors.
+    Raises `CertificateError` for an untrusted certificate and `OSError` for other failures.
     """
 
     def __init__(
@@ -58,7 +58,7 @@ class TlsTunnel:
             raise
 
     def _complete(self, step: Callable[[], T], timeout: float) -> T:
-        """Do a step of TLS, sending and receiving what it needs."""
+        """Repeat a TLS operation until it completes, moving data to and from the tunnel."""
         until = time.monotonic() + timeout
         while True:
             try:
@@ -67,7 +67,7 @@ class TlsTunnel:
                 self._flush(until)
                 self._incoming_from(self._inner.recv(_BLOCK, timeout=left(until)))
             except ssl.SSLError as error:
-                # Send the TLS alert, if there is one, so that the peer knows the reason.
+                # Send any pending TLS alert, so that the peer can log the reason.
                 with contextlib.suppress(OSError):
                     self._flush(until)
                 if _OURS_REFUSED.search(error.reason or ""):
@@ -78,7 +78,7 @@ class TlsTunnel:
                 return done
 
     def _refused(self, error: ssl.SSLError) -> CertificateError:
-        """Return the error for a node that wants another certificate than ours, or any."""
+        """Return the error for a server that rejected our client certificate or requires one."""
         alert = error.reason.partition("ALERT_")[2].replace("_", " ").lower()
         return CertificateError(
             f"{self._what}: the node does not accept us: {alert}",
@@ -96,17 +96,17 @@ class TlsTunnel:
             self._incoming.write_eof()
 
     def sendall(self, data: bytes, *, timeout: float) -> None:
-        """Send everything."""
+        """Send all of ``data`` within ``timeout`` seconds."""
         try:
             self._complete(lambda: self._tls.write(data), timeout)
         except ConnectionError:
-            # Why the node closed the connection may have arrived before.
+            # A TLS alert that explains why the server closed the connection may be waiting.
             with contextlib.suppress(OSError):
                 self.recv(1, timeout=_MOMENT)
             raise
 
     def recv(self, size: int, *, timeout: float) -> bytes:
-        """Return what has arrived, nothing at the end that the peer announced."""
+        """Return up to ``size`` decrypted bytes, or empty bytes after the peer's close_notify."""
         try:
             return self._complete(lambda: self._tls.read(size), timeout)
         except ssl.SSLZeroReturnError:
@@ -114,7 +114,7 @@ class TlsTunnel:
 
     @property
     def pending(self) -> bool:
-        """Whether data can be received; messages of the TLS protocol itself do not count."""
+        """Whether application data or EOF has arrived. TLS control messages do not count."""
         while True:
             try:
                 self._tls.read(1)
@@ -128,5 +128,5 @@ class TlsTunnel:
                 return True
 
     def close(self) -> None:
-        """Close, and wake a thread that waits for data."""
+        """Close the connection and wake any thread that is blocked in `recv`."""
         self._inner.close()

@@ -1,4 +1,4 @@
-"""What every transport needs to move files: sources with a digest, complete targets."""
+"""The controller's side of file transfers: upload sources and atomically written downloads."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ __all__ = ["FileFeed", "IncomingFile", "Source", "receive_file"]
 
 
 class Source(Record, frozen=True):
-    """Something to send: its size in bytes, its SHA-256 and how to read it."""
+    """A file or byte string to upload, with its size and SHA-256 digest."""
 
     size: int
     digest: str
@@ -32,7 +32,7 @@ class Source(Record, frozen=True):
 
     @classmethod
     def of(cls, source: Path | bytes) -> Source:
-        """Return size and digest of a file or of bytes; TaskError if the file cannot be read."""
+        """Create an upload source from a path or bytes. Raise TaskError if it is unreadable."""
         if isinstance(source, bytes):
             return cls(len(source), hashlib.sha256(source).hexdigest(), None, source)
         try:
@@ -44,7 +44,7 @@ class Source(Record, frozen=True):
 
     @contextlib.contextmanager
     def reading(self, progress: Progress | None, offset: int = 0) -> Iterator[FileFeed]:
-        """Yield a feed of the bytes from ``offset`` on that reports how far it has been read."""
+        """Open the source at byte ``offset`` as a feed that reports upload progress."""
         with io.BytesIO(self.data) if self.path is None else self.path.open("rb") as file:
             file.seek(offset)
             yield FileFeed(file, self.size, progress, offset)
@@ -52,7 +52,7 @@ class Source(Record, frozen=True):
 
 @functools.lru_cache(maxsize=64)
 def _digest(path: Path, _size: int, _changed_ns: int, _inode: int) -> str:
-    """Hash a file once for all hosts it goes to."""
+    """Return a file's SHA-256, cached so that an upload to many hosts computes it once."""
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()
 
@@ -67,7 +67,7 @@ class FileFeed:
         self.done = done
 
     def read(self, size: int) -> bytes:
-        """Return the next bytes; none at the end."""
+        """Return up to ``size`` bytes, or empty bytes at EOF."""
         piece = self._file.read(size)
         self.done += len(piece)
         if self._progress is not None and piece:
@@ -76,7 +76,7 @@ class FileFeed:
 
 
 class IncomingFile:
-    """Takes a fetched file; a sink."""
+    """An output sink that writes a download to a file and computes its size and digest."""
 
     def __init__(self, file: BinaryIO) -> None:
         self._file = file
@@ -84,20 +84,20 @@ class IncomingFile:
         self.size = 0
 
     def feed(self, data: bytes) -> None:
-        """Write these bytes."""
+        """Append a chunk to the file."""
         self._file.write(data)
         self._hash.update(data)
         self.size += len(data)
 
     @property
     def digest(self) -> str:
-        """The SHA-256 of what has arrived."""
+        """The SHA-256 of the bytes received so far."""
         return self._hash.hexdigest()
 
 
 @contextlib.contextmanager
 def receive_file(target: Path) -> Iterator[IncomingFile]:
-    """Yield where to write a file that appears under its name only when all went well."""
+    """Yield a sink for a temporary file, which is renamed to ``target`` only on success."""
     try:
         handle, part = tempfile.mkstemp(dir=target.parent, prefix=f"{target.name}.", suffix=".part")
     except OSError as error:

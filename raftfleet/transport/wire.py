@@ -1,10 +1,12 @@
-"""The socket under one SSH connection, which is closed when a call on it misses its deadline.
+"""The socket underneath an SSH connection, which is aborted when a call misses its deadline.
 
-Some calls of paramiko wait without a limit, and a write to a peer that stopped reading blocks while
-it holds the lock all others need. During every such call some thread is inside this socket's
-``send`` or ``recv``, which return every 0.1 s (paramiko's own poll). So the deadlines are checked
-there: this needs no thread, and nothing can block it. Where no call waits, ``recv`` returns every
-second, or a thousand idle connections would keep a processor busy.
+Some paramiko calls have no timeout. A write to a peer that has stopped reading also blocks while it
+holds a lock that all other calls need. During such a call, some thread is always inside this
+socket's ``send`` or ``recv``, which return every 0.1 s (paramiko's poll interval). Deadlines are
+checked there, so no watchdog thread is needed.
+
+While no call is waiting, ``recv`` returns only once per second. Otherwise a thousand idle
+connections would saturate a CPU.
 """
 
 from __future__ import annotations
@@ -26,15 +28,16 @@ if TYPE_CHECKING:
 
 __all__ = ["IDLE", "Wire", "dial"]
 
-# A dead peer acknowledges nothing; after this time the kernel ends the connection.
+# TCP_USER_TIMEOUT: the kernel closes the connection if sent data stays unacknowledged this long.
 UNACKNOWLEDGED_MS = 30_000
-# Seconds to wait for data that no call waits for. Limits are further away than this when they are set.
+# The poll interval in seconds while no call is waiting. A new deadline is always at least this far
+# away, so it is not missed.
 IDLE = 1.0
-_READ = 65536  # bytes; the longest packet is 32 KiB and its head
+_READ = 65536  # bytes; the largest SSH packet is 32 KiB plus its header
 
 
 class Wire:
-    """What paramiko takes for its socket."""
+    """A socket wrapper for paramiko that enforces deadlines and records why it was closed."""
 
     def __init__(self, sock: socket.socket) -> None:
         self._socket = sock
@@ -54,7 +57,7 @@ class Wire:
 
     @contextlib.contextmanager
     def limit(self, at: float) -> Iterator[None]:
-        """Break the connection if the calls inside still run at this time (monotonic seconds)."""
+        """Abort the connection if the ``with`` block is still running at monotonic time ``at``."""
         key = object()
         with self._lock:
             self._limits[key] = at
@@ -67,17 +70,17 @@ class Wire:
                 self._earliest = min(self._limits.values(), default=math.inf)
 
     def misses(self, sent: float) -> None:
-        """Note that a request sent at this time got no answer; a living peer answers at once."""
+        """Record that the request sent at monotonic time ``sent`` received no reply."""
         self._silent_since = max(sent, self.heard)
 
     @property
     def silence(self) -> float:
-        """Seconds since a peer that owes an answer has sent anything."""
+        """Seconds since the peer last sent data after an unanswered request, otherwise 0."""
         since = self._silent_since
         return 0.0 if since is None else time.monotonic() - since
 
     def send(self, data: bytes) -> int:
-        """Send some of these bytes; TimeoutError after 0.1 s without any room."""
+        """Send part of ``data``. Raise TimeoutError if the send buffer stays full for 0.1 s."""
         try:
             return self._socket.send(data)
         except TimeoutError:
@@ -85,9 +88,10 @@ class Wire:
             raise
 
     def recv(self, size: int) -> bytes:
-        """Return at most ``size`` bytes of what has arrived; TimeoutError after 0.1 s without any.
+        """Return up to ``size`` bytes. Raise TimeoutError if nothing arrives for 0.1 s.
 
-        paramiko asks twice for each packet, and several of them arrive at once when a command ends.
+        Reads are buffered, because paramiko reads twice per packet and several packets arrive
+        together when a command ends.
         """
         data = self._unread or self._receive()
         self._unread = data[size:]
@@ -104,8 +108,9 @@ class Wire:
             raise
         self._quiet = False
         if self._over_tcp:
-            # sshd sends with Nagle on: of two packets in a row, as a bastion carries them, the
-            # second waits 40 ms unless we acknowledge the first at once. The kernel forgets this.
+            # sshd uses Nagle's algorithm, so the second of two packets relayed by a jump host waits
+            # 40 ms unless we acknowledge the first immediately. The kernel resets TCP_QUICKACK, so
+            # set it after every read.
             self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
         self.heard = time.monotonic()
         self._silent_since = None
@@ -117,11 +122,11 @@ class Wire:
         if time.monotonic() > self._earliest:
             self.abort("it did not answer in time")
         if self.reason is not None:
-            # With a number, as paramiko expects of every error of a socket.
+            # paramiko expects every socket error to have an errno.
             raise ConnectionAbortedError(errno.ECONNABORTED, self.reason)
 
     def abort(self, reason: str) -> None:
-        """Break the connection at once: every call that waits on it returns."""
+        """Shut the connection down immediately, which unblocks every call that waits on it."""
         with self._lock:
             self.reason = self.reason or reason
         with contextlib.suppress(OSError):
@@ -134,15 +139,15 @@ class Wire:
 
     @property
     def _closed(self) -> bool:
-        # paramiko asks the socket under this name while it stops its thread.
+        # paramiko reads this private socket attribute when it stops its thread.
         return self._socket.fileno() < 0
 
     def settimeout(self, seconds: float | None) -> None:
-        """Set how long `send` and `recv` wait."""
+        """Set the timeout of `send` and `recv`."""
         self._socket.settimeout(seconds)
 
     def getpeername(self) -> Any:
-        """Return the address at the other end."""
+        """Return the peer's address."""
         return self._socket.getpeername()
 
 
@@ -156,9 +161,9 @@ def dial(
     family: str = "any",
     bind_address: str | None = None,
 ) -> Wire:
-    """Connect to the first of an address's endpoints that accepts; raises OSError.
+    """Open a TCP connection, trying each resolved address in turn. Raise OSError on failure.
 
-    ``family`` is ``any``, ``inet`` or ``inet6``; ``bind_address`` is ours to connect from.
+    ``family`` is ``any``, ``inet`` or ``inet6``. ``bind_address`` is the local source address.
     """
     problem: OSError = TimeoutError("no connection in time")
     for found, kind, protocol, _, endpoint in _resolve(address, port, deadline, _FAMILIES[family]):
@@ -174,7 +179,7 @@ def dial(
             sock.close()
             problem = error
             continue
-        # Without this each command waits 40 ms for a delayed acknowledgement (Nagle).
+        # Without this, each command waits 40 ms for a delayed ACK (Nagle's algorithm).
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, UNACKNOWLEDGED_MS)
         return Wire(sock)
@@ -184,9 +189,9 @@ def dial(
 def _resolve(
     address: str, port: int, deadline: Deadline, family: int
 ) -> list[tuple[Any, Any, int, str, Any]]:
-    """Look a name up within the deadline; the resolver itself has none."""
+    """Resolve a host name within the deadline. getaddrinfo has no timeout of its own."""
     stream = socket.SOCK_STREAM
-    # Python imports tables for international names before it encodes any text.
+    # Passing bytes avoids the slow import of Python's IDNA codec.
     name = address.encode() if address.isascii() else address
     with contextlib.suppress(socket.gaierror):
         numeric = socket.AI_NUMERICHOST

@@ -1,4 +1,4 @@
-"""A transport that wraps another one, to add something to every call."""
+"""A base class for transports that wrap another transport and intercept its calls."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ __all__ = ["TransportCall", "WrappedTransport"]
 
 
 class TransportCall(Record, frozen=True):
-    """A call about to be made: its name, its subject and its user; ``timeout`` in seconds."""
+    """A description of a transport call: method name, subject, timeout in seconds and user."""
 
     what: str
     about: str
@@ -34,13 +34,13 @@ class TransportCall(Record, frozen=True):
 
 
 class WrappedTransport:
-    """Passes every call on to another transport; override `_using` to add to all but `close`."""
+    """A transport that delegates to another. Override `_using` to intercept all calls but `close`."""
 
     def __init__(self, within: Transport) -> None:
         self._within = within
 
     def _using(self, use: TransportCall) -> AbstractContextManager[None]:
-        """Return a context in which the call is made; an exception there prevents the call."""
+        """Return a context manager that surrounds one call. Raising in it prevents the call."""
         del use
         return nullcontext()
 
@@ -55,12 +55,12 @@ class WrappedTransport:
             self._within.connect(timeout=timeout)
 
     def run(self, command: Command, *, timeout: float, stdin: bytes = b"") -> Outcome:
-        """Run a command to its end."""
+        """Run a command and wait for it to finish."""
         with self._using(TransportCall("run", command.line, timeout, command.become)):
             return self._within.run(command, timeout=timeout, stdin=stdin)
 
     def open(self, command: Command, *, timeout: float) -> Stream:
-        """Start a command and read its output as it comes."""
+        """Start a command and return a stream of its output."""
         with self._using(TransportCall("open", command.line, timeout, command.become)):
             return self._within.open(command, timeout=timeout)
 
@@ -74,7 +74,7 @@ class WrappedTransport:
         become: str | None = None,
         progress: Progress | None = None,
     ) -> Transfer:
-        """Bring a file to the host."""
+        """Upload a file to the host."""
         with self._using(TransportCall("put", str(target), timeout, become)):
             return self._within.put(
                 source, target, mode=mode, timeout=timeout, become=become, progress=progress
@@ -89,17 +89,17 @@ class WrappedTransport:
         timeout: float,
         become: str | None = None,
     ) -> Transfer:
-        """Fetch a file."""
+        """Download a file from the host."""
         with self._using(TransportCall("get", str(source), timeout, become)):
             return self._within.get(source, target, offset=offset, timeout=timeout, become=become)
 
     def forward(self, host: str, port: int, *, timeout: float) -> Endpoint:
-        """Reach a TCP port as the host sees it."""
+        """Forward a local TCP port to an address that is reachable from the host."""
         with self._using(TransportCall("forward", f"{host}:{port}", timeout)):
             return self._within.forward(host, port, timeout=timeout)
 
     def tunnel(self, host: str, port: int, *, timeout: float) -> Tunnel:
-        """Connect to a TCP port as the host sees it."""
+        """Open a TCP connection from the host to an address."""
         with self._using(TransportCall("tunnel", f"{host}:{port}", timeout)):
             return self._within.tunnel(host, port, timeout=timeout)
 
