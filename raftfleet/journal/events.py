@@ -849,6 +849,9 @@ class StoreRead(Event, frozen=True, kw_only=True, tag="read.store"):
     the store holds, ``digest`` a hash over them and their values in order: either may be unknown.
     Of ``asked`` acknowledged keys the reader looked for itself it missed those in ``lacks``.
     ``without_quorum``: too few voters ran, so what the node holds may be outdated.
+
+    ``unread`` is the number of keys that could not be read. If it is not 0, ``values`` holds every key
+    that was read, and a `ReadMissed` event gives the reason.
     """
 
     node: str
@@ -860,6 +863,7 @@ class StoreRead(Event, frozen=True, kw_only=True, tag="read.store"):
     asked: int = 0
     lacks: MissingKeys = MissingKeys()
     without_quorum: bool = False
+    unread: int = 0
 
 
 class StoreDigested(Event, frozen=True, kw_only=True, tag="read.digest"):
@@ -904,6 +908,7 @@ class PeersRead(Event, frozen=True, kw_only=True, tag="read.peers"):
 class ReadMissed(Event, frozen=True, kw_only=True, tag="read.missed"):
     """A node did not answer a read; ``what`` is ``store``, ``digest``, ``listing`` or ``peers``.
 
+    It is also written for a ``digest`` that was skipped on purpose.
     Of ``peers`` only the first miss of a row is written; ``round`` is 0 there.
     """
 
