@@ -15,6 +15,8 @@ variables:
   patroni_retry_timeout: 10
   # asynchronous; synchronous (synchronous_mode: true); strict (synchronous_mode_strict: true as well).
   patroni_mode: asynchronous
+  # With failsafe_mode, the primary stays writable during a DCS outage as long as it reaches all other members.
+  patroni_failsafe_mode: false
   patroni_data_dir: ""             # what PostgreSQL itself says
   patroni_postgresql_logs: output    # or PostgreSQL's own files, with logging_collector: on
   # In bytes: a replica that is further behind does not take over.
@@ -65,6 +67,7 @@ settings:
   patroni_loop_wait: json.loop_wait
   patroni_retry_timeout: json.retry_timeout
   patroni_maximum_lag_on_failover: json.maximum_lag_on_failover
+  patroni_failsafe_mode: json.failsafe_mode | default(false) | bool
   patroni_postgresql_logs: logs.answer
   patroni_mode: >-
     'asynchronous' if not json.synchronous_mode | default(false)
@@ -104,6 +107,7 @@ votes:
   chosen_by: store
   replicas: 1 if patroni_mode == 'strict' else 0
   max_lag: patroni_maximum_lag_on_failover
+  failsafe: patroni_failsafe_mode | bool
   # `raftfleet init` reads which store that is from Patroni's configuration file and environment: SYSTEM ADDRESS:PORT lines.
   store:
     ask:

@@ -121,6 +121,9 @@ class Votes(msgspec.Struct, frozen=True, omit_defaults=True):
     max_lag: int | None = None
     hosts: tuple[str, ...] = ()
     stopped_leave: bool = False
+    failsafe: bool | None = None
+    """Whether the leader keeps accepting writes without the DCS while it reaches all other nodes.
+    None if the setting was not read."""
 
     @property
     def elsewhere(self) -> bool:

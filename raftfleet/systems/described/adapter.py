@@ -137,6 +137,7 @@ class Described(System):
             self._number(node, "votes.max_lag", part.max_lag),
             hosts_in(part.hosts, settings_of(self.description, node)),
             part.stopped_leave,
+            self._flag(node, "votes.failsafe", part.failsafe),
         )
 
     def data_folder(self, node: Node) -> str:
@@ -155,6 +156,16 @@ class Described(System):
         value = Scope((settings_of(self.description, node),)).evaluate(expression, of_file=True)
         if isinstance(value, bool) or not isinstance(value, int) or value < 0:
             text = f"{node.name}: {key} wants a number, not {value!r}"
+            raise setting_error(text, mark_of(expression))
+        return value
+
+    def _flag(self, node: Node, key: str, expression: str) -> bool | None:
+        """Evaluate a boolean expression with a node's settings; None if the expression is empty."""
+        if not expression:
+            return None
+        value = Scope((settings_of(self.description, node),)).evaluate(expression, of_file=True)
+        if not isinstance(value, bool):
+            text = f"{node.name}: {key} must be true or false, not {value!r}"
             raise setting_error(text, mark_of(expression))
         return value
 

@@ -251,6 +251,7 @@ class VotesPart(Record, frozen=True):
     hosts: str = ""
     store: StorePart | None = None
     stopped_leave: bool = False
+    failsafe: str = ""
 
 
 class FirstStartPart(Record, frozen=True):

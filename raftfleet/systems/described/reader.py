@@ -277,7 +277,7 @@ class _Reader:
         return StatusPart(self._ask(one), also, values=values, **expressions)
 
     def _votes(self) -> VotesPart:
-        known = ("chosen_by", "replicas", "max_lag", "hosts", "store", "stopped_leave")
+        known = ("chosen_by", "replicas", "max_lag", "hosts", "store", "stopped_leave", "failsafe")
         one = self._top.section("votes", known)
         return VotesPart(
             Chooser(one.word("chosen_by", tuple(Chooser), Chooser.NODES)),
@@ -286,6 +286,7 @@ class _Reader:
             one.word("hosts", self._variables),
             self._store(one) if "store" in one else None,
             one.switch("stopped_leave"),
+            one.expression("failsafe", self._known),
         )
 
     def _store(self, votes: Section) -> StorePart:

@@ -249,6 +249,8 @@ def test_the_settings_say_what_may_be_lost(said: str, found: MayLose | None) -> 
         ("{chosen_by: store}", Votes(Chooser.STORE)),
         ("{chosen_by: watchers, replicas: store_timeout - 2}", Votes(Chooser.WATCHERS, 0)),
         ("{replicas: 3}", Votes(Chooser.NODES, 3)),
+        ("{failsafe: store_timeout > 1}", Votes(failsafe=True)),
+        ("{failsafe: store_timeout > 9}", Votes(failsafe=False)),
     ],
 )
 def test_the_settings_say_who_votes(said: str, found: Votes) -> None:
