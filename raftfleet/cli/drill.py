@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from raftfleet.errors import ExitCode, TaskError, UsageError, worst
+from raftfleet.errors import ExitCode, JournalError, TaskError, UsageError, worst
 
 from .completion import drill_names
 from .options import export_options, limit_options, shared_options
@@ -98,6 +98,7 @@ def command(
     A B D E C F. When a run is killed, hosts start what it had stopped 15 s later; `raftfleet heal`
     does so at once.
     """
+    from raftfleet.session.disk_space import check_free_space
     from raftfleet.session.shipped_drills import steps_of
 
     from .run_and_show import run_and_show
@@ -119,6 +120,7 @@ def command(
     steps = steps_of(names, rounds, clean=clean, given=options.extra_vars)
     if plan or rehearse:
         return _show_plan(options, steps, rehearse=rehearse)
+    check_free_space(options.runs)  # a full disk has no room even for the run directory
     if repeat or go_on:
         from raftfleet.session.series import Request
 
@@ -183,8 +185,9 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
             say(f"in the way: {refusal}")
             codes.append(refusal.exit_code)
         lacks = session.faults_lacking(playbooks)
-        for why in by_reason(lacks):
+        for why in [*by_reason(lacks), *session.check_watchdogs(playbooks)]:
             say(f"warning: {why}")
+        codes += _disk_full(options.runs, say)
         plans = list(dry_run(session, steps, view, lacks, seen))
         nodes = len(session.fleet.nodes)
         for line in every_step(plans, nodes) if options.verbose else in_short(plans, said):
@@ -203,6 +206,17 @@ def _not_allowed(
         yield ExitCode.PASSED if reading else ExitCode.TASK_FAILED
     for hint in dict.fromkeys(one.hint for one in missing):
         say(f"hint: {hint}")
+
+
+def _disk_full(runs: Path, say: Callable[[str], None]) -> Iterator[ExitCode]:
+    """Report a lack of space for run directories, and yield its exit code."""
+    from raftfleet.session.disk_space import check_free_space
+
+    try:
+        check_free_space(runs)
+    except JournalError as error:
+        say(f"in the way: {error}")
+        yield error.exit_code
 
 
 def _begins_with(session: Session, view: RaftView | None) -> str:

@@ -13,7 +13,7 @@ import click
 from msgspec.structs import replace
 
 from raftfleet.clock import SystemClock
-from raftfleet.errors import ExitCode, TaskError, UsageError, nearest
+from raftfleet.errors import ExitCode, JournalError, TaskError, UsageError, nearest
 
 from .options import shared_options
 from .output import output_options
@@ -147,10 +147,12 @@ def _begin(options: RunOptions, request: Request, seed: int | None) -> Path:
     from raftfleet.explore.applicability import possible, settings_in_words
     from raftfleet.explore.trials import Plan, begin_exploration
     from raftfleet.session import Session
+    from raftfleet.session.disk_space import check_free_space
     from raftfleet.session.messages import warn
     from raftfleet.session.series import begin_series
     from raftfleet.session.session import without_secrets
 
+    check_free_space(options.runs)
     beyond_quorum = bool(request.words["--allow-quorum-loss"])
     kinds = request.words["--kinds"].split(",")
     with Session(dataclasses.replace(options, keep=False)) as session:
@@ -206,7 +208,7 @@ def _explore(
         pass
     except KeyboardInterrupt:
         code = ExitCode.INTERRUPTED
-    except TaskError as error:
+    except (TaskError, JournalError) as error:
         if not exploration.found:
             raise
         warn(f"{error.message}\nhint: {error.hint}")  # what was found remains the result

@@ -21,6 +21,7 @@ from raftfleet.record import Record
 
 from .host_resets import await_boots
 from .privileges import missing_privileges
+from .watchdogs import Watchdogs, refuse_host_reset
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
     from .cluster import Cluster
     from .host_shell import Reply
     from .privileges import MissingPrivilege
+    from .watchdogs import Watchdog
 
 __all__ = ["FaultPlan", "HostFaults"]
 
@@ -82,6 +84,15 @@ class HostFaults:
         self._recorder = cluster.recorder
         self._rights: dict[str, tuple[MissingPrivilege, ...]] = {}
         self._forgetting: set[str] = set()
+        self._watchdogs = Watchdogs()
+
+    def watchdog(self, node: str) -> Watchdog | None:
+        """Return the watchdog device that a node holds or would open as leader."""
+        return self._watchdogs.of(self._cluster.system, self._cluster.process(node).shell)
+
+    def check_watchdogs(self, fault: str, nodes: Sequence[str]) -> None:
+        """Raise `TaskError` if a watchdog would reset the host of one of these killed or stalled nodes."""
+        refuse_host_reset(fault, map(self.watchdog, nodes))
 
     def lacking(self, plan: FaultPlan) -> str:
         """Return what the hosts lack for a fault, with our rights there, or why it would not be seen."""

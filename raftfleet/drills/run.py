@@ -42,11 +42,15 @@ def run_drill(
     control.cluster.describe()
     undo_first(control)
     with control.cluster.observing():
+        control.given_up = ""
         unsteady = control.await_steady(foresee)
         control.cluster.sample()  # the coverage of the drill begins here
         control.recorder.record(_started(declaration, control))
         if unsteady:
             _end(control, declaration, f"no steady state to begin with: {unsteady}")
+            return
+        if control.given_up:
+            _end(control, declaration, control.given_up)
             return
         try:
             with control.cluster.sampling(), control.watch_store(), using_api_servers(control):
@@ -89,7 +93,6 @@ def _write_and_run(
 
     A task may give up the drill when what it needs cannot be had.
     """
-    control.given_up = ""
     if declaration.writes and control.system.writes:
         error = control.writes.begin(declaration.rates)
         if error:

@@ -6,9 +6,9 @@ import math
 from typing import TYPE_CHECKING
 
 from raftfleet.clock import boot_id
-from raftfleet.errors import UsageError
+from raftfleet.errors import TaskError, UsageError
 from raftfleet.explore.sequences import KINDS, MOST_NODES, Limits
-from raftfleet.faults import FillDisk, RemoveMember, injected_by
+from raftfleet.faults import FillDisk, RemoveMember, injected_by, stalls_nodes
 from raftfleet.playbook.engine.secrets import is_secret_name
 from raftfleet.session.session import without_secrets
 from raftfleet.transport import Command
@@ -63,6 +63,11 @@ def _lacking(control: Control, kind: str) -> str:
 
 
 def _node_lacks(control: Control, kind: str, node: str) -> str:
+    if stalls_nodes([KINDS[kind][0]]):
+        try:
+            control.host_faults.check_watchdogs(kind, [node])
+        except TaskError as error:
+            return f"{error.message}; {error.hint}"
     if kind == "replace":
         if control.system.membership is None:
             return f"the members of {control.system.name} cannot be changed"

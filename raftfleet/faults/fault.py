@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import Control
 
-__all__ = ["Fault", "inject", "injected", "injected_by", "strikes", "undo"]
+__all__ = ["Fault", "inject", "injected", "injected_by", "stalls_nodes", "strikes", "undo"]
 
 
 class Fault(Protocol):
@@ -68,17 +68,24 @@ _KINDS: tuple[type[Fault], ...] = (
 )
 """The kinds of faults, in the order in which they are undone."""
 
+_STALLING: tuple[type[HostFault], ...] = (Pause, Disk, CpuLoad, ClockJump, PowerOff)
+"""The faults, besides a kill, that can keep a node from feeding or closing its watchdog device."""
+
 
 def inject(control: Control, fault: Fault) -> bool:
     """Check quorum and lock, then inject a fault; return whether its effect was confirmed.
 
-    Changes nothing and raises `TaskError` when a guarded drill would lose its quorum, `LackingError`
-    when something is missing to inject or undo the fault.
+    Changes nothing and raises `TaskError` when a guarded drill would lose its quorum or a watchdog
+    would reset a host, and `LackingError` when something is missing to inject or undo the fault.
     """
     control.check_quorum(fault.targets)
     if missing := fault.missing(control):
         ours = "say leaves: down in drill: if nothing is to be undone"
         raise LackingError(missing, hint=None if isinstance(fault, HostFault) else ours)
+    if isinstance(fault, _STALLING):
+        control.host_faults.check_watchdogs(fault.kind, fault.targets)
+    elif isinstance(fault, Stop) and fault.signal == "KILL":
+        control.host_faults.check_watchdogs("kill", fault.targets)
     control.acquire_lock()
     return fault.inject(control)
 
@@ -95,6 +102,11 @@ def injected_by(modules: Collection[str]) -> list[type[HostFault]]:
 def strikes(modules: Collection[str]) -> bool:
     """Whether tasks with these modules take nodes away, or may."""
     return bool(injected_by(modules) or {"raft_stop", "raft_kill"}.intersection(modules))
+
+
+def stalls_nodes(modules: Collection[str]) -> bool:
+    """Return whether these modules include one that kills or stalls nodes."""
+    return "raft_kill" in modules or any(kind in _STALLING for kind in injected_by(modules))
 
 
 def injected(control: Control) -> frozenset[tuple[str, str]]:

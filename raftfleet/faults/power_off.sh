@@ -23,21 +23,41 @@ users() {
     sed -n "s|^$number /proc/\([0-9]*\)/.*|\1|p" | sort -un
 }
 
-# views: the processes that have a part of the disk mounted in a view of their own, as units with ReadWritePaths= do: it stays
-# mounted there.
-views() {
-  number=$(mountpoint -d "$place")
-  awk -v disk="$number" -v place="$place" '$3 == disk && $5 != place { split(FILENAME, path, "/"); print path[3] }' \
-    /proc/[0-9]*/mountinfo 2>/dev/null
+# other_mounts: the processes whose mount namespace keeps the file system mounted after we unmount it. The kernel would then
+# reuse the failed file system instead of reading it from the disk. An unmount propagates to a copy of the mount only if the
+# copy is at the same path, its parent is a peer or slave of our parent, and nothing is mounted below it. That is true of
+# PrivateTmp= and ProtectSystem=, but not of `unshare -m`, BindPaths= or a container's volume.
+other_mounts() {
+  { sed 's/^/self /' /proc/self/mountinfo; grep '' /proc/[0-9]*/mountinfo /dev/null | sed 's|^/proc/\([0-9]*\)/mountinfo:|\1 |'; } 2>/dev/null |
+    awk -v disk="$(mountpoint -d "$place")" -v place="$place" '
+      $4 == disk { if ($1 == "self") ours = $2; else pids[$2] = pids[$2] " " $1 }
+      !($2 in parent) {
+        parent[$2] = $3; path[$2] = $6
+        if ($6 != place) has_child[$3] = 1
+        for (i = 8; i < NF && $i != "-"; i++) {
+          split($i, tag, ":")
+          if (tag[1] == "shared") peers[$2] = tag[2]; else if (tag[1] == "master") master[$2] = tag[2]
+        }
+        if (($2 in peers) && ($2 in master)) group_master[peers[$2]] = master[$2]
+      }
+      END {
+        source = peers[parent[ours]]
+        for (id in pids) {
+          if (id == ours) continue
+          group = peers[parent[id]] != "" ? peers[parent[id]] : master[parent[id]]
+          while (group != "" && group != source) group = group_master[group]
+          if (group == "" || path[id] != place || (id in has_child)) print pids[id]
+        }
+      }'
 }
 
 # runs_as PID WORDS: whether these are in its command line.
 runs_as() { tr '\0' ' ' <"/proc/$1/cmdline" 2>/dev/null | grep -qF -e "$2"; }
 
-# strangers: those that are neither the node's nor ours. Its waiter ends with it, and whoever follows its log begins anew.
+# strangers PID...: those that are neither the node's nor ours. Its waiter ends with it, and whoever follows its log begins anew.
 strangers() {
   own=" $(processes | tr '\n' ' ')"
-  for one in $( (users; views) | sort -un); do
+  for one in $(printf '%s\n' "$@" | sort -un); do
     case $own in *" $one "*) continue ;; esac
     runs_as "$one" "$state/waiter" || runs_as "$one" 'tail -q -c +' ||
       { read -r name <"/proc/$one/comm" && echo "$name ($one)"; } 2>/dev/null
@@ -59,9 +79,10 @@ fault_lacks() {
   others=$(echo "$others" | grep -vxF -e "$place" | tr '\n' ' ')
   if [ "$part" != / ] || ! [ -b "$source" ]; then echo "lacks a disk for $data alone: $place is a part of another"
   elif [ -n "$others" ]; then echo "lacks a disk for $data alone: on or below that of $place is also $others"
-  else
-    others=$(strangers | tr '\n' ' ')
-    [ -z "$others" ] || echo "lacks a disk that only the node uses: on $place files are open by $others"
+  elif others=$(strangers $(users) | tr '\n' ' ') && [ -n "$others" ]; then
+    echo "lacks a disk that only the node uses: on $place files are open by $others"
+  elif others=$(strangers $(other_mounts) | tr '\n' ' ') && [ -n "$others" ]; then
+    echo "lacks a disk that only the node uses: $place is also mounted in the mount namespace of ${others% }, so it could not be mounted again after the power loss. Stop that process first"
   fi
 }
 

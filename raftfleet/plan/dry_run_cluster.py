@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from raftfleet.cluster import Ending, RaftView, Stopped, check_fault_allowed, wait_timeout
 from raftfleet.cluster.supervisors import external_supervisor
+from raftfleet.cluster.watchdogs import refuse_host_reset
 from raftfleet.drills.extension import DrillExtension
 from raftfleet.errors import TaskError, UnreachableError
 from raftfleet.faults import undo
@@ -34,6 +35,7 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import Control
     from raftfleet.cluster.host_faults import FaultPlan
+    from raftfleet.cluster.watchdogs import Watchdog
     from raftfleet.drills.declaration import Declaration
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.errors import RaftfleetError
@@ -130,6 +132,7 @@ class DryRunCluster:
         self.guarded = False
         self.limit = limit
         self.lacks = lacks or {}
+        self.watchdogs: Mapping[str, Watchdog] = {}
         self.given_up: list[str] = []
         self.refused: TaskError | None = None
         self.steps: list[PlanStep] = []
@@ -271,6 +274,14 @@ class DryRunCluster:
         except TaskError as error:
             if not self.triggers.armed:
                 self.refused = self.refused or error
+            raise
+
+    def check_watchdogs(self, fault: str, nodes: Sequence[str]) -> None:
+        """Refuse a fault after which one of the known ``watchdogs`` would reset its host."""
+        try:
+            refuse_host_reset(fault, map(self.watchdogs.get, nodes))
+        except TaskError as error:
+            self.refused = self.refused or error
             raise
 
     def acquire_lock(self) -> None:

@@ -20,6 +20,7 @@ from raftfleet.metrics.zero_counters import zeros
 from raftfleet.record import Record
 from raftfleet.session import Session
 from raftfleet.session.connections import Connections
+from raftfleet.session.disk_space import check_free_space
 from raftfleet.session.fleet import no_nodes
 from raftfleet.session.options import PROJECT
 from raftfleet.session.shipped_drills import steps_of
@@ -281,6 +282,7 @@ class _Server:
     def _run_drills(self, schedule: Schedule, daemon: Daemon) -> DrillResult:
         extra_vars = {**self._options.run.extra_vars, **schedule.variables}
         options = replace(self._options.run, name=schedule.name, keep=True, extra_vars=extra_vars)
+        check_free_space(options.runs)  # before a run directory is created
         session = Session(options)
         session.signals.handled = ENDING  # the daemon handles SIGHUP itself
         with session:

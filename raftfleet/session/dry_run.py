@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 
     from raftfleet.clock import SystemClock
     from raftfleet.cluster import Control, RaftView
+    from raftfleet.cluster.watchdogs import Watchdog
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Inventory
     from raftfleet.journal import ClusterState
@@ -56,6 +57,9 @@ class Session(Protocol):
     @property
     def nodes_as_started(self) -> Sequence[Node]: ...
 
+    @property
+    def watchdogs(self) -> Mapping[str, Watchdog]: ...
+
     def control(self) -> Control: ...
 
     def limited_nodes(self) -> tuple[str, ...] | None: ...
@@ -64,8 +68,9 @@ class Session(Protocol):
 class DryRun(Record, frozen=True):
     """What one playbook would do, step by step, and the tasks that would fail.
 
-    ``skipped`` are tasks that cannot be done here, by name, and why. ``refused`` is the first strike that
-    the quorum guard would refuse. ``one_way`` says why an upgrade could not be taken back.
+    ``skipped`` are tasks that cannot be done here, by name, and why. ``refused`` is the first fault that
+    the quorum guard or the watchdog check would refuse. ``one_way`` says why an upgrade could not be taken
+    back. ``given_up`` are the reasons for which the drill would be inconclusive.
     """
 
     step: Step
@@ -75,6 +80,7 @@ class DryRun(Record, frozen=True):
     skipped: Mapping[str, str] = {}
     refused: TaskError | None = None
     one_way: str = ""
+    given_up: Sequence[str] = ()
 
 
 def look_first(session: Session, report: Callable[[str], None]) -> tuple[RaftView, list[ExitCode]]:
@@ -129,6 +135,7 @@ def dry_run(
     system, nodes = session.fleet.system, session.nodes_as_started
     view = view or fresh_view(system, nodes)
     cluster = DryRunCluster(system, nodes, view, session.limited_nodes(), lacks, seen)
+    cluster.watchdogs = session.watchdogs
     for step in steps:
         yield _dry_run_step(session, step, cluster)
 
@@ -187,4 +194,5 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
         code = worst([code, ExitCode.INCONCLUSIVE])
     refused = cluster.refused if failures else None
     one_way = cluster.upgrades.one_way
-    return DryRun(step, cluster.steps[before:], failures, code, skipped, refused, one_way)
+    actions = cluster.steps[before:]
+    return DryRun(step, actions, failures, code, skipped, refused, one_way, cluster.given_up)

@@ -12,10 +12,11 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.cluster import Control, MissingPrivilege
+    from raftfleet.cluster.watchdogs import Watchdog
     from raftfleet.playbook import Playbook
     from raftfleet.systems import Node
 
-__all__ = ["by_reason", "faults_lacking", "rights_lacking"]
+__all__ = ["by_reason", "faults_lacking", "find_watchdogs", "rights_lacking"]
 
 _USES: Final = {
     "raft_kill": {"kill", "stop"},
@@ -78,6 +79,18 @@ def faults_lacking(
     nodes = [node for node in cluster.nodes if limit is None or node.name in limit]
     with ThreadPoolExecutor(len(nodes) or 1, "lacking") as pool:
         return {key: why for found in pool.map(ask, nodes) for key, why in found.items() if why}
+
+
+def find_watchdogs(control: Control) -> dict[str, Watchdog]:
+    """Return the watchdog devices of the nodes, by node; unreachable hosts are skipped."""
+
+    def query(node: Node) -> Watchdog | None:
+        with suppress(UnreachableError):
+            return control.host_faults.watchdog(node.name)
+        return None
+
+    with ThreadPoolExecutor(len(control.nodes), "watchdog") as pool:
+        return {watchdog.node: watchdog for watchdog in pool.map(query, control.nodes) if watchdog}
 
 
 def by_reason(lacks: Mapping[tuple[str, str], str]) -> list[str]:

@@ -37,17 +37,19 @@ from raftfleet.journal.events import DrillStarted, FindingMade, RunEnded, RunSta
 from raftfleet.playbook import Engine, FactCache, undefined, which_starts
 from raftfleet.playbook.syntax.problems import raise_together
 from raftfleet.playbook.templating.other_functions import close_others
+from raftfleet.shipped import shipped
 from raftfleet.transport import SILENT_HOST_TIMEOUT, add_defaults
 
 from .connections import Connections
 from .ctrl_c import SignalHandler
+from .disk_space import check_free_space
 from .errors import all_errors, as_event
 from .exports import Exports, write_index, write_junit, write_report
 from .fleet import Fleet, no_nodes
 from .messages import say, warn
 from .options import PROJECT
 from .playbooks import read_playbook, read_playbooks
-from .privileges import by_reason, faults_lacking, rights_lacking
+from .privileges import by_reason, faults_lacking, find_watchdogs, rights_lacking
 from .raftfleet_toml import project_settings
 from .shipped_drills import steps_of
 
@@ -56,6 +58,7 @@ if TYPE_CHECKING:
 
     from raftfleet.checks import Judgement
     from raftfleet.cluster import Control, MissingPrivilege, RaftView
+    from raftfleet.cluster.watchdogs import Watchdog
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Host
     from raftfleet.journal import ClusterState, Journal
@@ -120,6 +123,8 @@ class Session:
         self._codes: list[ExitCode] = []
         self._playing: tuple[Step, Playbook] | None = None
         self._cluster_lock = threading.Lock()
+        self.watchdogs: Mapping[str, Watchdog] = {}
+        self._lacks: Mapping[tuple[str, str], str] = {}
 
     @property
     def run_name(self) -> str:
@@ -176,11 +181,14 @@ class Session:
         """Read and check the playbooks of all steps before the first is run.
 
         The settings of all nodes are checked too, where a playbook acts on the cluster, and with
-        ``installs`` the program that is to be installed.
+        ``installs``, or for the drill `upgrade`, the binary that is to be installed.
         """
         playbooks = self.load_all([step.path for step in steps])
         raise_together([error for playbook in playbooks for error in playbook.lacking])
         nodes = self.fleet.nodes if any(map(_acts_on_cluster, playbooks)) else ()
+        installs = installs or any(
+            step.path == shipped("playbooks", "upgrade.yml") for step in steps
+        )
         for node in nodes if nodes and installs and not self.fleet.foreign else ():
             if deploy := self.fleet.system.deploy:
                 deploy.artifacts(node)
@@ -197,13 +205,15 @@ class Session:
             raise UsageError("this session has run already", hint="open another: each is one run")
         memory = FactCache() if remember else None
         playbooks = [playbook for _, playbook in prepared]
+        keeps_drills = self.folder is not None and any(map(_is_drill, playbooks))
+        if keeps_drills:
+            check_free_space(self.options.runs)
         if missing := [one for one in self.rights_lacking(playbooks) if one.use != "read"]:
             raise TaskError("\n".join(map(str, missing)), hint=missing[0].hint)
-        if self.folder is not None and any(
-            play.extensions for one in playbooks for play in one.plays
-        ):
+        if self.folder is not None and keeps_drills:
             call_latest(self.folder)
-        for why in by_reason(self.faults_lacking(playbooks)):
+        self._lacks = self.faults_lacking(playbooks)
+        for why in [*by_reason(self._lacks), *self.check_watchdogs(playbooks)]:
             warn(why)
         self.check_failover(playbooks)
         start = which_starts(playbooks, self.options.play.start_at_task)
@@ -224,12 +234,26 @@ class Session:
         """Return what hosts lack for the faults of drills; see `rights.faults_lacking`."""
         return faults_lacking(self.control, playbooks)
 
+    def check_watchdogs(self, playbooks: Sequence[Playbook]) -> list[str]:
+        """Look up ``watchdogs`` before these playbooks inject faults, and return warnings about them."""
+        if not (any(map(_is_drill, playbooks)) and self.fleet.foreign):
+            return []
+        from raftfleet.faults import stalls_nodes  # noqa: PLC0415 - only for drills
+
+        self.watchdogs = find_watchdogs(self.control())
+        if not any(stalls_nodes(playbook.modules) for playbook in playbooks):
+            return []
+        return [
+            f"{watchdog}: if the node is killed or stalls, the kernel resets its host"
+            for watchdog in self.watchdogs.values()
+        ]
+
     def check_failover(self, playbooks: Sequence[Playbook]) -> ClusterState | None:
         """Raise `TaskError` if drills would strike a cluster that says it would not fail over.
 
         Return what its nodes say, None where there was no need to ask them.
         """
-        drills = [one for one in playbooks if any(play.extensions for play in one.plays)]
+        drills = list(filter(_is_drill, playbooks))
         if not (drills and self.fleet.system.says_when_stuck):
             return None
         from raftfleet.faults import strikes  # noqa: PLC0415 - only for drills
@@ -502,7 +526,7 @@ class Session:
 
     def check_variables(self, given: Mapping[str, Any], playbooks: Sequence[Playbook]) -> None:
         """Refuse variables that are misspelt, where there are drills among the playbooks."""
-        drills = [book for book in playbooks if any(play.extensions for play in book.plays)]
+        drills = list(filter(_is_drill, playbooks))
         if not (drills and self.fleet.hosts):
             return
         warnings = refuse_misspelt(
@@ -520,7 +544,7 @@ class Session:
         return {"drill": DrillExtension(self.control, *self.limits, self._foresee)}
 
     def _foresee(self, view: RaftView) -> None:
-        """Refuse a drill that the quorum guard would refuse later: its writers need not begin."""
+        """Stop a drill before its first write if one of its faults would be refused, or all skipped."""
         from raftfleet.plan.dry_run_cluster import foretells  # noqa: PLC0415 - only for drills
 
         from .dry_run import dry_run  # noqa: PLC0415 - as above
@@ -529,9 +553,14 @@ class Session:
             return
         step, playbook = self._playing
         if foretells(playbook.modules):
-            (plan,) = dry_run(self, [step], view, seen=self.recorder.cluster_state)
+            # Earlier playbooks of this run may have provided what the hosts lacked.
+            lacks = self.faults_lacking([playbook]) if self._lacks else {}
+            (plan,) = dry_run(self, [step], view, lacks, self.recorder.cluster_state)
             if plan.refused:
                 raise plan.refused
+            if plan.skipped and not any(action.harm for action in plan.actions):
+                for reason in plan.given_up:
+                    self.control().give_up(reason)
 
     @cached_property
     def limits(self) -> tuple[Mapping[str, TimeLimit], Mapping[str, TimeLimit]]:
@@ -545,11 +574,13 @@ class Session:
         return {**stated, **self.options.limits}, project_settings(Path()).limits
 
 
+def _is_drill(playbook: Playbook) -> bool:
+    return any(play.extensions for play in playbook.plays)
+
+
 def _acts_on_cluster(playbook: Playbook) -> bool:
     """Whether a playbook drills, or has a task of the cluster's; a group may be called raft anyway."""
-    return any(play.extensions for play in playbook.plays) or any(
-        name.startswith("raft_") for name in playbook.modules
-    )
+    return _is_drill(playbook) or any(name.startswith("raft_") for name in playbook.modules)
 
 
 def without_secrets(argv: Sequence[str]) -> tuple[str, ...]:

@@ -297,6 +297,8 @@ class System(Protocol):
     does not know."""
     choosers: tuple[str, ...] = ()
     """The systems one of which may choose its leader; they may run on the same hosts."""
+    uses_watchdog: bool = False
+    """A node may open a kernel watchdog device when it becomes leader; see `watchdog_device`."""
     watchers_in: str = ""
     """The variable with the addresses of watchers that run elsewhere."""
 
@@ -374,6 +376,15 @@ class System(Protocol):
         """
         del at, timeout
         return False
+
+    def watchdog_device(self, config: Mapping[str, object]) -> str:
+        """Return the watchdog device that a node opens as leader, or "" if it opens none.
+
+        ``config`` is the YAML file or directory that is the last argument of the node's command line.
+        It is empty if that cannot be read.
+        """
+        del config
+        return ""
 
     def version_to_deploy(self, node: Node) -> str:
         """Return the version of the program that a deployment would bring to a node, empty when nobody knows."""

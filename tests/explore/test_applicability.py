@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from raftfleet.clock import boot_id
+from raftfleet.cluster.watchdogs import Watchdog, refuse_host_reset
 from raftfleet.errors import UsageError
 from raftfleet.explore.applicability import possible, settings_in_words
 from raftfleet.explore.sequences import Step
@@ -24,7 +25,7 @@ def control(nodes: int = 3, *, boot: str = "another", **variables: object) -> An
         reaction=2.4,
         look=lambda: SimpleNamespace(nodes=made, log_keeps=1000),
         transport=lambda _: host,
-        host_faults=SimpleNamespace(lacking=lambda _: ""),
+        host_faults=SimpleNamespace(lacking=lambda _: "", check_watchdogs=lambda *_: None),
         system=SimpleNamespace(name="toy", membership=None, votes=lambda _: Votes()),
         cluster=SimpleNamespace(settings=SimpleNamespace(compare=tuple, nodes=made)),
     )
@@ -36,6 +37,14 @@ def test_what_cannot_be_had_is_named() -> None:
     assert (limits.away, limits.faults) == (2, ("kill", "busy host"))
     assert (limits.writes, limits.failover) == (1300, 5)
     assert left_out == ["replace is not tried: the members of toy cannot be changed"]
+
+
+def test_faults_after_which_a_watchdog_resets_the_host_are_left_out() -> None:
+    cluster, watchdog = control(), Watchdog("n1", "holds the watchdog device", allowed=False)
+    cluster.host_faults.check_watchdogs = lambda fault, _: refuse_host_reset(fault, [watchdog])
+    limits, left_out = possible(cluster, ["stop", "kill", "freeze"], beyond_quorum=False)
+    assert limits.faults == ("stop",)
+    assert ["allow_host_reset=true" in reason for reason in left_out] == [True, True]
 
 
 def test_hosts_on_this_machine_are_not_kept_busy() -> None:

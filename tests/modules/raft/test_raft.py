@@ -56,7 +56,9 @@ class Scene:
         self.system = SimpleNamespace(writes=writes, membership=None)
         self.traffic: object = SimpleNamespace(budget=SimpleNamespace(room=100))
         self.acknowledged = 7
-        self.host_faults = SimpleNamespace(nodes_with=lambda _: (), undo=lambda *_: None)
+        self.host_faults = SimpleNamespace(
+            nodes_with=lambda _: (), undo=lambda *_: None, check_watchdogs=lambda *_: None
+        )
 
     def belonging_to_others(self, user: str) -> dict[str, str]:
         return {} if user == "root" else {"n2": "root"}

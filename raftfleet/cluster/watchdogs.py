@@ -1,0 +1,124 @@
+"""Detects nodes that use a kernel watchdog device, and refuses faults that would reset their hosts.
+
+A process that has opened a watchdog device must write to it regularly. If the process is killed or
+stalls, the kernel resets the whole host, including everything else that runs on it.
+"""
+
+from __future__ import annotations
+
+import stat
+from base64 import b64decode
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, Final
+
+import yaml
+
+from raftfleet.errors import TaskError
+from raftfleet.inventory.hash_behaviour import merged
+from raftfleet.record import Record
+
+from .host_shell import plain
+from .supervisors import is_foreign
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from raftfleet.systems.protocol import System
+
+    from .host_shell import HostShell, Reply
+
+__all__ = ["ALLOW_HOST_RESET", "Watchdog", "Watchdogs", "refuse_host_reset"]
+
+ALLOW_HOST_RESET: Final = "allow_host_reset"
+"""The variable that permits faults after which a watchdog resets the node's host."""
+_TIMEOUT: Final = 20.0
+
+
+class Watchdog(Record, frozen=True):
+    """A node's watchdog device.
+
+    ``evidence`` describes how the node uses the device. ``allowed`` is `ALLOW_HOST_RESET` of the node.
+    """
+
+    node: str
+    evidence: str
+    allowed: bool
+
+    def __str__(self) -> str:
+        return f"{self.node} {self.evidence}"
+
+
+def refuse_host_reset(fault: str, watchdogs: Iterable[Watchdog | None]) -> None:
+    """Raise `TaskError` if one of a fault's target nodes has a watchdog and resets are not allowed."""
+    for watchdog in watchdogs:
+        if watchdog and not watchdog.allowed:
+            raise TaskError(
+                f"{watchdog}: the fault '{fault}' can make the kernel reset its whole host",
+                hint=f"to accept a reset of the host and of everything that runs on it, add "
+                f"-e {ALLOW_HOST_RESET}=true",
+            )
+
+
+class Watchdogs:
+    """Looks up the watchdog of each running node once per run."""
+
+    def __init__(self) -> None:
+        self._by_node: dict[str, Watchdog | None] = {}
+
+    def of(self, system: System, shell: HostShell) -> Watchdog | None:
+        """Return the watchdog that a node holds or would open as leader; raise `UnreachableError`.
+
+        Nodes that raftfleet deployed have none, so their hosts are not queried.
+        """
+        node = shell.node
+        if node.name in self._by_node or not is_foreign(node.variables):
+            return self._by_node.get(node.name)
+        configuration = "yes" if system.uses_watchdog else ""
+        reply = shell.ask("watchdog.sh", timeout=_TIMEOUT, configuration=configuration, device="")
+        if "running" not in reply:
+            return None  # not cached: the node may be started later
+        evidence = ""
+        if "holds" in reply:
+            evidence = f"holds the watchdog device {plain(reply.last('holds'))}"
+        elif system.uses_watchdog:
+            evidence = _configured(system, shell, _configuration(reply))
+        allowed = str(node.variables.get(ALLOW_HOST_RESET)).lower() in {"true", "yes", "on", "1"}
+        self._by_node[node.name] = Watchdog(node.name, evidence, allowed) if evidence else None
+        return self._by_node[node.name]
+
+
+def _configured(system: System, shell: HostShell, config: Mapping[str, Any]) -> str:
+    """Describe the device that the node opens as leader; return "" if there is none that it can open."""
+    device = system.watchdog_device(config)
+    if not device:
+        return ""
+    reply = shell.ask("watchdog.sh", timeout=_TIMEOUT, configuration="", device=device)
+    if not _is_writable(reply):
+        return ""
+    assumed = "" if config else " (by default; its configuration file cannot be read)"
+    return f"opens the watchdog device {plain(device)} while it is leader{assumed}"
+
+
+def _configuration(reply: Reply) -> dict[str, Any]:
+    """Merge the node's configuration files in order, skipping those that cannot be parsed."""
+    config: dict[str, Any] = {}
+    for encoded in reply.all("config"):
+        with suppress(ValueError, yaml.YAMLError):
+            if isinstance(document := yaml.safe_load(b64decode(encoded)), dict):
+                config = dict(merged(config, document))
+    return config
+
+
+def _is_writable(reply: Reply) -> bool:
+    """Return whether the node's process is permitted to open the device for writing."""
+    if "permissions" not in reply:
+        return False
+    octal, owner, group = reply.last("permissions").split()
+    mode, uid = int(octal, 8), reply.last("uid")
+    if uid == "0":
+        return True
+    if uid == owner:
+        return bool(mode & stat.S_IWUSR)
+    # With an ACL, the group bits are the upper limit for all of its entries.
+    in_group = "acl" in reply or group in " ".join(reply.all("groups")).split()
+    return bool(mode & stat.S_IWOTH or (in_group and mode & stat.S_IWGRP))
