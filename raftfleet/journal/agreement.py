@@ -156,8 +156,7 @@ def group_disagreements(
     leader = cluster_state.leader(group, now)
     leaderless = cluster_state.leaderless
     if leader is None:
-        lacks = "takes no writes" if leaderless else "has no leader"
-        return [Disagreement(f"{group} {lacks}: {_describe_all(views)}", since, group)]
+        return [Disagreement(_why_no_leader(cluster_state, group, views, now), since, group)]
     disagreeing = {
         name: status
         for name, status in views.items()
@@ -191,6 +190,50 @@ def group_disagreements(
         if sight
         for text, since in _late(sight, due, now, settles)
     ]
+
+
+def _why_no_leader(
+    cluster_state: ClusterState, group: str, views: Mapping[str, GroupStatus | None], now: float
+) -> str:
+    """Explain why no node counts as the leader of a Raft group, given the nodes' last statuses.
+
+    The status of a node that stopped responding does not count, so it is not shown as current.
+    """
+    responding = cluster_state.answering(now)
+    details = "; ".join(
+        f"{name} {describe_status(status)}"
+        if name in responding
+        else f"{name} {_describe_silence(cluster_state, name, now)}"
+        for name, status in views.items()
+    )
+    silent_leaders = [
+        name
+        for name, status in views.items()
+        if status and status.role in {Role.LEADER, Role.PEER} and name not in responding
+    ]
+    if cluster_state.leaderless:
+        problem = (
+            "has no responding node that takes writes" if silent_leaders else "takes no writes"
+        )
+    elif claimant := cluster_state.claimant(group, now):
+        problem = (
+            f"has no confirmed leader, because most responding voters do not follow {claimant.node}"
+            f" in term {claimant.term}"
+        )
+    elif silent_leaders:
+        problem = f"has no responding leader (last known: {', '.join(silent_leaders)})"
+    else:
+        problem = "has no leader"
+    return f"{group} {problem}: {details}"
+
+
+def _describe_silence(cluster_state: ClusterState, name: str, now: float) -> str:
+    node = cluster_state.node(name)
+    if node.process is ProcessState.DOWN:
+        return "is down"
+    if node.heard is None:
+        return "has never responded"
+    return f"has not responded to status requests for {now - node.heard:.1f} s"
 
 
 def _follows(status: GroupStatus, leader: Leader) -> bool:

@@ -3,7 +3,13 @@
 from __future__ import annotations
 
 from raftfleet.journal import ClusterState, disagreement
-from raftfleet.journal.agreement import behind, describe_views, minority, standing_still
+from raftfleet.journal.agreement import (
+    behind,
+    describe_views,
+    group_disagreements,
+    minority,
+    standing_still,
+)
 from raftfleet.journal.cluster_state import SETTLES
 from raftfleet.journal.values import Role
 from raftfleet.testing.journal import POLL, Story
@@ -163,3 +169,15 @@ def test_a_node_that_lags_and_moves_no_more_stands_still() -> None:
     assert standing_still(cluster_state(cluster), cluster_state(cluster), cluster.nodes) == (), (
         "it has caught up"
     )
+
+
+def test_a_leader_that_stopped_responding_is_not_shown_as_leading() -> None:
+    state = cluster_state(Story().running().fault("pause", "n1").let(8))
+    (problem,) = group_disagreements(state, "data", ["n1", "n2", "n3"])
+    assert "no responding leader (last known: n1): n1 has not responded" in problem.text
+    assert "says it leads" not in problem.text
+
+
+def test_a_leader_without_a_majority_of_followers_is_called_unconfirmed() -> None:
+    cluster = Story().running().say("n1", term=7)
+    assert "most responding voters do not follow n1 in term 7" in said(cluster)
