@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from raftfleet.checks import Judgement
+    from raftfleet.journal.events import ClusterDescribed
 
 
 @click.command("compare")
@@ -20,46 +21,72 @@ if TYPE_CHECKING:
 @click.argument("new", default="latest", shell_complete=run_names)
 @RUNS
 def command(old: str, new: str, runs: Path) -> int:
-    """Say what got worse or better from run or series OLD to NEW, in the drills that both have.
+    """Show what got worse or better from run or series OLD to NEW, in the drills that both have.
 
-    Both are judged by today's rules. Durations count as different where neither what can be measured
-    nor chance explains it: that takes three or more of each. The exit code is 3 when anything got worse.
+    Both runs are judged by today's rules. Durations differ only if neither measurement error nor chance
+    explains the difference, which takes three or more samples in each run. The exit code is 3 if anything
+    got worse, and 6 if nothing did but NEW is inconclusive. Runs of different products are refused, and so
+    is a comparison of simulated with real nodes.
     """
+    from raftfleet.checks import Verdict
     from raftfleet.errors import ExitCode, UsageError
     from raftfleet.journal import find_run
-    from raftfleet.report.comparison import differences
+    from raftfleet.report.comparison import differences, not_compared, why_incomparable
 
-    read = [_read(find_run(one, runs)) for one in (old, new)]
-    judged, (before, after) = [judgement for judgement, _ in read], [product for _, product in read]
-    drills = [{drill.drill for drill in one.drills} for one in judged]
+    (before, old_cluster), (after, new_cluster) = (_read(find_run(run, runs)) for run in (old, new))
+    if reason := why_incomparable(old_cluster, new_cluster):
+        raise UsageError(reason, hint="choose two runs of the same product: `raftfleet runs`")
+    drills = [{drill.drill for drill in run.drills} for run in (before, after)]
     if not drills[0] & drills[1]:
-        named = [", ".join(sorted(one)) or "none" for one in drills]
+        named = [", ".join(sorted(names)) or "none" for names in drills]
         raise UsageError(f"no drill is in both runs: {named[0]} in {old}, {named[1]} in {new}")
-    if before != after:
-        click.echo(f"from {before or 'an unknown version'} to {after or 'an unknown version'}")
-    found = list(differences(*judged))
+    if old_cluster and new_cluster:
+        _show_changes(old_cluster, new_cluster)
+    changes = list(differences(before, after))
     for title, worse in (("worse", True), ("better", False), ("may be chance", None)):
-        rows = [one for one in found if one.worse is worse]
-        if rows:
-            click.echo(title)
-        for one in rows:
-            click.echo(f"  {one.drill}: {one.text}")
-    if not any(one.worse for one in found):
-        click.echo("nothing got worse")
-        return ExitCode.PASSED
-    return ExitCode.DRILL_FAILED
+        _show(title, [f"{row.drill}: {row.text}" for row in changes if row.worse is worse])
+    left_out = list(not_compared(before, after))
+    _show("not compared", left_out)
+    if any(change.worse for change in changes):
+        return ExitCode.DRILL_FAILED
+    inconclusive = drills[0] & {
+        drill.drill for drill in after.drills if drill.verdict is Verdict.INCONCLUSIVE
+    }
+    if inconclusive:
+        names = ", ".join(sorted(inconclusive))
+        click.echo(f"cannot tell whether anything got worse: {names} is inconclusive in {new}")
+        return ExitCode.INCONCLUSIVE
+    click.echo("nothing got worse in what was compared" if left_out else "nothing got worse")
+    return ExitCode.PASSED
 
 
-def _read(folder: Path) -> tuple[Judgement, str]:
-    """Judge a run or a series; return also the system with its version, as it was at last."""
+def _show_changes(old: ClusterDescribed, new: ClusterDescribed) -> None:
+    """Print the differences between the clusters, which may explain those between the runs."""
+    if old.product != new.product:
+        click.echo(f"from {old.product} to {new.product}")
+    if len(old.nodes) != len(new.nodes):
+        click.echo(f"from {len(old.nodes)} to {len(new.nodes)} nodes")
+    if old.timing != new.timing:
+        click.echo("the clusters have different election timing settings")
+
+
+def _show(title: str, rows: list[str]) -> None:
+    if rows:
+        click.echo(title)
+    for row in rows:
+        click.echo(f"  {row}")
+
+
+def _read(folder: Path) -> tuple[Judgement, ClusterDescribed | None]:
+    """Judge a run or a series, and also return the last description of its cluster."""
     from raftfleet.checks import judge
     from raftfleet.journal import is_series, read_journal
-    from raftfleet.report.verdict_summary import cluster_in_words
+    from raftfleet.journal.events import ClusterDescribed
     from raftfleet.session.series import read_series
 
     if not is_series(folder):
         journal = read_journal(folder)
-        return judge(journal), cluster_in_words(journal)
+        return judge(journal), next(reversed(journal.of(ClusterDescribed)), None)
     series = read_series(folder)
     clusters = [run.cluster for run in series.runs if run.cluster]
-    return series.judgement(), clusters[-1].product if clusters else ""
+    return series.judgement(), clusters[-1] if clusters else None

@@ -23,8 +23,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from raftfleet.checks import DrillJudgement, Judgement
+    from raftfleet.journal.events import ClusterDescribed
 
-__all__ = ["Difference", "differences"]
+__all__ = ["Difference", "differences", "not_compared", "why_incomparable"]
 
 _RARE: Final = 0.05
 _SPLITS: Final = 20_000
@@ -37,6 +38,32 @@ class Difference(Record, frozen=True):
     drill: str
     text: str
     worse: bool | None
+
+
+def why_incomparable(old: ClusterDescribed | None, new: ClusterDescribed | None) -> str:
+    """Return why runs on these clusters cannot be compared at all, or "" if they can."""
+    if old is None or new is None:
+        return ""
+    if old.system != new.system:
+        return f"the runs drilled different products: {old.product} and {new.product}"
+    if bool(old.simulated) != bool(new.simulated):
+        return f"only one of the runs drilled a simulator: {old.product} and {new.product}"
+    return ""
+
+
+def not_compared(old: Judgement, new: Judgement) -> Iterator[str]:
+    """Yield the drills and measurements that only one of the runs has."""
+    for drill in dict.fromkeys(judged.drill for judged in (*old.drills, *new.drills)):
+        before, after = (
+            [judged for judged in run.drills if judged.drill == drill] for run in (old, new)
+        )
+        if not (before and after):
+            yield f"{drill}: only in the {'old' if before else 'new'} run"
+            continue
+        measured = {"old": _measured(before), "new": _measured(after)}
+        for what in sorted(measured["old"].keys() ^ measured["new"].keys()):
+            run = "old" if what in measured["old"] else "new"
+            yield f"{drill}: {what}: {seconds(_median(measured[run][what]))}, only in the {run} run"
 
 
 def differences(old: Judgement, new: Judgement) -> Iterator[Difference]:
@@ -53,12 +80,14 @@ def _verdicts(
     drill: str, before: Sequence[DrillJudgement], after: Sequence[DrillJudgement]
 ) -> Iterator[Difference]:
     was, now = (min((o.verdict for o in one), key=_WORST_FIRST.index) for one in (before, after))
-    if was is not now:
-        worse = _WORST_FIRST.index(now) < _WORST_FIRST.index(was)
+    # A run that lacks evidence cannot show that a problem is gone.
+    conclusive = all(judged.verdict is not Verdict.INCONCLUSIVE for judged in after)
+    worse = _WORST_FIRST.index(now) < _WORST_FIRST.index(was)
+    if was is not now and (worse or conclusive):
         yield Difference(drill, f"verdict {now}, was {was}", worse)
     old, new = _problems(before), _problems(after)
-    for check in old.keys() | new.keys():
-        if (check in old) is not (check in new):
+    for check in sorted(old.keys() | new.keys()):
+        if check not in old or (conclusive and check not in new):
             text = new.get(check) or f"no longer: {old[check]}"
             yield Difference(drill, f"{check}: {one_line(text)}", check in new)
 

@@ -9,9 +9,12 @@ import pytest
 from msgspec.structs import replace
 
 from raftfleet.checks import Finding, Severity, Verdict, judge
+from raftfleet.cli import run
+from raftfleet.errors import ExitCode
 from raftfleet.journal import read_journal
 from raftfleet.journal.values import Interval
-from raftfleet.report.comparison import differences
+from raftfleet.report.comparison import differences, not_compared
+from tests.report.test_simulated_nodes import stored_run
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -67,3 +70,42 @@ def test_a_new_violation_and_a_worse_verdict_are_said(judged: Judgement) -> None
         ("writes-survive: 2 acknowledged writes are lost", True),
     ]
     assert [one.worse for one in differences(bad, judged)] == [False, False]
+
+
+@pytest.mark.parametrize(
+    ("cluster", "reason"),
+    [({"system": "etcd"}, "different products"), ({"simulated": ["n1"]}, "drilled a simulator")],
+)
+def test_runs_of_different_products_are_refused(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], cluster: dict[str, object], reason: str
+) -> None:
+    assert (
+        run(["compare", str(RUN), str(stored_run(tmp_path / "new", **cluster))]) == ExitCode.USAGE
+    )
+    printed = capsys.readouterr()
+    assert reason in printed.err
+    assert "nothing got worse" not in printed.out
+
+
+def test_an_inconclusive_run_does_not_show_that_nothing_got_worse(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    journal = stored_run(tmp_path / "cut") / "journal.jsonl"
+    journal.write_text(journal.read_text().rpartition('{"event": "drill.ended"')[0])
+    assert run(["compare", str(journal.parent), str(journal.parent)]) == ExitCode.INCONCLUSIVE
+    assert "cannot tell whether anything got worse" in capsys.readouterr().out
+
+
+def test_an_inconclusive_run_is_not_better_than_a_failed_run(judged: Judgement) -> None:
+    (drill,) = judged.drills
+    lost = Finding("writes-survive", Severity.VIOLATION, "writes are lost")
+    failed = replace(judged, drills=(replace(drill, verdict=Verdict.FAIL, findings=(lost,)),))
+    unknown = replace(judged, drills=(replace(drill, verdict=Verdict.INCONCLUSIVE, findings=()),))
+    assert list(differences(failed, unknown)) == []
+
+
+def test_a_measurement_that_only_one_run_has_is_listed(judged: Judgement) -> None:
+    assert list(not_compared(judged, judged)) == []
+    (row,) = not_compared(with_failovers(judged, []), with_failovers(judged, [1.0]))
+    assert "failover of" in row
+    assert row.endswith("only in the new run")
