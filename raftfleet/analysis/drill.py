@@ -98,7 +98,9 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
     @cached_property
     def stores_checked(self) -> StoresChecked:
         """What the nodes' stores lack of all that was written until the drill's end."""
-        return check_stores(self, self.read_rounds, self.run.writes, self.allowed_losses)
+        return check_stores(
+            self, self.read_rounds, self.run.writes, self.allowed_losses, self.leadership_changes
+        )
 
 
 def drills_of(run: Run, first: int = 0, until: int | None = None) -> Iterator[DrillFacts]:

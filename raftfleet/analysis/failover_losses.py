@@ -13,18 +13,20 @@ from raftfleet.journal import events as ev
 from raftfleet.record import Record
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping
+    from collections.abc import Collection, Iterator
 
     from .allowed_losses import AllowedLosses
     from .takeovers import Takeover
     from .window import Window
     from .write_history import WriteHistory
 
-__all__ = ["FailoverLoss", "failover_losses"]
+__all__ = ["FailoverLoss", "discarded_and_overwritten", "failover_losses"]
 
 
 class FailoverLoss(Record, frozen=True):
-    """The writes that were lost in a takeover, or by a power failure: at most one of each key, the last.
+    """The writes that were lost in a takeover, or by a power failure.
+
+    ``count`` is the number of acknowledged operations, so several writes to one key all count.
 
     ``oldest`` is how many seconds before the old leader was lost the first of them was acknowledged, 0 if
     that was later. ``allowed``: that is within the limit.
@@ -37,42 +39,104 @@ class FailoverLoss(Record, frozen=True):
 
 
 def failover_losses(
-    window: Window, history: WriteHistory, losses: AllowedLosses, gone: Collection[ev.WriteEnded]
+    window: Window,
+    history: WriteHistory,
+    losses: AllowedLosses,
+    gone: Collection[ev.WriteEnded],
+    recovered: Collection[ev.WriteEnded],
+    reported: Collection[tuple[str, str]],
 ) -> Iterator[FailoverLoss]:
-    """Yield what each takeover lost; ``gone`` are the writes that all stores lack."""
+    """Yield the losses of each takeover and power failure that the configuration can explain.
+
+    ``gone`` are the writes that are missing from every node. ``recovered`` are the writes with an
+    unknown outcome that were read back. ``reported`` holds key and value of the missing writes that
+    are already counted as defects of single nodes.
+    """
     if not (losses.power_cuts or losses.takeovers):
         return
+    for cut in losses.power_cuts:
+        if times := [write.t for write in gone if losses.lost_with(write) is cut]:
+            yield FailoverLoss(cut, len(times), max(0.0, cut.lost.lo - min(times)), allowed=True)
+    kept = _kept(window, gone, recovered)
+    counted = {*reported, *map(_identity, gone)}
+    for takeover in losses.takeovers:
+        times = [write.t for write in gone if losses.lost_with(write) is takeover]
+        since = min([takeover.ahead, *times])
+        since = max([since, *(write.t for write in kept if write.t <= takeover.lost.lo)])
+        for write in _overwritten(takeover, history, recovered):
+            if write.sent >= min(since, takeover.t) and _identity(write) not in counted:
+                counted.add(_identity(write))
+                times.append(write.t)
+        if times:
+            oldest = max(0.0, takeover.lost.lo - min(times))
+            yield FailoverLoss(takeover, len(times), oldest, oldest <= losses.limit)
+
+
+def discarded_and_overwritten(
+    window: Window,
+    history: WriteHistory,
+    takeover: Takeover,
+    gone: Collection[ev.WriteEnded],
+    recovered: Collection[ev.WriteEnded],
+) -> list[ev.WriteEnded]:
+    """Return the writes that a takeover discarded although their keys hold newer values now.
+
+    This is for systems that must not lose writes. It needs proof that the end of the old leader's
+    log was discarded: a write of that leader is among those ``gone`` from every node, and none of its
+    later writes survived. Without that proof, overwritten writes are not counted as lost.
+    """
+
+    def by_old_leader(write: ev.WriteEnded) -> bool:
+        alone = _acknowledged_by(write) == takeover.old and write.t <= takeover.rejoined
+        return write.t <= takeover.lost.lo or alone
+
+    kept = _kept(window, gone, recovered)
+    last_kept = max((write.t for write in kept if by_old_leader(write)), default=window.start)
+    proofs = [write.t for write in gone if by_old_leader(write) and write.sent >= last_kept]
+    if not proofs:
+        return []
+    since = min(proofs)
+    return [
+        write
+        for write in _overwritten(takeover, history, recovered)
+        if write.sent >= since and by_old_leader(write)
+    ]
+
+
+def _kept(
+    window: Window, gone: Collection[ev.WriteEnded], recovered: Collection[ev.WriteEnded]
+) -> list[ev.WriteEnded]:
+    """Return the last acknowledged write of each key, unless it is missing or was overwritten."""
     last = {write.key: write for write in window.of(ev.WriteEnded) if write.outcome == "ok"}
-    missing = {(write.key, write.value) for write in gone}
-    for one in losses.power_cuts:
-        if times := [write.t for write in gone if losses.lost_with(write) is one]:
-            yield FailoverLoss(one, len(times), max(0.0, one.lost.lo - min(times)), allowed=True)
-    kept = [write.t for write in last.values() if (write.key, write.value) not in missing]
-    for one in losses.takeovers:
-        lost = {(w.key, w.value): w.t for w in gone if losses.lost_with(w) is one}
-        since = min([one.ahead, *lost.values()])
-        since = max([since, *(t for t in kept if t <= one.lost.lo)])
-        lost |= _overwritten(one, history, min(since, one.t))
-        if lost:
-            oldest = max(0.0, one.lost.lo - min(lost.values()))
-            yield FailoverLoss(one, len(lost), oldest, oldest <= losses.limit)
+    missing = {_identity(write) for write in gone}
+    replaced = {write.key for write in recovered}
+    return [
+        write
+        for write in last.values()
+        if _identity(write) not in missing and write.key not in replaced
+    ]
 
 
 def _overwritten(
-    one: Takeover, history: WriteHistory, since: float
-) -> Mapping[tuple[str, str], float]:
-    """Return the writes since then that the old leader was the last to acknowledge before the new one."""
-    found: dict[tuple[str, str], float] = {}
+    takeover: Takeover, history: WriteHistory, recovered: Collection[ev.WriteEnded]
+) -> Iterator[ev.WriteEnded]:
+    """Yield the writes that the old leader acknowledged, and whose keys the new leader wrote again."""
+    late = {_identity(write) for write in recovered if write.sent > takeover.t}
     for writes in history.registers():
-        before: ev.WriteEnded | None = None
+        earlier: list[ev.WriteEnded] = []
         for write in writes:
-            if write.outcome != "ok":
-                continue
-            by = write.legs[-1].via if write.legs else write.via
-            if by != one.new and write.t <= (one.rejoined if by == one.old else one.t):
-                before = write
-            elif before is not None:
-                if before.sent >= since:
-                    found[before.key, before.value] = before.t
-                before = None
-    return found
+            node = _acknowledged_by(write)
+            until = takeover.rejoined if node == takeover.old else takeover.t
+            if write.outcome == "ok" and node != takeover.new and write.t <= until:
+                earlier.append(write)
+            elif write.outcome == "ok" or _identity(write) in late:
+                yield from earlier
+                earlier = []
+
+
+def _acknowledged_by(write: ev.WriteEnded) -> str:
+    return write.legs[-1].via if write.legs else write.via
+
+
+def _identity(write: ev.WriteEnded) -> tuple[str, str]:
+    return write.key, write.value

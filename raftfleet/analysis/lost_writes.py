@@ -8,16 +8,19 @@ from msgspec import field
 
 from raftfleet.record import Record
 
-from .failover_losses import FailoverLoss, failover_losses
-from .replica_reads import nodes_not_read
+from .failover_losses import FailoverLoss, discarded_and_overwritten, failover_losses
+from .replica_reads import last_values, nodes_not_read
+from .takeovers import takeovers
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
+    from collections.abc import Collection, Iterator, Mapping
 
     from raftfleet.journal import events as ev
 
     from .allowed_losses import AllowedLosses
+    from .failovers import LeadershipChanges
     from .replica_reads import ReadRound
+    from .takeovers import Takeover
     from .window import Window
     from .write_history import WriteHistory
 
@@ -28,7 +31,7 @@ _UNKNOWN_VALUES = "holds values that nobody wrote"
 
 
 class StoreDefect(NamedTuple):
-    """Something wrong with a node's own store; ``lost`` counts the keys that lack a write."""
+    """Something wrong with a node's own store; ``lost`` counts the missing write operations."""
 
     node: str
     kind: str
@@ -40,11 +43,12 @@ class StoreDefect(NamedTuple):
 class StoresChecked(Record):
     """What was found when the nodes' own stores were compared with all that had been written.
 
-    ``defects`` holds the first of each kind and node. ``lost`` says of each node whose store was
-    read at rest how many keys lacked a write that had been acknowledged, or read, before: the most
-    at any time, and how many writes failovers lost beyond their limit. ``failovers`` is what each of them
-    lost on every node, as the system's configuration allows or not. ``not_read`` names the nodes of whose
-    store nothing is known in the end, and why. ``looked_for`` is how many writes were looked for.
+    ``defects`` holds the first defect of each kind and node. ``lost`` is the number of write operations
+    that are missing from each node that was read at rest, without the losses that the configuration
+    allows. ``failovers`` holds the losses of each failover of a system that may lose writes.
+    ``not_read`` names the nodes that were not read completely in the end, with the reason.
+    ``looked_for`` is the number of writes that were looked up. ``digests_skipped`` is the reason why the
+    nodes' complete data, including that of other clients, was not compared; it is empty if it was.
     """
 
     defects: list[StoreDefect] = field(default_factory=list)
@@ -52,6 +56,7 @@ class StoresChecked(Record):
     failovers: list[FailoverLoss] = field(default_factory=list)
     not_read: dict[str, str] = field(default_factory=dict)
     looked_for: int = 0
+    digests_skipped: str = ""
 
     @property
     def allowed(self) -> list[FailoverLoss]:
@@ -70,48 +75,104 @@ class StoresChecked(Record):
 
 
 def check_stores(
-    window: Window, read: list[ReadRound], history: WriteHistory, losses: AllowedLosses
+    window: Window,
+    read: list[ReadRound],
+    history: WriteHistory,
+    losses: AllowedLosses,
+    changes: LeadershipChanges,
 ) -> StoresChecked:
-    """Compare every store that was read at rest with the writes before."""
-    found = StoresChecked()
+    """Compare each node's data, where it was read at rest, with the writes that came before."""
+    checked = StoresChecked()
     excused: set[tuple[int, str]] = set()
     once: dict[str, int] = {}
     gone: dict[tuple[str, str], ev.WriteEnded] = {}
-    for one in read:
-        lost = (
-            _lost_everywhere(one, history, once, losses) if losses.why or losses.power_cuts else {}
-        )
-        gone |= {(write.key, write.value): write for write in lost.values()}
-        for name, store in sorted(one.usable.items()):
-            wrong = list(_wrong(name, store, history, once, one.ended, lost))
-            if wrong and name in one.catching_up:
-                excused.add((one.number, name))
+    lost: dict[str, set[tuple[str, str]]] = {}
+    for read_round in read:
+        stores = read_round.usable_with_partial
+        missing = {name: _missing(store, history, once) for name, store in stores.items()}
+        everywhere = _missing_everywhere(read_round, missing)
+        gone |= {
+            (write.key, write.value): write for writes in everywhere.values() for write in writes
+        }
+        explained = {
+            key
+            for key in everywhere
+            if all(
+                losses.lost_with(write) for keys in missing.values() for write in keys.get(key, ())
+            )
+        }
+        for name, store in sorted(stores.items()):
+            unexplained = {k: writes for k, writes in missing[name].items() if k not in explained}
+            wrong = list(_wrong(store, history, once, read_round.ended, explained, unexplained))
+            if wrong and name in read_round.catching_up:
+                excused.add((read_round.number, name))
                 continue
             asked = max(store.asked, history.acknowledged_among(store))
-            found.looked_for = max(found.looked_for, asked)
-            found.lost[name] = max(found.lost.get(name, 0), sum(defect.lost for defect in wrong))
-            known = {(defect.node, defect.kind) for defect in found.defects}
-            found.defects += [defect for defect in wrong if (name, defect.kind) not in known]
-        _remember(once, one, history)
-    found.failovers = list(failover_losses(window, history, losses, gone.values()))
-    beyond = sum(one.count for one in found.beyond_limit)
-    found.lost = {name: count + beyond for name, count in found.lost.items()}
-    found.not_read = nodes_not_read(window, read, lambda one, name: (one.number, name) in excused)
-    return found
+            checked.looked_for = max(checked.looked_for, asked)
+            named = lost.setdefault(name, set())
+            named.update((w.key, w.value) for writes in unexplained.values() for w in writes)
+            count = max(len(named), sum(defect.lost for defect in wrong))
+            if count or not store.unread:
+                checked.lost[name] = max(checked.lost.get(name, 0), count)
+            known = {(defect.node, defect.kind) for defect in checked.defects}
+            checked.defects += [defect for defect in wrong if (name, defect.kind) not in known]
+        _remember(once, read_round, history)
+    recovered = history.recovered(last_values(read)) if gone or losses.takeovers else []
+    counted = {identity for identities in lost.values() for identity in identities}
+    allowed = [write for identity, write in gone.items() if identity not in counted]
+    checked.failovers = list(failover_losses(window, history, losses, allowed, recovered, counted))
+    hidden = sum(loss.count for loss in checked.beyond_limit)
+    if counted and not losses.why:
+        for takeover in takeovers(window, changes):
+            writes = discarded_and_overwritten(window, history, takeover, gone.values(), recovered)
+            if more := {(write.key, write.value) for write in writes} - counted:
+                counted |= more
+                hidden += len(more)
+                checked.defects.append(_overwritten_defect(takeover, len(more)))
+    if hidden:
+        checked.lost = {name: checked.lost.get(name, 0) + hidden for name in lost}
+    checked.not_read = nodes_not_read(window, read, lambda one, name: (one.number, name) in excused)
+    checked.digests_skipped = _digests_skipped(read)
+    return checked
 
 
-def _lost_everywhere(
-    one: ReadRound, history: WriteHistory, once: dict[str, int], losses: AllowedLosses
-) -> dict[str, ev.WriteEnded]:
-    """Return the last write to each key that every node lacks because of a failover."""
-    stores = [store for name, store in one.usable.items() if name not in one.catching_up]
-    missing = [_missing(store, history, once) for store in stores]
-    everywhere = set.intersection(*map(set, missing)) if missing else set()
-    return {
-        key: missing[0][key][-1]
-        for key in everywhere
-        if all(losses.lost_with(write) for writes in missing for write in writes[key])
+def _overwritten_defect(takeover: Takeover, count: int) -> StoreDefect:
+    text = (
+        f"{count} more acknowledged writes were discarded when {takeover.new} replaced"
+        f" {takeover.old} as leader; their keys were written again later"
+    )
+    return StoreDefect(takeover.new, "overwritten", text, takeover.t, count)
+
+
+def _digests_skipped(read: list[ReadRound]) -> str:
+    """Return why the last round did not compare the complete data of all nodes, or ""."""
+    skipped = read[-1].digests_skipped() if read else {}
+    compared = bool(read and read[-1].digests)
+    return "; ".join(
+        f"{reason} ({', '.join(names)})" if compared or len(skipped) > 1 else reason
+        for reason, names in skipped.items()
+    )
+
+
+def _missing_everywhere(
+    read_round: ReadRound, missing: Mapping[str, Mapping[str, list[ev.WriteEnded]]]
+) -> dict[str, list[ev.WriteEnded]]:
+    """Return the writes, by key, that are missing from every caught-up node on which the key was read."""
+    stores = {
+        name: store
+        for name, store in read_round.usable_with_partial.items()
+        if name not in read_round.catching_up
     }
+    everywhere = {}
+    for key in {key for name in stores for key in missing[name]}:
+        on_nodes = [
+            missing[name].get(key, [])
+            for name, store in stores.items()
+            if not store.unread or key in store.values
+        ]
+        if writes := min(on_nodes, key=len):
+            everywhere[key] = writes
+    return everywhere
 
 
 def _missing(
@@ -128,14 +189,15 @@ def _missing(
 
 
 def _wrong(
-    name: str,
     store: ev.StoreRead,
     history: WriteHistory,
     once: dict[str, int],
     t: float,
     lost_everywhere: Collection[str],
+    missing: Mapping[str, list[ev.WriteEnded]],
 ) -> Iterator[StoreDefect]:
     """Yield each kind of defect of a store, without what failovers lost."""
+    name = store.node
     lacks = [key for key in store.lacks.examples if key not in lost_everywhere]
     if count := store.lacks.count - len(store.lacks.examples) + len(lacks):
         some = _name_a_few(lacks, count)
@@ -150,7 +212,10 @@ def _wrong(
             found.setdefault(kind, []).append(key)
     for kind, keys in found.items():
         text = f"the own store of {name} {kind}: {_name_a_few(keys, len(keys))}"
-        yield StoreDefect(name, kind, text, t, 0 if kind == _UNKNOWN_VALUES else len(keys))
+        count = sum(len(missing.get(key, ())) for key in keys)
+        if count > len(keys):
+            text += f" ({count} writes)"
+        yield StoreDefect(name, kind, text, t, count)
 
 
 def _what_is_wrong(
@@ -172,7 +237,7 @@ def _what_is_wrong(
 
 
 def _remember(once: dict[str, int], one: ReadRound, history: WriteHistory) -> None:
-    for store in one.stores.values():
+    for store in (*one.stores.values(), *one.partial.values()):
         for key, value in store.values.items():
             position = history.position(key, value)
             if position is not None:

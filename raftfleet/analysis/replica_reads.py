@@ -28,13 +28,15 @@ class ReadRound(Record):
     """One round of reads, at most one of each node.
 
     ``writes_under_way`` says why the round proves nothing, empty when no write was under way;
-    ``catching_up`` names the nodes that may rightly lack something, with the reason.
+    ``catching_up`` names the nodes that may rightly lack something, with the reason. ``stores`` holds
+    the complete reads, and ``partial`` the reads that ended early.
     """
 
     number: int
     begun: float
     ended: float
     stores: dict[str, ev.StoreRead] = field(default_factory=dict)
+    partial: dict[str, ev.StoreRead] = field(default_factory=dict)
     listings: dict[str, ev.ListingRead] = field(default_factory=dict)
     digests: dict[str, ev.StoreDigested] = field(default_factory=dict)
     missed: dict[tuple[str, str], str] = field(default_factory=dict)
@@ -45,6 +47,21 @@ class ReadRound(Record):
     def usable(self) -> dict[str, ev.StoreRead]:
         """The reads that can be evidence: none when writes were under way."""
         return {} if self.writes_under_way else self.stores
+
+    @property
+    def usable_with_partial(self) -> dict[str, ev.StoreRead]:
+        """The reads that can prove a loss. An incomplete read can, but it cannot prove the opposite."""
+        return {} if self.writes_under_way else self.stores | self.partial
+
+    def digests_skipped(self) -> dict[str, list[str]]:
+        """Return the nodes whose complete data was not compared by digest, grouped by reason."""
+        skipped: dict[str, list[str]] = {}
+        for (name, what), reason in self.missed.items():
+            if what == "digest":
+                skipped.setdefault(reason, []).append(name)
+        if len({read.since for read in self.digests.values()}) > 1:
+            skipped["their histories were compacted at different revisions"] = sorted(self.digests)
+        return skipped
 
 
 def rounds(window: Window) -> list[ReadRound]:
@@ -66,7 +83,7 @@ def rounds(window: Window) -> list[ReadRound]:
         else:
             one.begun, one.ended = min(one.begun, event.sent), max(one.ended, event.t)
             if isinstance(event, ev.StoreRead):
-                one.stores[event.node] = event
+                (one.partial if event.unread else one.stores)[event.node] = event
             else:
                 one.listings[event.node] = event
     writes = [
@@ -139,7 +156,7 @@ def last_values(read: Sequence[ReadRound]) -> dict[str, tuple[str | None, float]
     """Return the last value read of each key at rest, and when."""
     last: dict[str, tuple[str | None, float]] = {}
     for one in read:
-        for store in one.usable.values():
+        for store in one.usable_with_partial.values():
             for key, value in store.values.items():
                 if value is not None or last.get(key, (None, 0.0))[1] < one.begun:
                     last[key] = (value, store.sent)

@@ -98,6 +98,14 @@ class WriteHistory:
         """Return how many of the keys that were asked for had been acknowledged by then."""
         return sum(self.last_acknowledged(key, store.sent) is not None for key in store.values)
 
+    def recovered(self, last: Mapping[str, tuple[str | None, float]]) -> list[ev.WriteEnded]:
+        """Return the writes with an unknown outcome whose value is the ``last`` one read of its key."""
+        return [
+            write
+            for write in self._unknown
+            if self._outcome(write, last, frozenset()) == "recovered"
+        ]
+
     def count_unknown_outcomes(
         self, last: Mapping[str, tuple[str | None, float]], listed: frozenset[str]
     ) -> Mapping[str, int]:

@@ -69,16 +69,11 @@ def _whole_stores(one: ReadRound) -> Iterator[Finding]:
 
     That is settled history, so it has to be equal even while new writes are under way.
     """
-    for (name, what), reason in one.missed.items():
-        if what == "digest":
-            text = f"the store of {name} was not compared in what others wrote: {reason}"
-            yield Finding(_NAME, Severity.NOTE, text, name)
+    for reason, names in one.digests_skipped().items():
+        text = f"only the drill's own keys were compared on {', '.join(names)}: {reason}"
+        yield Finding(_NAME, Severity.NOTE, text, names[0] if len(names) == 1 else None)
     contents = {name: (read.since, read.digest) for name, read in sorted(one.digests.items())}
-    if len(set(contents.values())) < 2:
-        return
-    if len({since for since, _ in contents.values()}) > 1:
-        text = "what others wrote was not compared: the nodes' histories begin at different points"
-        yield Finding(_NAME, Severity.NOTE, text)
+    if len(set(contents.values())) < 2 or len({since for since, _ in contents.values()}) > 1:
         return
     odd = minority(contents)
     until = max(read.until for read in one.digests.values())

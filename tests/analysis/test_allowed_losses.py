@@ -140,10 +140,10 @@ def test_writes_count_as_lost_though_their_keys_were_written_again(ask: Ask) -> 
         assert finding.severity is Severity.WARNING
         count = 32 if again else 28
         assert finding.message.startswith(
-            f"10 of {count} acknowledged writes are gone from every node, the oldest from 3."
+            f"12 of {count} acknowledged writes are gone from every node, the oldest from 3."
         )
         assert headline(summarize_verdict(judge(journal), journal)).startswith(
-            "verdict: PASS, 10 writes lost as configured  told on told"
+            "verdict: PASS, 12 writes lost as configured  told on told"
         )
 
 
@@ -160,11 +160,11 @@ def test_a_replica_that_was_far_behind_may_not_take_over(
     journal = configured(behind(17), may_lose)
     (finding,) = ask("writes-survive", journal)
     assert (finding.severity, finding.node) == (Severity.VIOLATION, "n2")
-    assert finding.message.startswith("38 of 88 acknowledged writes are gone from every node")
+    assert finding.message.startswith("68 of 88 acknowledged writes are gone from every node")
     assert re.search(r"the oldest from 17\.\d s .+; n2 was 17\.\d s behind", finding.message)
     assert finding.message.endswith(limit)
     glance = summarize_verdict(judge(journal), journal)
-    assert (glance.whole.lost_as_configured, set(glance.whole.lost.values())) == (0, {38})
+    assert (glance.whole.lost_as_configured, set(glance.whole.lost.values())) == (0, {68})
 
 
 def test_a_replica_that_had_received_a_write_may_not_lose_it(ask: Ask) -> None:
@@ -275,3 +275,43 @@ def test_what_is_applied_counts_within_a_term_where_the_end_of_a_log_may_be_disc
     story = Story().running().drill("applied-monotonic").say("n3", last_applied=50, history="a")
     journal = story.let(1).say("n3", last_applied=0, history="b").let(1).end().journal()
     assert ask("applied-monotonic", with_changes(journal, discarding)) == []
+
+
+@pytest.mark.parametrize("again", [False, True])
+def test_a_system_that_may_lose_nothing_is_charged_with_every_lost_operation(again: bool) -> None:
+    journal = configured(behind(17, again=again), None)
+    assert judge(journal).drills[0].stores.lost == {"n1": 68, "n2": 68, "n3": 68}
+
+
+def test_overwritten_writes_are_not_lost_if_a_later_write_of_the_old_leader_survived() -> None:
+    story = Story().running().drill("writes-survive").writer("n1").write("gone", "1")
+    story.write("register", "1").write("register", "2").write("kept", "1").let(0.1)
+    story.stop("n1", "KILL").let(4).elect("n2", term=2).write("register", "3", via="n2")
+    story.let(1).start("n1", role=Role.FOLLOWER, term=2, leader="n2").let(1)
+    for store in story.stored.values():
+        del store["gone"]
+    assert judge(configured(story, None)).drills[0].stores.lost == {"n1": 1, "n2": 1, "n3": 1}
+
+
+def test_lost_writes_count_if_a_write_with_an_unknown_outcome_replaced_them() -> None:
+    story = behind(3, again=False).write("register0", "100", "unknown", via="n2").let(1)
+    for store in story.stored.values():
+        store["register0"] = "100"
+    assert judge(configured(story, WITHOUT_PROMISE)).drills[0].stores.lost_as_configured == 12
+
+
+@pytest.mark.parametrize(
+    ("may_lose", "verdict"), [(None, Verdict.FAIL), (ASYNCHRONOUS, Verdict.INCONCLUSIVE)]
+)
+def test_an_incomplete_read_proves_a_loss_unless_the_configuration_allows_it(
+    may_lose: MayLose | None, verdict: Verdict
+) -> None:
+    def incomplete(event: ev.Event) -> ev.Event:
+        if not isinstance(event, ev.StoreRead):
+            return event
+        key = {"n1": "a", "n2": "b", "n3": "kept"}[event.node]
+        return replace(event, values={key: event.values[key]}, count=None, unread=2)
+
+    judgement = judge(with_changes(configured(failover("a", "b"), may_lose), incomplete))
+    assert judgement.verdict is verdict
+    assert judgement.drills[0].stores.not_read.keys() == {"n1", "n2", "n3"}

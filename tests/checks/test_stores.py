@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.checks import Severity
+from raftfleet.checks import Severity, judge
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import MissingKeys
 from raftfleet.testing.journal import Story, with_changes
@@ -329,3 +329,26 @@ def test_a_wrong_list_is_no_wrong_store(ask: Ask) -> None:
 def test_without_lists_their_agreement_is_not_known(ask: Ask) -> None:
     (gap,) = ask("cache-agrees", story().read().end().journal())
     assert gap.severity is Severity.GAP
+
+
+def test_every_missing_write_to_a_reused_key_is_counted_once(ask: Ask) -> None:
+    cluster = story()
+    for value, outcome in enumerate(("ok", "ok", "ok", "refused", "ok", "ok", "unknown")):
+        cluster.write("k", str(value), outcome)
+    cluster.stored["n2"]["k"] = "1"
+    del cluster.stored["n3"]["k"]
+    journal = cluster.let(0.5).read().let(1).read().end().journal()
+    assert judge(journal).drills[0].stores.lost == {"n1": 0, "n2": 3, "n3": 5}
+    messages = [finding.message for finding in ask("writes-survive", journal, Severity.VIOLATION)]
+    assert [message.partition(": ")[2] for message in messages] == ["k (3 writes)", "k (5 writes)"]
+
+
+@pytest.mark.parametrize("name", BOTH)
+def test_an_incomplete_read_that_shows_no_loss_is_missing_evidence(ask: Ask, name: str) -> None:
+    def incomplete(event: ev.Event) -> ev.Event:
+        if isinstance(event, ev.StoreRead) and event.node == "n2":
+            return replace(event, count=None, unread=5)
+        return event
+
+    (gap,) = ask(name, with_changes(story().read().end().journal(), incomplete))
+    assert (gap.severity, gap.node) == (Severity.GAP, "n2")
