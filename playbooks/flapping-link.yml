@@ -45,7 +45,7 @@
     - name: "Cut the link for {{ seconds }} s"
       raft_partition:
         node: "{{ victim }}"
-        others: "{{ raft.leader }}"
+        others: "{{ raft.leader or 'leader' }}"
         seconds: "{{ seconds }}"
       loop: "{{ range(times | int) }}"
 

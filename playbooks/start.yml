@@ -11,3 +11,5 @@
     - name: Wait until all agree
       raft_wait:
         for: agreement
+      register: agreement
+      failed_when: not agreement.met

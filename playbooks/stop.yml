@@ -14,3 +14,5 @@
         node: "{{ ansible_play_hosts }}"
         signal: "{{ stop_signal }}"
         grace: "{{ stop_grace }}"
+      register: stopped
+      failed_when: not stopped.exited | default(false)

@@ -31,6 +31,10 @@ beside:
 programs: [patroni]
 processes: [patroni, postgres]     # PostgreSQL lives on without Patroni
 data: "{{ patroni_data_dir }}"
+# Unless `watchdog.mode` is off, the leader opens the device if it is permitted to.
+watchdog: >-
+  config.watchdog.device | default('/dev/watchdog')
+  if config.watchdog.mode | default('automatic') | string | lower in ['auto', 'automatic', 'require', 'required'] else none
 
 ways:
   api: {http: api}

@@ -10,10 +10,11 @@ import contextlib
 import posixpath
 from typing import TYPE_CHECKING
 
+from raftfleet.errors import UsageError
 from raftfleet.journal.values import Incarnation, Interval
 from raftfleet.record import Record
 
-from .host_shell import number
+from .host_shell import number, plain
 
 if TYPE_CHECKING:
     from .host_shell import HostShell, Reply
@@ -81,10 +82,21 @@ def find(shell: HostShell) -> Incarnation | None:
 def latest_process(shell: HostShell, *, wait: float = 0.0) -> Process | None:
     """Return a node's latest process, running or not; None when it was never started.
 
-    ``wait`` is the number of seconds to wait for the record of its exit.
+    ``wait`` is the number of seconds to wait for the record of its exit. Raises `UsageError` if the node is
+    running under an earlier name of its host or inventory group.
     """
     turns = int(wait * 100)
-    reply = shell.ask("record.sh", timeout=_TIMEOUT + wait, wait=turns)
+    home = "" if shell.supervisor and shell.supervisor.foreign else str(shell.node.home)
+    reply = shell.ask("record.sh", timeout=_TIMEOUT + wait, wait=turns, home=home)
+    if "renamed" in reply:
+        pid, _, names = plain(reply.last("renamed")).partition(" ")
+        group, _, name = names.partition("/")
+        raise UsageError(
+            f"{shell.node.name}: a node is already running in {home} (pid {pid}). It was started as "
+            f"host {name} of the inventory group {group}",
+            hint="restore these names in the inventory. To rename the group or the host, first stop "
+            "the cluster with `raftfleet down`",
+        )
     return process_in(reply, alive=reply.last("alive") == "yes")
 
 

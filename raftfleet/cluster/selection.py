@@ -115,9 +115,9 @@ def select(view: RaftView, wanted: str | Sequence[str]) -> tuple[str, ...]:
 
     Raises `TaskError` for an unknown name, and for a selector that matches no node.
     """
-    if not isinstance(wanted, str):
+    if isinstance(wanted, list | tuple):
         return tuple(dict.fromkeys(node for word in wanted for node in select(view, word)))
-    word = wanted.strip()
+    word = _selector(wanted)
     if word in view.nodes:
         return (word,)
     if word == "all":
@@ -139,9 +139,10 @@ def select(view: RaftView, wanted: str | Sequence[str]) -> tuple[str, ...]:
 
 def in_words(wanted: str | Sequence[str]) -> str:
     """Return for people what ``node:`` names."""
-    if not isinstance(wanted, str):
+    if isinstance(wanted, list | tuple):
         return " or ".join(map(in_words, wanted))
-    return {"any": "any node", "follower": "a follower", "leader": "a leader"}.get(wanted, wanted)
+    word = str(wanted)
+    return {"any": "any node", "follower": "a follower", "leader": "a leader"}.get(word, word)
 
 
 def possible(view: RaftView, wanted: str | Sequence[str]) -> frozenset[str]:
@@ -149,9 +150,9 @@ def possible(view: RaftView, wanted: str | Sequence[str]) -> frozenset[str]:
 
     Nobody may be meant yet; an unknown name raises `TaskError` as in `select`.
     """
-    if not isinstance(wanted, str):
+    if isinstance(wanted, list | tuple):
         return frozenset(node for word in wanted for node in possible(view, word))
-    word = wanted.strip()
+    word = _selector(wanted)
     if word in view.nodes:
         return frozenset([word])
     if word == "any":
@@ -162,6 +163,17 @@ def possible(view: RaftView, wanted: str | Sequence[str]) -> frozenset[str]:
         leader = view.leaders.get(_group(view, word))
         return frozenset([leader] if leader else [])
     return frozenset(select(view, word))
+
+
+def _selector(value: object) -> str:
+    """Return a name or selector as text; a template can produce a value of any type."""
+    if value is None:
+        raise TaskError(
+            "a node's name is expected, but the value is none",
+            hint="raft.leader and raft.leaders are none while there is no leader. Write `leader` "
+            "instead of the template: that selector waits for an election",
+        )
+    return str(value).strip()
 
 
 def _somebody(nodes: Sequence[str], what: str) -> str:

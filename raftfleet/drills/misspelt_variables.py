@@ -7,6 +7,7 @@ in its `vars:` all that it reads, so a variable that only other drills have gets
 
 from __future__ import annotations
 
+import difflib
 import os
 import re
 from contextlib import suppress
@@ -14,7 +15,7 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.errors import UsageError, nearest
+from raftfleet.errors import SourceError, UsageError, nearest
 from raftfleet.inventory import mark_of
 from raftfleet.shipped import shipped
 
@@ -25,10 +26,41 @@ if TYPE_CHECKING:
 
     from raftfleet.playbook import Playbook
 
-__all__ = ["refuse_misspelt"]
+__all__ = ["check_settings", "refuse_misspelt"]
 
-_COMMON: Final = ("create_rate", "keep_data", "write_budget", "write_rate", *LIMITS.values())
+_COMMON: Final = (
+    "allow_host_reset",
+    "create_rate",
+    "keep_data",
+    "write_budget",
+    "write_rate",
+    *LIMITS.values(),
+)
 """Variables that every drill reads."""
+
+_CLUSTER: Final = (
+    "raft_address",
+    "raft_addresses",
+    "raft_cluster",
+    "raft_commands",
+    "raft_container",
+    "raft_container_engine",
+    "raft_group",
+    "raft_node_id",
+    "raft_output_file",
+    "raft_port_offset",
+    "raft_process",
+    "raft_role",
+    "raft_service",
+    "raft_service_manager",
+    "raft_static_pod",
+    "raft_system",
+    "store_group",
+)
+"""Variables that describe the cluster."""
+
+_SIMILARITY: Final = 0.88
+"""About one wrong letter in ten. An inventory has many variables that are meant for other tools."""
 
 _INVENTORY_PREFIXES: Final = ("ansible_", "api_", "raft_")
 """Prefixes of variables that say where the cluster is and how to reach it."""
@@ -86,6 +118,42 @@ def refuse_misspelt(
             yield f"nothing in this drill reads {name}; {hint}"
         elif not computed:
             raise UsageError(f"nothing in this drill reads the variable {name}", hint=hint)
+
+
+def check_settings(
+    given: Mapping[str, Any],
+    inventory: Iterable[Mapping[str, Any]],
+    playbooks: Iterable[Playbook],
+    folders: Iterable[Path],
+) -> Iterator[str]:
+    """Check the hosts' ``inventory`` variables and ``given`` extra variables for misspelt settings.
+
+    Raise `UsageError` for a misspelt limit, because the drill would pass without checking it, and for a
+    misspelt cluster variable on the command line. Yield warnings for the rest, which may belong to
+    another tool. A name is accepted if a template or a file of the user's playbooks or roles reads it.
+    """
+    known = (*_COMMON, *_CLUSTER)
+    extra = {name: value for name, value in given.items() if name.startswith("raft_")}
+    variables = {name: value for host in (*inventory, extra) for name, value in host.items()}
+    misspelt = {
+        name: matches[0]
+        for name in variables
+        if name not in known
+        and (matches := difflib.get_close_matches(str(name), known, n=1, cutoff=_SIMILARITY))
+    }
+    if not misspelt:
+        return
+    directories = {playbook.directory for playbook in playbooks} - {shipped("playbooks")}
+    texts = [*(_texts({*directories, *folders}) or ()), *map(str, variables.values())]
+    for name, close in misspelt.items():
+        if any(re.search(rf"\b{re.escape(name)}\b(?![\"']?\s*[:=](?!=))", text) for text in texts):
+            continue
+        mark = mark_of(name) or mark_of(variables[name])
+        mark = None if mark and mark.file == "-e" else mark
+        problem, hint = f"nothing reads the variable {name}", f"did you mean {close}?"
+        if close in LIMITS.values() or (name in extra and mark is None):
+            raise SourceError(problem, mark, hint=hint) if mark else UsageError(problem, hint=hint)
+        yield f"{mark}: {problem}; {hint}" if mark else f"{problem}; {hint}"
 
 
 @cache

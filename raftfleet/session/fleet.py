@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from msgspec.structs import replace
 
-from raftfleet.errors import RaftfleetError, SourceError, UsageError
+from raftfleet.errors import RaftfleetError, SourceError, UsageError, nearest
 from raftfleet.inventory import load_inventory, mark_of
 from raftfleet.inventory.hash_behaviour import merged, replaced
 from raftfleet.playbook import Scope, has_template, trust_as_template
@@ -20,7 +20,7 @@ from .messages import warn
 from .options import PROJECT
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
+    from collections.abc import Callable, Iterable, Iterator, Mapping
 
     from raftfleet.inventory import Host, Inventory
     from raftfleet.systems import Node, System
@@ -33,11 +33,14 @@ Variables: TypeAlias = "dict[str, dict[str, Any]]"
 __all__ = ["Fleet", "check_connection", "no_nodes", "odd_variables"]
 
 
-def no_nodes(group: str) -> UsageError:
-    """Return the error for a group without hosts."""
+def no_nodes(group: str, known: Iterable[str] = ()) -> UsageError:
+    """Return the error for an inventory group without hosts; ``known`` are the groups that exist."""
+    close = nearest(group, set(known) - {group})
     return UsageError(
         f"the inventory has no hosts in group {group!r}, so there is no cluster",
-        hint="put the nodes' hosts into a group raft, or name theirs: -e raft_group=NAME",
+        hint=f"did you mean -e raft_group={close}?"
+        if close
+        else "put the nodes' hosts into a group raft, or name theirs: -e raft_group=NAME",
     )
 
 
@@ -101,6 +104,8 @@ class Fleet:
         """The adapter of the product under drill, `raft_system` of the first node."""
         from raftfleet.systems import DEFAULT  # noqa: PLC0415 - only for a cluster
 
+        if not self.hosts:
+            raise no_nodes(self.group, self.inventory.groups)
         first = next(iter(self.hosts.values()))
         return self.find_system(self.variables(first).get(_SYSTEM, DEFAULT))
 

@@ -21,7 +21,7 @@ import msgspec
 
 from raftfleet.clock import SystemClock
 from raftfleet.drills import DrillExtension
-from raftfleet.drills.misspelt_variables import refuse_misspelt
+from raftfleet.drills.misspelt_variables import check_settings, refuse_misspelt
 from raftfleet.drills.time_limits import LIMITS, limit
 from raftfleet.errors import (
     ExitCode,
@@ -186,6 +186,9 @@ class Session:
         playbooks = self.load_all([step.path for step in steps])
         raise_together([error for playbook in playbooks for error in playbook.lacking])
         nodes = self.fleet.nodes if any(map(_acts_on_cluster, playbooks)) else ()
+        ours = any(playbook.directory == shipped("playbooks") for playbook in playbooks)
+        if ours and not self.fleet.hosts:  # its plays would match no hosts, and so succeed
+            raise no_nodes(self.fleet.group, self.inventory.groups)
         installs = installs or any(
             step.path == shipped("playbooks", "upgrade.yml") for step in steps
         )
@@ -443,7 +446,7 @@ class Session:
         from raftfleet.cluster.watch.observer import PERIOD  # noqa: PLC0415
 
         if not fleet.nodes:
-            raise no_nodes(fleet.group)
+            raise no_nodes(fleet.group, fleet.inventory.groups)
         hosts = [replace(fleet.hosts[node.name], variables=node.variables) for node in fleet.nodes]
         transports = self.connections.connect_all(hosts, self.silent_host_timeout(hosts))
         cluster = Cluster(
@@ -525,7 +528,15 @@ class Session:
         return playbooks
 
     def check_variables(self, given: Mapping[str, Any], playbooks: Sequence[Playbook]) -> None:
-        """Refuse variables that are misspelt, where there are drills among the playbooks."""
+        """Refuse or warn about misspelt variables, if the playbooks act on the cluster."""
+        if not any(map(_acts_on_cluster, playbooks)):
+            return
+        folders = [*self.options.ansible.role_paths, *project_settings(Path()).modules]
+        hosts = self.fleet.hosts or self.inventory.hosts
+        for warning in check_settings(
+            given, [host.variables for host in hosts.values()], playbooks, folders
+        ):
+            warn(warning)
         drills = list(filter(_is_drill, playbooks))
         if not (drills and self.fleet.hosts):
             return
@@ -533,7 +544,7 @@ class Session:
             given,
             drills,
             system=self.fleet.system.name,
-            folders=[*self.options.ansible.role_paths, *project_settings(Path()).modules],
+            folders=folders,
             others=[str(host.variables) for host in self.inventory.hosts.values()],
         )
         for warning in warnings:

@@ -86,3 +86,7 @@ def test_nodes_of_others_need_a_way(plan: Plan) -> None:
     (plan.folder / "one.yml").write_text("- apt: {name: nats-server}\n")
     assert "n3, n2, n1  upgrade, 3 times" in plan("upgrade=one.yml")
     assert "nothing says how a node goes back" in plan("upgrade=one.yml", "back=all", code=2)
+
+
+def test_a_binary_that_does_not_exist_is_refused(plan: Plan) -> None:
+    assert "PLAN" not in plan("etcd_binary=/no/such/etcd", code=5)

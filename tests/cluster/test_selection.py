@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import pytest
 
-from raftfleet.cluster.selection import RaftView, select
+from raftfleet.cluster.selection import RaftView, possible, select
 from raftfleet.errors import TaskError
 
 VIEW = RaftView(
@@ -60,3 +62,19 @@ def test_a_node_that_is_down_is_no_follower() -> None:
 
 def test_the_first_groups_leader_stops_last() -> None:
     assert VIEW.leaders_last == ("n1", "n3", "n2")
+
+
+@pytest.mark.parametrize("choose", [select, possible])
+@pytest.mark.parametrize(
+    ("value", "error"),
+    [
+        (None, "the value is none"),
+        (["n1", None], "the value is none"),
+        (3, "no node is called '3'"),
+    ],
+)
+def test_a_template_result_that_is_not_a_name_fails_the_task(
+    choose: Any, value: object, error: str
+) -> None:
+    with pytest.raises(TaskError, match=error):
+        choose(VIEW, value)

@@ -109,6 +109,68 @@ def test_a_variable_that_a_file_mentions_is_accepted(
     assert "nothing in this drill reads" not in said
 
 
+def with_variable(project: FleetProject, assignment: str) -> None:
+    project.write("hosts.yml", HOSTS.replace("vars: {", f"vars: {{{assignment}, "))
+
+
+@pytest.mark.parametrize("name", ["max_failvoer", "max_falover", "max_outages", "max_outag"])
+def test_a_misspelt_limit_in_the_inventory_is_refused_with_its_place(
+    project: FleetProject, name: str
+) -> None:
+    with_variable(project, f"{name}: 5s")
+    code, output = plan(project, "crash")
+    assert code == 5, output
+    assert f"nothing reads the variable {name}" in output
+    assert "hosts.yml:2:" in output
+
+
+def test_other_misspelt_settings_in_the_inventory_get_one_warning(project: FleetProject) -> None:
+    with_variable(project, "raft_servce: etcd, keep_dta: true, max_failures: 3")
+    code, output = plan(project, "crash")
+    assert code == 0, output
+    assert output.count("raft_servce; did you mean raft_service?") == 1
+    assert output.count("keep_dta; did you mean keep_data?") == 1
+    assert "max_failures" not in output
+
+
+def test_an_inventory_variable_that_a_template_reads_is_accepted(project: FleetProject) -> None:
+    with_variable(project, "max_failovers: 3")
+    assert plan(project, "own.yml")[0] == 5, "its definition does not count as a use"
+    project.write("templates/pool.conf.j2", "limit={{ max_failovers }}")
+    code, output = plan(project, "own.yml")
+    assert code == 0, output
+    assert "max_failovers" not in output
+
+
+def test_a_misspelt_raft_group_option_does_not_drill_the_default_group(
+    project: FleetProject,
+) -> None:
+    code, output = plan(project, "crash", "-e", "raft_gruop=store")
+    assert code == 5, output
+    assert "did you mean raft_group?" in output
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "drill crash",
+        "drill crash --plan",
+        "drill own.yml --rehearse",
+        "drill crash --repeat 2",
+        "up",
+        "down",
+        "status",
+        "heal",
+        "explore -i hosts.yml",
+    ],
+)
+def test_an_unknown_raft_group_is_refused_with_the_nearest(
+    project: FleetProject, command: str
+) -> None:
+    ran = project.run(*command.split(), "-e", "raft_group=rfat").check(5)
+    assert "did you mean -e raft_group=raft?" in ran.err
+
+
 def test_a_misspelt_variable_in_a_file_is_a_warning(project: FleetProject) -> None:
     project.write("common.txt", "vitcim: leader\n")
     code, said = plan(project, "own.yml", "-e", "@common.txt")

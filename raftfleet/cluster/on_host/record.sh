@@ -1,4 +1,4 @@
-# Prints the record of a node's latest process, and whether it runs.
+# Prints the record of a node's latest process, and whether it runs. In: $home (empty for an externally managed node).
 count
 echo "counter $counter"
 print_record life "$state/life-$counter"
@@ -9,3 +9,13 @@ if lives "$state/life-$counter"; then echo "alive yes"; else
   within "${wait:-0}" ended
 fi
 print_record exit "$state/exit-$counter"
+
+# Records are stored by inventory group and host name. After a rename, the running node is recorded under its former names.
+if [ -n "$home" ] && ! lives "$state/life-$counter"; then
+  for other in "$root"/clusters/*/*; do
+    [ "$other" != "$state" ] && { read -r latest <"$other/counter"; } 2>/dev/null || continue
+    if lives "$other/life-$latest" && [ "/proc/$life_pid/cwd" -ef "$home" ]; then
+      echo "renamed $life_pid ${other#"$root"/clusters/}"
+    fi
+  done
+fi

@@ -79,7 +79,8 @@ class FaultModule(RaftModule):
         """Break it; where any node will do, say which one it was, so that it can be repeated."""
         view = self.look()
         led = context.check_mode or None not in view.leaders.values()
-        if not led and not _can_choose(view, arguments["node"]):
+        selectors = [arguments["node"], *filter(None, [arguments.get("others")])]
+        if not led and not all(_can_choose(view, selector) for selector in selectors):
             self.control.waits.leaders()  # a busy cluster may seem to have none for a moment
             view = self.look()
         if arguments["node"] != "any":

@@ -54,6 +54,7 @@ class Described(System):
         self.description = description
         self.inapplicable = ("listing", "peers", *_unsaid(description.status))
         self.processes = description.processes
+        self.uses_watchdog = bool(description.watchdog)
         part = description.status
         self.says_when_stuck = bool(part.no_failover or part.cannot_lead)
         self.why_lacking = description.lacks
@@ -139,6 +140,11 @@ class Described(System):
             part.stopped_leave,
             self._flag(node, "votes.failsafe", part.failsafe),
         )
+
+    def watchdog_device(self, config: Mapping[str, object]) -> str:
+        """Evaluate `watchdog` of the description for a node's configuration."""
+        scope = Scope(({"config": config},))
+        return str(scope.evaluate(self.description.watchdog, of_file=True) or "")
 
     def data_folder(self, node: Node) -> str:
         """Return what `data` says for the settings of a node."""

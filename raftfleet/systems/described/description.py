@@ -294,3 +294,5 @@ class Description(Record, frozen=True):
     lacks: Mapping[str, str] = field(default_factory=dict)
     data: str = ""
     version: ReadPart | None = None
+    watchdog: str = ""
+    """An expression for the watchdog device that a node opens as leader."""

@@ -49,7 +49,7 @@ _NODE: Final = ("node", "address", "addresses")
 _KEYS: Final = (
     *("name", "about", "variables", "ports", "beside", "programs", "processes", "ways"),
     *("status", "votes", "settings", "writes", "digest", "logs", "stop", "failover", "lacks"),
-    *("first_start", "data", "version"),
+    *("first_start", "data", "version", "watchdog"),
 )
 _WAY: Final = (
     *("program", "user", "mark", "http", "tcp", "until", "login"),
@@ -120,6 +120,7 @@ class _Reader:
             self._lacks(),
             top.template("data", self._known),
             self._version(),
+            watchdog=top.expression("watchdog", ("config",)),
         )
 
     def _checked_name(self, name: str) -> str:
