@@ -85,6 +85,9 @@ writes:
     ask: {sql: "SELECT value FROM raftfleet.raftfleet WHERE name = {{ key }};"}
     value: answer
     missing: answer == '' or answer is match('ERROR 1146')        # no such table
+  read_many:                        # before MariaDB 10.5 this fails, and the keys are read one by one
+    ask: {sql: "SELECT JSON_OBJECTAGG(name, value) FROM raftfleet.raftfleet WHERE name IN ({{ keys | join(', ') }});"}
+    values: json
   create:
     ask: {sql: "INSERT INTO raftfleet.raftfleet VALUES ({{ key }}, {{ value }}); SELECT ROW_COUNT();"}
     acknowledged: answer == '1'

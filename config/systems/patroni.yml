@@ -141,6 +141,9 @@ writes:
     ask: {sql: "SELECT value FROM raftfleet WHERE key = {{ key }};"}
     value: answer
     missing: answer == '' or answer is match('ERROR.+relation .* does not exist')
+  read_many:
+    ask: {sql: "SELECT json_object_agg(key, value) FROM raftfleet WHERE key IN ({{ keys | join(', ') }});"}
+    values: json
   create:
     ask: {sql: "INSERT INTO raftfleet VALUES ({{ key }}, {{ value }}) ON CONFLICT DO NOTHING;"}
     acknowledged: answer == 'INSERT 0 1'

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from raftfleet.cluster.cluster import Cluster
     from raftfleet.cluster.waits import Waits
     from raftfleet.journal import ClusterState
+    from raftfleet.workload.verification import Verification
 
 __all__ = ["DrillWrites"]
 
@@ -41,7 +42,7 @@ class DrillWrites:
         self._token = os.urandom(3).hex()
         self._drills = 0
 
-    def begin(self, rates: Rates) -> str | None:
+    def begin(self, rates: Rates, verification: Verification | None = None) -> str | None:
         """Start writing through every node; return the nodes that accept no writes, if any."""
         self._drills += 1
         cluster = self._cluster
@@ -53,6 +54,7 @@ class DrillWrites:
             prefix=f"raftfleet-{self._token}-{self._drills}-",
             rates=rates,
             stop=self._stop,
+            verification=verification,
         )
         self.traffic.start()
         return self.traffic.await_acknowledged(_BEFORE, _FIRST_WRITES)
@@ -145,7 +147,7 @@ class DrillWrites:
     def read_back(self, timeout: float | None) -> tuple[dict[str, int], str | None]:
         """Read every live node's own store while nothing is written.
 
-        Returns how many acknowledged creations each lacks, and why the nodes did not agree before,
+        Returns how many acknowledged writes each lacks, and why the nodes did not agree before,
         None when they did. Without a quorum they cannot, and nobody waits for it.
         """
         traffic = self._writing()

@@ -15,6 +15,7 @@ from raftfleet.inventory import mark_of
 from raftfleet.playbook import has_template
 from raftfleet.record import Record
 from raftfleet.workload.traffic import Rates
+from raftfleet.workload.verification import Verification
 
 from .time_limits import EXAMPLES, LIMITS, limit
 
@@ -61,6 +62,8 @@ class Declaration(Record, frozen=True):
     allow_quorum_loss: bool = False
     rates: Rates = field(default_factory=Rates)
     """How much is written; from the play's variables (`resolved`)."""
+    verification: Verification = field(default_factory=Verification)
+    """How the writes are read back and the nodes' data is compared; from the play's variables."""
     keep_data: bool = False
     """What was written stays in the cluster; from the play's variables too."""
 
@@ -161,7 +164,13 @@ def resolved(
         entries=_entries(variables),
     )
     keep = str(variables.get("keep_data", False)).lower() in {"true", "yes", "on", "1"}
-    return replace(declaration, evidence=counts, rates=rates, keep_data=keep)
+    return replace(
+        declaration,
+        evidence=counts,
+        rates=rates,
+        keep_data=keep,
+        verification=Verification.from_variables(variables),
+    )
 
 
 def _number(variables: Mapping[str, Any], name: str, default: float) -> float:

@@ -470,6 +470,15 @@ class System(Protocol):
         """
         return str(self.deploy.data_paths(node)[0]) if self.deploy else ""
 
+    def data_size(self, at: Access, *, timeout: float) -> int | None:
+        """Return the number of bytes that `Digests.read` would have to hash on this node.
+
+        Drills skip the digests of large databases. None, the default, means that the size is unknown
+        or irrelevant, and the digest is read. Raises `AccessError`.
+        """
+        del at, timeout
+        return None
+
     def votes(self, node: Node) -> Votes:
         """Return who chooses leaders and what a write needs, as the node is configured.
 
@@ -542,6 +551,7 @@ class Writes(Protocol):
     def read(self, at: Access, keys: Sequence[str], *, timeout: float) -> Mapping[str, str | None]:
         """Read registers from that node's own store, even if outdated; None for a missing key.
 
+        Drills read in batches, several at the same time. Use one request per batch if you can.
         Most products let their leader answer unless told not to, as etcd is by ``serializable``.
         Raises `AccessError`; an empty result would look like lost writes.
         """

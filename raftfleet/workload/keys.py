@@ -116,7 +116,7 @@ class WrittenKeys:
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._kinds: dict[str, str] = {}
-        self._acknowledged: set[str] = set()
+        self._acknowledged: dict[str, list[str]] = {}
         self._removed: set[str] = set()
         self._vias: dict[str, int] = {}
 
@@ -124,7 +124,7 @@ class WrittenKeys:
         """Process a finished write."""
         with self._lock:
             if ended.outcome == "ok":
-                self._acknowledged.add(ended.key)
+                self._acknowledged.setdefault(ended.key, []).append(ended.value)
                 self._vias[ended.via] = self._vias.get(ended.via, 0) + 1
             if ended.outcome != "refused":
                 self._kinds[ended.key] = kind
@@ -170,6 +170,18 @@ class WrittenKeys:
         return sorted(
             k for k, kind in self.left.items() if kind == _CREATE and k not in acknowledged
         )
+
+    def newer(self, key: str, value: str | None) -> int:
+        """Return the number of acknowledged writes to a register after the write of this value.
+
+        None stands for a missing key. Any other unacknowledged value gives 0, because a write with an
+        unknown outcome is always the last write to its register.
+        """
+        with self._lock:
+            values = self._acknowledged.get(key, [])
+            if value is None:
+                return len(values)
+            return len(values) - values.index(value) - 1 if value in values else 0
 
     def acknowledged(self, via: str) -> int:
         """Return how many writes through a node were acknowledged."""

@@ -1,38 +1,49 @@
-"""Reads back what was written, from every node's own store and from its API's list."""
+"""Reads back what a drill wrote, from each node's local data and from its API's listing."""
 
 from __future__ import annotations
 
 import hashlib
+import zlib
 from concurrent.futures import ThreadPoolExecutor
-from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
+from raftfleet.clock import Deadline
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import awaits_quorum
 from raftfleet.journal.values import MissingKeys
 from raftfleet.systems.protocol import AccessError, needed
 
+from .digests import DigestReader
+from .verification import REQUEST_TIMEOUT
+
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Mapping, Sequence
+    import threading
+    from collections.abc import Collection, Mapping, Sequence
 
     from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
-    from raftfleet.systems.protocol import Access, Digests, Listing, System
+    from raftfleet.systems.protocol import Access, Listing, System
 
     from .keys import WrittenKeys
+    from .verification import Verification
 
 __all__ = ["ReadBack"]
 
-T = TypeVar("T")
-
-_TIMEOUT = 20.0
-"""Timeout in seconds for one node; a list of thousands is slow on a busy machine."""
+_BATCH = 25
+"""Keys in one call of `Writes.read`. If the call fails, only the values of this batch are lost."""
+_PARALLEL = 4
+"""Batches that are read from one node at the same time. Each takes a connection or a client process."""
 _NAMED = 10_000
 """Missing keys that the journal names: whether they may be missing depends on when they were written."""
 
 
 class ReadBack:
-    """Reads all nodes at once, in numbered rounds; all our keys begin with ``prefix``."""
+    """Reads all nodes in parallel, in numbered rounds.
+
+    All keys of the drill begin with ``prefix``. Setting ``stop`` ends a round early.
+    """
 
     def __init__(
         self,
@@ -40,99 +51,134 @@ class ReadBack:
         accesses: Mapping[str, Access],
         recorder: Recorder,
         clock: Clock,
+        *,
         prefix: str,
+        settings: Verification,
+        stop: threading.Event,
     ) -> None:
+        self._system = system
         self._writes = needed(system.writes, "writes", system)
-        self._store = system.store
-        self._listing = system.listing
-        self._digests = system.digests
         self._accesses = accesses
         self._recorder = recorder
         self._clock = clock
         self._prefix = prefix
+        self._settings = settings
+        self._stop = stop
+        self._digests = DigestReader(
+            system, accesses, recorder, clock, settings=settings, stop=stop
+        )
         self._round = 0
 
     def read(self, nodes: Sequence[str], keys: WrittenKeys) -> dict[str, int]:
-        """Read these nodes' stores; return how many acknowledged creations each lacks."""
+        """Read these nodes; return for each the number of acknowledged writes that were not found."""
         self._round += 1
         number = self._round
         with ThreadPoolExecutor(max(1, len(nodes)), "read") as pool:
             counts = list(pool.map(lambda name: self._node(name, number, keys), nodes))
-            if digests := self._digests:
-                self._compare(digests, nodes, number, pool)
+        self._digests.read(nodes, number)
         return dict(zip(nodes, counts, strict=True))
-
-    def _compare(
-        self, digests: Digests, nodes: Sequence[str], number: int, pool: ThreadPoolExecutor
-    ) -> None:
-        """Record digests of the whole stores, up to the latest point that all of them have."""
-
-        def ask(name: str, read: Callable[[Access], T]) -> T | None:
-            try:
-                return read(self._accesses[name])
-            except AccessError as error:
-                self._missed(name, "digest", str(error), number)
-                return None
-
-        reached = pool.map(lambda one: ask(one, partial(digests.reached, timeout=_TIMEOUT)), nodes)
-        points = {name: point for name, point in zip(nodes, reached, strict=True) if point}
-        until = min(points.values(), default=0)
-        read = partial(digests.read, until=until, timeout=_TIMEOUT)
-        for name, found in zip(points, pool.map(lambda one: ask(one, read), points), strict=True):
-            if found:
-                self._recorder.record(
-                    ev.StoreDigested(
-                        node=name,
-                        round=number,
-                        since=found.since,
-                        until=found.until,
-                        digest=found.digest,
-                    )
-                )
 
     def _node(self, name: str, number: int, keys: WrittenKeys) -> int:
         sent = self._clock.monotonic()
-        access, registers, uncertain = self._accesses[name], keys.registers, keys.uncertain
-        wanted = keys.created
-        try:
-            values = dict(self._writes.read(access, registers, timeout=_TIMEOUT))
-            created = self._created(access, [*wanted, *uncertain])
-        except AccessError as error:
-            self._missed(name, "store", str(error), number)
-            return len(wanted)
-        held = set(created)
-        items = created | {key: value for key, value in values.items() if value is not None}
-        values |= {key: value for key, value in created.items() if value != key}
-        lacks = sorted(wanted - held)
-        self._recorder.record(
-            ev.StoreRead(
-                node=name,
-                round=number,
-                sent=sent,
-                values={key: key if key in held else None for key in uncertain} | values,
-                count=len(items),
-                digest=_digest(items),
-                asked=len(wanted),
-                lacks=MissingKeys(len(lacks), tuple(lacks[:_NAMED])),
-                without_quorum=awaits_quorum(self._recorder.cluster_state, name),
+        registers, uncertain, wanted = keys.registers, keys.uncertain, keys.created
+        # Lost writes are close together in time, so an incomplete read finds them best in a sample
+        # from the whole drill. The order is the same on all nodes, so that their samples overlap.
+        creates = sorted([*wanted, *uncertain], key=lambda key: zlib.crc32(key.encode()))
+        values, stored, problem = self._values(self._accesses[name], registers, creates)
+        held = {key: key for key in stored}
+        held |= {key: value for key, value in values.items() if value is not None}
+        lacks = sorted(wanted - held.keys())
+        without_quorum = awaits_quorum(self._recorder.cluster_state, name)
+        read = ev.StoreRead(node=name, round=number, sent=sent, without_quorum=without_quorum)
+        if problem:
+            unread = len({*registers, *creates} - values.keys())
+            if values:
+                self._recorder.record(replace(read, values=values, unread=unread))
+                problem = f"{len(values)} of {len(values) + unread} keys were read: {problem}"
+            self._missed(name, "store", problem, number)
+        else:
+            # A created key's value is the key itself, and is recorded only if it is something else.
+            changed = {key: held[key] for key in wanted & held.keys() if held[key] != key}
+            self._recorder.record(
+                replace(
+                    read,
+                    values={key: values[key] for key in (*uncertain, *registers)} | changed,
+                    count=len(held),
+                    digest=_digest(held),
+                    asked=len(wanted),
+                    lacks=MissingKeys(len(lacks), tuple(lacks[:_NAMED])),
+                )
             )
-        )
-        if self._listing:
-            self._list(self._listing, name, number, held)
-        return len(lacks)
+            if listing := self._system.listing:
+                self._list(
+                    listing,
+                    name,
+                    number,
+                    stored if self._system.store else held.keys() & set(creates),
+                )
+        return len(lacks) + sum(keys.newer(key, values[key]) for key in registers if key in values)
 
-    def _created(self, access: Access, keys: Sequence[str]) -> dict[str, str]:
-        """Return the created keys that a node holds, with their values: all, or else those of ``keys``."""
-        if self._store:
-            names = self._store.keys(access, self._prefix, timeout=_TIMEOUT)
-            return {name: name for name in names}  # a key's value is the key itself
-        found = self._writes.read(access, keys, timeout=_TIMEOUT) if keys else {}
-        return {key: value for key, value in found.items() if value is not None}
+    def _values(
+        self, access: Access, registers: Sequence[str], creates: Sequence[str]
+    ) -> tuple[dict[str, str | None], Collection[str], str]:
+        """Return the values that could be read, the keys that the node listed, and the first error."""
+        deadline = Deadline.after(
+            self._settings.seconds_for(len(registers) + len(creates)), self._clock
+        )
+        store = self._system.store
+        if store is None:
+            values, problem = self._in_batches(access, [*registers, *creates], deadline)
+            return values, (), problem
+        try:
+            stored = set(store.keys(access, self._prefix, timeout=self._timeout(deadline)))
+        except AccessError as error:
+            return {}, (), str(error)
+        values, problem = self._in_batches(access, registers, deadline)
+        return values | {key: key if key in stored else None for key in creates}, stored, problem
+
+    def _in_batches(
+        self, access: Access, keys: Sequence[str], deadline: Deadline
+    ) -> tuple[dict[str, str | None], str]:
+        """Read keys in parallel batches until one fails; return the values, and the first error."""
+        problems: list[str] = []
+        late = f"the time limit of {deadline.seconds:g} s was reached (set read_back_timeout)"
+
+        def read(batch: Sequence[str]) -> Mapping[str, str | None]:
+            if self._stop.is_set():
+                problems.append("the run was interrupted")
+            if not problems and deadline.left:
+                try:
+                    return self._writes.read(access, batch, timeout=self._timeout(deadline))
+                except AccessError as error:
+                    problems.append(late if deadline.passed else str(error))
+            return {}
+
+        batches = [keys[start : start + _BATCH] for start in range(0, len(keys), _BATCH)]
+        with ThreadPoolExecutor(_PARALLEL, "read batch") as pool:
+            values = {
+                key: value for batch in pool.map(read, batches) for key, value in batch.items()
+            }
+        if values.keys() >= set(keys):
+            return values, ""
+        return values, problems[0] if problems else late
+
+    def _timeout(self, deadline: Deadline) -> float:
+        """Return the timeout of one request.
+
+        The default deadline grows with the number of keys, but a node that hangs must not use it all.
+        """
+        return deadline.left if self._settings.timeout else min(deadline.left, REQUEST_TIMEOUT)
 
     def _list(self, listing: Listing, name: str, number: int, held: Collection[str]) -> None:
         sent = self._clock.monotonic()
         try:
-            listed = set(listing.keys(self._accesses[name], self._prefix, timeout=_TIMEOUT))
+            listed = set(
+                listing.keys(
+                    self._accesses[name],
+                    self._prefix,
+                    timeout=self._settings.timeout or REQUEST_TIMEOUT,
+                )
+            )
         except AccessError as error:
             self._missed(name, "listing", str(error), number)
             return

@@ -24,6 +24,7 @@ from .entry_budget import EntryBudget, Pace
 from .keys import UNDER_WAY, Creates, Registers, WrittenKeys
 from .read_back import ReadBack
 from .reader import Reader
+from .verification import Verification
 from .writer import Writer
 
 if TYPE_CHECKING:
@@ -78,6 +79,7 @@ class Traffic:
         prefix: str,
         rates: Rates,
         stop: threading.Event,
+        verification: Verification | None = None,
     ) -> None:
         self.prefix = prefix
         self.written = WrittenKeys()
@@ -92,7 +94,15 @@ class Traffic:
         self._rates = rates
         self._stop = stop
         self._client = WriteClient(system, accesses, clock)
-        self._reading = ReadBack(system, accesses, recorder, clock, prefix)
+        self._reading = ReadBack(
+            system,
+            accesses,
+            recorder,
+            clock,
+            prefix=prefix,
+            settings=verification or Verification(),
+            stop=stop,
+        )
         self._reader = Reader(system, accesses, recorder, clock)
         self._clients = Clients(system, self._client, accesses, recorder, clock, prefix)
         self._bursts = 0
@@ -273,7 +283,7 @@ class Traffic:
     # --- afterwards --------------------------------------------------------------------------
 
     def read_back(self, nodes: Sequence[str]) -> dict[str, int]:
-        """Read these nodes' own stores; return how many acknowledged creations each lacks."""
+        """Read these nodes; return for each the number of acknowledged writes that were not found."""
         return self._reading.read(nodes, self.written)
 
     def remove(self) -> int:

@@ -13,6 +13,8 @@ import pytest
 import yaml
 
 from raftfleet import sandbox
+from raftfleet.journal import read_journal
+from raftfleet.journal.events import StoreDigested
 from tests.systems.etcd.versions import program
 
 from .conftest import FAULT_DRILLS, only_in_soak, sandbox_fleet
@@ -68,6 +70,25 @@ def test_drills_with_faults_pass(etcd: Fleet, drill: str) -> None:
 def test_without_a_quorum_nothing_is_acknowledged(etcd: Fleet) -> None:
     output = etcd.run("drill", "quorum-loss", "-i", etcd.inventory, "-e", "tries=1")
     assert output.code == 0, output.text
+
+
+@pytest.mark.parametrize(
+    ("setting", "reason"),
+    [
+        ("compare_data_max_size=1kB", "exceed compare_data_max_size (1 kB)"),
+        ("compare_data=false", "compare_data is false"),
+    ],
+)
+def test_hashing_is_planned_and_can_be_limited_or_switched_off(
+    etcd: Fleet, setting: str, reason: str
+) -> None:
+    drill = ("drill", "b-rejoin", "-i", etcd.inventory, "-e", setting)
+    plan = etcd.run(*drill, "--plan")
+    assert setting.partition("=")[0] in plan.text
+    output = etcd.run(*drill)
+    assert output.code == 0, output.text
+    assert reason in " ".join(output.text.partition("verdict: PASS")[2].split())
+    assert not read_journal(etcd.runs / "latest").of(StoreDigested)
 
 
 def test_a_store_that_was_changed_while_its_node_was_down_is_found(etcd: Fleet) -> None:

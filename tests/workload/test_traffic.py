@@ -19,6 +19,7 @@ from raftfleet.testing.system import FakeSystem, toy_node, toy_status
 from raftfleet.workload.entry_budget import Pace
 from raftfleet.workload.read_back import ReadBack
 from raftfleet.workload.traffic import Rates, Traffic
+from raftfleet.workload.verification import Verification
 from tests.cluster.bench import E, events_of
 
 if TYPE_CHECKING:
@@ -163,7 +164,15 @@ def test_created_keys_are_read_by_name_where_a_system_cannot_list_them(scene: Sc
     del scene.system.stores["n2"][gone]
     scene.system.stores["n3"][other] = "changed"
     scene.system.store = None
-    reading = ReadBack(scene.system, scene.accesses, scene.recorder, SystemClock(), "")
+    reading = ReadBack(
+        scene.system,
+        scene.accesses,
+        scene.recorder,
+        SystemClock(),
+        prefix="",
+        settings=Verification(),
+        stop=scene.stop,
+    )
     assert reading.read(NAMES, scene.traffic.written) == {"n1": 0, "n2": 1, "n3": 0}
     reads = {one.node: one for one in scene.all(ev.StoreRead)}
     assert reads["n2"].lacks.examples == (gone,)

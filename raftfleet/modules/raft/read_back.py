@@ -25,7 +25,7 @@ class RaftReadBack(RaftModule):
     Arguments: ``timeout`` (seconds to come to rest; default: from the system's timing).
     Without a quorum nothing can agree: then the live nodes are read at once, and what they hold
     may be outdated.
-    Returns: lacks (node -> how many acknowledged keys it lacks), at_rest (bool), without_quorum
+    Returns: lacks (node -> how many acknowledged writes it lacks), at_rest (bool), without_quorum
     (the nodes that were read without one).
     Check mode: nothing is read. Idempotence: never "changed".
     """

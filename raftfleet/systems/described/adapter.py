@@ -206,6 +206,13 @@ class Described(System):
         part = self.description.version
         return self._talk_to(at).asked(part.ask, timeout=timeout).text(part.value) if part else ""
 
+    def data_size(self, at: Access, *, timeout: float) -> int | None:
+        """Return the size that `digest.reached.size` reads, or None if the description has none."""
+        part = self.description.digest
+        if part is None or not part.size:
+            return None
+        return self._talk_to(at).asked(part.reached.ask, timeout=timeout).number(part.size)
+
     def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
         """Ask for what the description has in `settings`.
 

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from .description import Ask, Description
 
-Values: TypeAlias = "Mapping[str, str | int]"
+Values: TypeAlias = "Mapping[str, str | int | list[str]]"
 """What a question holds beside its text, by name."""
 
 __all__ = ["Conversation", "Expressions", "SenselessAnswerError", "heard", "number_of"]
@@ -222,7 +222,13 @@ class Conversation:
 
 def _written(values: Values, write: Callable[[str], str]) -> Values:
     """Return values as they stand in a question; numbers need no quotes."""
-    return {name: write(one) if isinstance(one, str) else one for name, one in values.items()}
+
+    def written(value: str | int | list[str]) -> str | int | list[str]:
+        if isinstance(value, list):
+            return [write(item) for item in value]
+        return write(value) if isinstance(value, str) else value
+
+    return {name: written(value) for name, value in values.items()}
 
 
 def heard(ask: Ask, said: Response) -> Heard:

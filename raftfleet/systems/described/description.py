@@ -148,12 +148,14 @@ class DigestPart(Record, frozen=True):
     """How far a node's own store has come, and what it holds up to a point.
 
     ``reached`` and ``digest`` read one value each. ``since`` is an expression over the answer with the
-    digest: where the history begins that the node still holds.
+    digest: where the history begins that the node still holds. ``size`` is an expression over the
+    response to ``reached``: the number of bytes that a digest has to hash.
     """
 
     reached: ReadPart
     digest: ReadPart
     since: str
+    size: str = ""
 
 
 class WritesPart(Record, frozen=True):
@@ -174,6 +176,8 @@ class WritesPart(Record, frozen=True):
     may_forget: MayLosePart | None = None
     create: WritePart | None = None
     swap: WritePart | None = None
+    read_many: ReadPart | None = None
+    """Reads several keys with one query; its value is a mapping of keys to values."""
 
 
 class MayLosePart(Record, frozen=True):

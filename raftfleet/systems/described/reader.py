@@ -63,8 +63,17 @@ _VIEW: Final = (
 )
 _OF_LEADERS: Final = ("leader", "term", "follows", "cannot_lead")
 _WRITES: Final = (
-    *("prepare", "write", "read", "remove", "clean_up", "create", "swap"),
-    *("may_lose", "may_forget", "harmless"),
+    "prepare",
+    "write",
+    "read",
+    "read_many",
+    "remove",
+    "clean_up",
+    "create",
+    "swap",
+    "may_lose",
+    "may_forget",
+    "harmless",
 )
 _CHANGE: Final = ("acknowledged", "refused", "leader", "revision")
 _STOP: Final = ("signal", "within", "status")
@@ -336,6 +345,7 @@ class _Reader:
             self._may_lose(one, "may_forget"),
             self._change(one, "create", ("key",), ("value",)) if "create" in one else None,
             self._swap(one) if "swap" in one else None,
+            self._read_many(one) if "read_many" in one else None,
         )
 
     def _digest(self) -> DigestPart | None:
@@ -344,7 +354,7 @@ class _Reader:
         one = self._top.section("digest", ("reached", "read"))
         one.need("reached", "read")
         reached, read = (
-            one.section("reached", ("ask", "value")),
+            one.section("reached", ("ask", "value", "size")),
             one.section("read", ("ask", "value", "since")),
         )
         names = (*self._known, *ANSWER, "until")
@@ -352,6 +362,7 @@ class _Reader:
             ReadPart(self._ask(reached), reached.expression("value", names)),
             ReadPart(self._ask(read, values=("until",)), read.expression("value", names)),
             read.expression("since", names),
+            reached.expression("size", names),
         )
 
     def _version(self) -> ReadPart | None:
@@ -390,6 +401,12 @@ class _Reader:
         if not _uses(part.ask, ("expected", "revision")):
             raise writes.error("swap", "does not hold {{ expected }}, nor its {{ revision }}")
         return part
+
+    def _read_many(self, writes: Section) -> ReadPart:
+        section = writes.section("read_many", ("ask", "values"))
+        section.need("values")
+        ask = self._ask(section, values=("keys",))
+        return ReadPart(ask, section.expression("values", (*self._known, *ANSWER, "keys")))
 
     def _read(self, writes: Section) -> ReadPart:
         one = writes.section("read", ("ask", "value", "missing"))

@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING
 
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown, UnsentError
 
+from .conversation import SenselessAnswerError
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
@@ -95,11 +97,15 @@ class DescribedWrites:
             return self._change(at, part, {}, timeout)
 
     def read(self, at: Access, keys: Sequence[str], *, timeout: float) -> Mapping[str, str | None]:
-        """Read each key from this node."""
+        """Read keys from this node, with one query if the description has `read_many`.
+
+        Keys that such a query does not return are read one by one. Only `read` can tell a missing key
+        from an error, so a failed batch never looks like lost writes.
+        """
         until = time.monotonic() + timeout
-        found: dict[str, str | None] = {}
         part, talk = self._part.read, self._talk_to(at)
-        for key in keys:
+        found = self._read_many(talk, keys, timeout)
+        for key in [key for key in keys if key not in found]:
             left = until - time.monotonic()
             if left <= 0:
                 raise AccessError(f"{len(found)} of {len(keys)} keys were read in {timeout:g} s")
@@ -113,6 +119,20 @@ class DescribedWrites:
                 )
             found[key] = see.text(part.value)
         return found
+
+    def _read_many(
+        self, talk: Conversation, keys: Sequence[str], timeout: float
+    ) -> dict[str, str | None]:
+        part = self._part.read_many
+        if part is None or len(keys) < 2:
+            return {}
+        try:
+            values = talk.asked(part.ask, {"keys": list(keys)}, timeout=timeout).value(part.value)
+        except SenselessAnswerError:
+            return {}
+        if not isinstance(values, dict):
+            return {}
+        return {key: values[key] for key in keys if isinstance(values.get(key), str)}
 
     def _prepare(self, at: Access, timeout: float) -> Refused | None:
         """Prepare the store once, through the leader; until then nothing is written."""

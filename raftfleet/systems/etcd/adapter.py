@@ -14,7 +14,7 @@ from raftfleet.systems.program import existing_file, program_artifact
 from raftfleet.systems.protocol import JOINS, UNUSED_KEY, Problem, System
 from raftfleet.transport.protocol import Command
 
-from .digest import read_digest, read_revision
+from .digest import read_digest, read_revision, read_size
 from .discovery import Discovery
 from .locks import Locks
 from .logs import Logs, redact
@@ -105,6 +105,10 @@ class Etcd(System):
     def version(self, at: Access, *, timeout: float) -> str:
         """The version that the node says it has."""
         return read_version(at, timeout=timeout)
+
+    def data_size(self, at: Access, *, timeout: float) -> int:
+        """The size of the member's database in bytes."""
+        return read_size(at, timeout=timeout)
 
     def version_to_deploy(self, node: Node) -> str:
         """What the program of `etcd_binary` says, where this machine can run it."""

@@ -20,7 +20,7 @@ from .login import post
 if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access
 
-__all__ = ["read_digest", "read_revision"]
+__all__ = ["read_digest", "read_revision", "read_size"]
 
 _OK = 200
 
@@ -33,6 +33,11 @@ class _Status(msgspec.Struct, frozen=True):
     header: _Header
 
 
+class _Sizes(msgspec.Struct, frozen=True, rename="camel"):
+    db_size: int = 0
+    db_size_in_use: int = 0
+
+
 class _Hash(msgspec.Struct, frozen=True):
     hash: int
     compact_revision: int = 0
@@ -41,6 +46,12 @@ class _Hash(msgspec.Struct, frozen=True):
 def read_revision(at: Access, *, timeout: float) -> int:
     """Return the latest revision that this node has applied."""
     return call(at, "maintenance/status", {}, _Status, timeout=timeout).header.revision
+
+
+def read_size(at: Access, *, timeout: float) -> int:
+    """Return the size in bytes of this member's database, without free pages if it reports them."""
+    sizes = call(at, "maintenance/status", {}, _Sizes, timeout=timeout)
+    return sizes.db_size_in_use or sizes.db_size
 
 
 def read_digest(at: Access, revision: int, *, timeout: float) -> StoreDigest:

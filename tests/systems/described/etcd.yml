@@ -39,7 +39,7 @@ writes:
     acknowledged: status == 200
 
 digest:
-  reached: {ask: {gateway: {path: /v3/maintenance/status, body: {}}}, value: json.header.revision | int}
+  reached: {ask: {gateway: {path: /v3/maintenance/status, body: {}}}, value: json.header.revision | int, size: json.dbSize}
   read:
     ask: {members: {path: /members/hashkv, method: GET, body: {revision: "{{ until }}"}}}
     value: json.hash

@@ -1,0 +1,115 @@
+"""Records a digest of each node's complete data, so that other clients' data is compared too.
+
+Hashing a database takes CPU time and can delay the node's commits. If all nodes hashed at the same
+time, no quorum would be left to serve clients promptly. So nodes are hashed one at a time, and only
+if their data is small enough.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftfleet.clock import Deadline
+from raftfleet.journal import events as ev
+from raftfleet.systems.protocol import AccessError
+
+from .verification import REQUEST_TIMEOUT, format_size
+
+if TYPE_CHECKING:
+    import threading
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from raftfleet.clock import Clock
+    from raftfleet.journal import Recorder
+    from raftfleet.systems.protocol import Access, Digests, System
+
+    from .verification import Verification
+
+__all__ = ["DigestReader"]
+
+
+class DigestReader:
+    """Reads and records the digests of a cluster's nodes. Setting ``stop`` ends a round early."""
+
+    def __init__(
+        self,
+        system: System,
+        accesses: Mapping[str, Access],
+        recorder: Recorder,
+        clock: Clock,
+        *,
+        settings: Verification,
+        stop: threading.Event,
+    ) -> None:
+        self._system = system
+        self._accesses = accesses
+        self._recorder = recorder
+        self._clock = clock
+        self._settings = settings
+        self._stop = stop
+
+    def read(self, nodes: Sequence[str], number: int) -> None:
+        """Record each node's digest up to the latest revision that all have, or why there is none.
+
+        ``number`` is that of the read-back round. Systems without digests record nothing.
+        """
+        digests = self._system.digests
+        if digests is None or len(nodes) < 2:
+            return
+        if not self._settings.compare_data:
+            self._skip(nodes, "compare_data is false", number)
+            return
+        revisions, largest = self._survey(digests, nodes, number)
+        if largest > self._settings.max_size:
+            size, limit = format_size(largest), format_size(self._settings.max_size)
+            self._skip(revisions, f"{size} of data exceed compare_data_max_size ({limit})", number)
+        elif revisions:
+            self._hash(digests, list(revisions), min(revisions.values()), number)
+
+    def _survey(
+        self, digests: Digests, nodes: Sequence[str], number: int
+    ) -> tuple[dict[str, int], int]:
+        """Return the latest revision of each node that reports one, and the largest data size."""
+        revisions: dict[str, int] = {}
+        largest = 0
+        for name in nodes:
+            access = self._accesses[name]
+            try:
+                largest = max(largest, self._system.data_size(access, timeout=REQUEST_TIMEOUT) or 0)
+                if revision := digests.reached(access, timeout=REQUEST_TIMEOUT):
+                    revisions[name] = revision
+                else:
+                    self._skip([name], "no revision with a digest was reported", number)
+            except AccessError as error:
+                self._skip([name], str(error), number)
+        return revisions, largest
+
+    def _hash(self, digests: Digests, nodes: Sequence[str], until: int, number: int) -> None:
+        for index, name in enumerate(nodes):
+            if self._stop.is_set():
+                self._skip(nodes[index:], "the run was interrupted", number)
+                return
+            deadline = Deadline.after(REQUEST_TIMEOUT, self._clock)
+            try:
+                read = digests.read(self._accesses[name], until, timeout=REQUEST_TIMEOUT)
+            except AccessError as error:
+                self._skip([name], str(error), number)
+                if deadline.passed:
+                    self._skip(nodes[index + 1 :], f"{name} may still be hashing its data", number)
+                    return
+            else:
+                self._recorder.record(
+                    ev.StoreDigested(
+                        node=name,
+                        round=number,
+                        since=read.since,
+                        until=read.until,
+                        digest=read.digest,
+                    )
+                )
+
+    def _skip(self, nodes: Iterable[str], reason: str, number: int) -> None:
+        for name in nodes:
+            self._recorder.record(
+                ev.ReadMissed(node=name, what="digest", reason=reason, round=number)
+            )

@@ -1,0 +1,108 @@
+"""Settings for verifying the nodes' data after a drill: timeouts and limits."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.clock import seconds_in
+from raftfleet.errors import UsageError
+from raftfleet.record import Record
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+__all__ = ["REQUEST_TIMEOUT", "VARIABLES", "Verification", "format_size"]
+
+VARIABLES: Final = ("compare_data", "compare_data_max_size", "read_back_timeout")
+"""The variables that `Verification.from_variables` reads."""
+REQUEST_TIMEOUT: Final = 20.0
+"""Seconds for one request or one batch of keys. Listing thousands of keys is slow on a busy machine."""
+
+_SECONDS_PER_KEY: Final = 0.5
+_MB: Final = 10**6
+_SIZE: Final = re.compile(r"(\d+(?:\.\d+)?) *(?:([KMGT])(I)?)?B?")
+_BOOLEANS: Final = {
+    **dict.fromkeys(("true", "yes", "on", "1"), True),
+    **dict.fromkeys(("false", "no", "off", "0"), False),
+}
+
+
+class Verification(Record, frozen=True):
+    """How a drill reads its writes back and compares the nodes' complete data.
+
+    ``timeout`` is the time in seconds for reading one node's keys; None scales it with their number.
+    ``compare_data`` enables the comparison by digest. It is skipped if a node holds more than
+    ``max_size`` bytes, because hashing a large database delays other clients.
+    """
+
+    timeout: float | None = None
+    compare_data: bool = True
+    max_size: int = 100 * _MB
+
+    @classmethod
+    def from_variables(cls, variables: Mapping[str, object]) -> Verification:
+        """Return the settings in a play's variables; raise `UsageError` for an invalid value."""
+        return cls(
+            timeout=_timeout(variables.get("read_back_timeout")),
+            compare_data=_enabled(variables.get("compare_data", True)),
+            max_size=_size(variables.get("compare_data_max_size", cls().max_size)),
+        )
+
+    def seconds_for(self, keys: int) -> float:
+        """Return the timeout for reading this many keys from one node."""
+        return self.timeout or REQUEST_TIMEOUT + _SECONDS_PER_KEY * keys
+
+    def describe_timeout(self) -> str:
+        """Describe the read-back timeout, for a plan."""
+        if self.timeout:
+            return f"within {self.timeout:g} s"
+        return f"within {REQUEST_TIMEOUT:g} s plus {_SECONDS_PER_KEY:g} s per key"
+
+    def describe_comparison(self) -> str:
+        """Describe the comparison by digest, for a plan."""
+        if not self.compare_data:
+            return "skip hashing the nodes' data, because compare_data is false"
+        return (
+            "hash each node's data, one node at a time, unless a node reports more than"
+            f" {format_size(self.max_size)} (compare_data_max_size)"
+        )
+
+
+def format_size(size: int) -> str:
+    """Return a number of bytes with a decimal unit, as etcdctl prints it."""
+    for unit, factor in (("GB", 1000 * _MB), ("MB", _MB), ("kB", 1000)):
+        if size >= factor:
+            return f"{size / factor:.4g} {unit}"
+    return f"{size} B"
+
+
+def _timeout(given: object) -> float | None:
+    if given is None or given == "":
+        return None
+    seconds = seconds_in(given)
+    if seconds is None or seconds <= 0:
+        raise UsageError(
+            f"read_back_timeout must be a duration above 0, not {given!r}",
+            hint="for example: read_back_timeout=120s",
+        )
+    return seconds
+
+
+def _enabled(given: object) -> bool:
+    enabled = _BOOLEANS.get(str(given).lower())
+    if enabled is None:
+        raise UsageError(f"compare_data must be true or false, not {given!r}")
+    return enabled
+
+
+def _size(given: object) -> int:
+    match = _SIZE.fullmatch(str(given).strip().upper())
+    if match is None:
+        raise UsageError(
+            f"compare_data_max_size must be a size, not {given!r}",
+            hint="for example: 500MB or 2GiB; compare_data=false switches the comparison off",
+        )
+    number, prefix, binary = match.groups()
+    power = "KMGT".index(prefix) + 1 if prefix else 0
+    return int(float(number) * (1024 if binary else 1000) ** power)
