@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, Final
 from raftfleet.errors import SourceError, UsageError, nearest
 from raftfleet.inventory import mark_of
 from raftfleet.shipped import shipped
+from raftfleet.workload import verification
 
 from .time_limits import LIMITS
 
@@ -35,6 +36,7 @@ _COMMON: Final = (
     "write_budget",
     "write_rate",
     *LIMITS.values(),
+    *verification.VARIABLES,
 )
 """Variables that every drill reads."""
 
