@@ -31,6 +31,7 @@ __all__ = ["main"]
 # imports no command.
 COMMANDS = {
     "init": ("init", "Find the cluster that runs on hosts already, and write its inventory."),
+    "sudoers": ("sudoers", "Print the sudoers lines that drills of an existing cluster need."),
     "demo": ("demo", "Sandbox up, deploy, start, drills, verdict: the whole thing once."),
     "play": ("play", "Run a playbook, as ansible-playbook would."),
     "drill": ("drill", "Run drills by name against a running cluster."),

@@ -76,6 +76,8 @@ def _beside(inventories: Sequence[Path]) -> Path:
 
 
 def _show(attached: Attached, path: Path) -> None:
+    from raftfleet.cluster.sudoers import sudoers_text
+
     cluster = attached.cluster
     _show_nodes(cluster)
     if attached.store.cluster:
@@ -89,8 +91,8 @@ def _show(attached: Attached, path: Path) -> None:
         click.echo(attached.store.advice)
     for refused in attached.refused:
         click.echo(f"in the way: {refused}")
-    if lines := dict.fromkeys(one.sudoers for one in attached.missing if one.sudoers):
-        click.echo("sudo does not allow enough yet. Each host needs, in /etc/sudoers.d/raftfleet:")
+    if lines := sudoers_text(attached.missing, broad=False):
+        click.echo("sudo does not allow every drill yet. Add to /etc/sudoers.d/raftfleet:")
         for line in lines:
             click.echo(f"  {line}")
     for hint in dict.fromkeys(one.hint for one in attached.missing if one.use == "read"):

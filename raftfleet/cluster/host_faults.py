@@ -21,6 +21,7 @@ from raftfleet.record import Record
 
 from .host_resets import await_boots
 from .privileges import missing_privileges
+from .sudoers import PRINT_ALL
 from .watchdogs import Watchdogs, refuse_host_reset
 
 if TYPE_CHECKING:
@@ -100,10 +101,7 @@ class HostFaults:
         for node, reply in self._on_each(plan, "lacks").items():
             lacks = reply.all("lacks")
             if refused := [one for one in self._missing_rights(node) if one.use in plan.rights]:
-                lines = " and ".join(one.sudoers for one in refused)
-                asked = refused[0].message.startswith("sudo does not allow")
-                how = f"in /etc/sudoers.d/raftfleet: {lines}" if asked else refused[0].hint
-                lacks = [f"the right to a {plan.kind}: {how}"]
+                lacks = [f"the right to a {plan.kind}: {_how_to_allow(refused)}"]
             found += [f"{node}: its host lacks {one}" for one in lacks]
         return "; ".join(found) or plan.unseen()
 
@@ -260,6 +258,17 @@ class HostFaults:
             )
         by_host = any("before" in one for one in replies.values())
         return _span(replies.values()), "deadman" if by_host else "us"
+
+
+def _how_to_allow(refused: Sequence[MissingPrivilege]) -> str:
+    """Return the advice for missing privileges; it quotes only sudoers lines with fixed arguments."""
+    if not refused[0].message.startswith("sudo does not allow"):
+        return refused[0].hint
+    if grants := next(filter(None, (privilege.grants for privilege in refused)), ""):
+        return f"`{PRINT_ALL}` prints the sudoers lines. They grant {grants}"
+    return (
+        f"in /etc/sudoers.d/raftfleet: {' and '.join(privilege.sudoers for privilege in refused)}"
+    )
 
 
 def _at_once(nodes: Sequence[str], step: Callable[[str], Reply]) -> dict[str, Reply]:

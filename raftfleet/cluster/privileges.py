@@ -45,9 +45,26 @@ _COSTS: Final = {
     "fill": "fill the disk of {}",
     "free": "make room on the disk of {} again",
 }
+_FILL_DISK: Final = (
+    "writing to one file in the data directory as root, which can fill its disk. With write access to that "
+    "directory, a symbolic link makes it EQUIVALENT TO ROOT"
+)
+_GRANTS: Final = {
+    "network": "full control of the host's firewall, routes and network interfaces",
+    "load": "control of the scheduling priority of every process, which can stall the host",
+    "trace": "control of every process, including those of root: EQUIVALENT TO ROOT",
+    "process": "sending any signal to every process, which can shut down the host",
+    "hold": _FILL_DISK,
+    "fill": _FILL_DISK,
+    "free": _FILL_DISK,
+}
+_ANY_ARGUMENTS: Final = (
+    "running this command as root with any arguments: treat it as EQUIVALENT TO ROOT"
+)
 _PAGE: Final = "docs/attach.md"
 _TAG: Final = re.compile(r"(?<=[A-Z]): *")
 _SPECIAL: Final = re.compile(r"[,:=\\]")
+_FILE_FIRST: Final = re.compile(r"fallocate (.*) -l \\\*")
 _COMMA: Final = re.compile(r"(?<!\\), *")
 
 
@@ -57,7 +74,7 @@ class MissingPrivilege(Record, frozen=True):
     ``use`` is what it is for: to ``start``, ``stop`` or ``kill`` the node, another command of
     `ExternalSupervisor.root_commands` or `ExternalSupervisor.fault_commands`, to ``ask`` the node, or to ``read`` what it prints,
     without which a drill can be done but not judged as a whole. ``sudoers`` is the line that allows a
-    command.
+    command. ``grants`` describes what that line grants if it is more than one fixed command.
     """
 
     node: str
@@ -65,6 +82,7 @@ class MissingPrivilege(Record, frozen=True):
     message: str
     hint: str
     sudoers: str = ""
+    grants: str = ""
 
     def __str__(self) -> str:
         return f"{self.node}: {self.message}"
@@ -83,7 +101,10 @@ def missing_privileges(
     shell = HostShell(node, cluster, transport, supervisor=supervisor)
     commands = {**supervisor.root_commands, **supervisor.fault_commands}
     python = "yes" if system.asked_by_host else ""
-    reply = shell.ask("rights.sh", *commands.values(), timeout=_TIMEOUT, python=python)
+    # Existing sudoers files have the size before the file name. `fill_disk.sh` supports both orders.
+    size_first = _FILE_FIRST.sub(r"fallocate -l \\* \1", commands.get("fill", ""))
+    lines = [*commands.values(), *filter(None, [size_first])]
+    reply = shell.ask("rights.sh", *lines, timeout=_TIMEOUT, python=python)
     found = []
     if "pythonless" in reply:
         found.append(MissingPrivilege(node.name, "ask", f"there is {NO_PYTHON}", INSTALL_PYTHON))
@@ -96,11 +117,12 @@ def missing_privileges(
         return tuple(found)
     reason, hint = _why(reply)
     for number, (use, command) in enumerate(commands.items()):
-        if _refused(reply, number):
+        if _refused(reply, number) and (use != "fill" or _refused(reply, len(commands))):
             words = plain(reply.last(f"command.{number}")) or " ".join(shlex.split(command))
             message = f"{reason} `{words}`: the drill could not {_COSTS[use].format(node.name)}"
             line = _sudoers_line(reply, number, words)
-            found.append(MissingPrivilege(node.name, use, message, hint, line))
+            grants = _broad_grant(use, words)
+            found.append(MissingPrivilege(node.name, use, message, hint, line, grants))
     return tuple(found)
 
 
@@ -112,6 +134,12 @@ def _closed_logs(system: System, node: Node, shell: HostShell) -> Iterator[Missi
         path, why, hint = closed_to_us(plain(line))
         text = f"its log {path} cannot be read, as {why}: the drill could not judge it"
         yield MissingPrivilege(node.name, "read", text, hint)
+
+
+def _broad_grant(use: str, command: str) -> str:
+    """Return what the sudoers line for a command really grants; "" if it allows only that command."""
+    has_wildcard = any(character in command for character in "*?[")
+    return _GRANTS.get(use, _ANY_ARGUMENTS if has_wildcard else "")
 
 
 def _why(reply: Reply) -> tuple[str, str]:

@@ -24,11 +24,22 @@ room() {
   echo $(($1 * $3))
 }
 
+# allocate BYTES: the order of the arguments has to match the sudoers line. With the file first, its wildcard cannot
+# name another file.
+allocate() {
+  if [ -n "$sudo" ] && sudo -n -l 2>/dev/null | tr -s ' \n' ' ' | grep -qF -e "fallocate $file -l"; then
+    allocate() { as_root fallocate "$file" -l "$1"; }
+  else
+    allocate() { as_root fallocate -l "$1" "$file"; }
+  fi
+  allocate "$1"
+}
+
 # fill: takes most of the room, or the rest of it. If others write meanwhile, and too little is left, all of one step fails.
 fill() {
   more=$(($(room) - free))
   [ "$more" -lt 16777216 ] || more=$((more / 10 * 9))
-  as_root fallocate -l $((taken + more)) "$file" 2>/dev/null && taken=$((taken + more))
+  allocate $((taken + more)) 2>/dev/null && taken=$((taken + more))
 }
 
 is_full() { [ "$(room)" -le $((free + 1048576)) ]; }

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import UnreachableError
@@ -16,7 +16,13 @@ if TYPE_CHECKING:
     from raftfleet.playbook import Playbook
     from raftfleet.systems import Node
 
-__all__ = ["by_reason", "faults_lacking", "find_watchdogs", "rights_lacking"]
+__all__ = [
+    "all_missing_privileges",
+    "by_reason",
+    "faults_lacking",
+    "find_watchdogs",
+    "rights_lacking",
+]
 
 _USES: Final = {
     "raft_kill": {"kill", "stop"},
@@ -31,8 +37,6 @@ def rights_lacking(control: Control, playbooks: Sequence[Playbook]) -> list[Miss
 
     Hosts that do not answer are left out: the playbook will say so.
     """
-    from raftfleet.cluster import missing_privileges  # noqa: PLC0415 - only for a cluster
-
     if any(map(_empties_nodes, playbooks)):
         return _never_emptied(control)
     uses = {"ask", "read"}
@@ -40,16 +44,26 @@ def rights_lacking(control: Control, playbooks: Sequence[Playbook]) -> list[Miss
         own = set().union(*(_USES.get(name, ()) for name in playbook.modules))
         heals = {"start"} if own and any(play.extensions for play in playbook.plays) else set()
         uses |= own | heals
+    missing = all_missing_privileges(control, skip_unreachable=True)
+    return [privilege for privilege in missing if privilege.use in uses]
+
+
+def all_missing_privileges(
+    control: Control, *, skip_unreachable: bool = False
+) -> list[MissingPrivilege]:
+    """Return every privilege that any drill could need and that the login user is missing."""
+    from raftfleet.cluster import missing_privileges  # noqa: PLC0415 - only for a cluster
+
     nodes = [node for node in control.nodes if control.limit is None or node.name in control.limit]
 
     def ask(node: Node) -> tuple[MissingPrivilege, ...]:
-        with suppress(UnreachableError):
+        with suppress(UnreachableError) if skip_unreachable else nullcontext():
             transport = control.transport(node.name)
             return missing_privileges(control.system, control.cluster.name, node, transport)
         return ()
 
     with ThreadPoolExecutor(len(nodes) or 1, "rights") as pool:
-        return [one for found in pool.map(ask, nodes) for one in found if one.use in uses]
+        return [privilege for missing in pool.map(ask, nodes) for privilege in missing]
 
 
 def faults_lacking(

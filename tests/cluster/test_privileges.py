@@ -11,6 +11,7 @@ import pytest
 
 from raftfleet.cluster import supervisors
 from raftfleet.cluster.privileges import missing_privileges
+from raftfleet.cluster.sudoers import sudoers_text
 from raftfleet.errors import UsageError
 from raftfleet.journal.values import NodeIdentity
 from raftfleet.systems import Node, System, system_named
@@ -166,6 +167,62 @@ def test_the_page_lists_what_is_asked_for(runs_it: dict[str, str]) -> None:
     lines = [right.sudoers for right in found]
     assert len(lines) == 11
     assert set(lines) <= set(documented)
+
+
+def suggested(*, broad: bool, **variables: object) -> list[str]:
+    """Return the sudoers file for a host whose sudo allows nothing."""
+    target = replace(node("etcd"), variables={"ansible_become": True, **variables})
+    transport = FakeTransport("n1")
+    transport.on("*", refuse_all)
+    privileges = missing_privileges(system_named("etcd"), "raft", target, transport)
+    return sudoers_text(privileges, broad=broad)
+
+
+@pytest.mark.parametrize(
+    ("variables", "fixed"),
+    [
+        ({"raft_service": "etcd"}, 5),
+        ({"raft_container": "etcd"}, 5),
+        ({"raft_static_pod": "/etc/kubernetes/manifests/etcd.yaml"}, 0),
+        ({"raft_commands": {"start": "run", "stop": "halt", "pid": "cat /run/*.pid"}}, 2),
+    ],
+)
+def test_by_default_only_lines_with_fixed_arguments_are_suggested(
+    variables: dict[str, object], fixed: int
+) -> None:
+    lines = suggested(broad=False, etcd_data_dir="/data", **variables)
+    rules = [line for line in lines if not line.startswith("#")]
+    assert len(rules) == fixed
+    assert "*" not in "".join(rules)
+    assert "raftfleet sudoers --all" in lines[-1]
+
+
+@pytest.mark.parametrize(
+    ("variables", "command", "grants"),
+    [
+        ({"raft_service": "etcd"}, "+sys_ptrace", "EQUIVALENT TO ROOT"),
+        ({"raft_service": "etcd"}, "+net_admin", "firewall"),
+        ({"raft_service": "etcd"}, "tee -a", "EQUIVALENT TO ROOT"),
+        (
+            {"raft_static_pod": "/etc/kubernetes/manifests/etcd.yaml"},
+            "sh -c *",
+            "EQUIVALENT TO ROOT",
+        ),
+    ],
+)
+def test_a_broad_line_is_labelled_with_what_it_grants(
+    variables: dict[str, object], command: str, grants: str
+) -> None:
+    lines = suggested(broad=True, etcd_data_dir="/data", **variables)
+    (position,) = [number for number, line in enumerate(lines) if command in line]
+    assert grants in lines[position - 1]
+
+
+def test_a_wildcard_is_always_the_last_word_as_sudo_rs_requires() -> None:
+    page = (REPOSITORY / "docs/attach.md").read_text()
+    lines = suggested(broad=True, raft_service="etcd", etcd_data_dir="/data")
+    lines += re.findall(r"^ops ALL=.*$", page, re.MULTILINE)
+    assert [line for line in lines if "*" in line.removesuffix(" *")] == []
 
 
 def test_what_runs_as_root_is_asked_for() -> None:

@@ -27,7 +27,7 @@ _BY_RIGHT = (
     "setpriv --reuid $(id -un) --regid $(id -gn) --init-groups "
     "--inh-caps +$right --ambient-caps +$right --"
 )
-"""Runs a command as the login user with one capability more; nothing else of root's comes with it."""
+"""Runs any command as the login user with one more capability; see `cluster/sudoers.py` for what that grants."""
 
 
 class OutputLine(Record, frozen=True):
@@ -57,7 +57,7 @@ class ExternalSupervisor:
 
     ``root_commands`` are these commands: what each is for (``start``, ``stop``, ``kill``, ``pause``,
     ``resume``) -> a shell line. The functions run them as ``$start_command`` and so on.
-    `fault_commands` are those of faults that are the same for all. `cluster/rights.py` asks sudo about
+    `fault_commands` are those of faults that are the same for all. `cluster/privileges.py` asks sudo about
     both. ``only_root``: without ansible_become nobody else can run them either.
 
     ``output_file`` is where the node's output goes, if that is a file. ``no_output`` is what to do
@@ -97,7 +97,7 @@ class ExternalSupervisor:
             file = f'"$(on_host {quote(data)})/raftfleet-full-disk"'
             found |= {
                 "hold": f"tee -a {file}",
-                "fill": rf"fallocate -l \* {file}",
+                "fill": rf"fallocate {file} -l \*",  # sudo-rs accepts * only as the last word
                 "free": f"rm -f {file}",
             }
         return found

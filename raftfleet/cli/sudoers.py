@@ -1,0 +1,37 @@
+"""`raftfleet sudoers`: the sudoers lines that the hosts are missing."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from .options import shared_options
+
+if TYPE_CHECKING:
+    from .options import SharedOptions
+
+
+@click.command("sudoers")
+@shared_options
+@click.option(
+    "--all",
+    "broad",
+    is_flag=True,
+    help="Also print the lines that grant broad privileges, some of them equivalent to root.",
+)
+def command(shared: SharedOptions, *, broad: bool) -> int:
+    """Print the lines to add to /etc/sudoers.d/raftfleet, for nodes that raftfleet did not deploy.
+
+    By default, only lines with fixed arguments are printed. They allow starting, stopping, killing and
+    pausing a node. Lines that a host already has are left out. Nothing is changed on the hosts.
+    """
+    from raftfleet.cluster.sudoers import sudoers_text
+    from raftfleet.session import Session
+    from raftfleet.session.privileges import all_missing_privileges
+
+    with Session(shared.for_session("sudoers", keep=False, read_only=True)) as session:
+        missing = all_missing_privileges(session.control())
+    for line in sudoers_text(missing, broad=broad) or ["# No sudoers lines are missing."]:
+        click.echo(line)
+    return 0
