@@ -1,4 +1,4 @@
-"""Drill replicated systems on real hosts: fail over, measure, judge."""
+"""Run failover drills on replicated systems over SSH and check the results."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ __version__ = "0.1.0"
 
 
 def __getattr__(name: str) -> Any:
-    """Import `drill` when it is asked for: it is slow, and the command line does without."""
+    """Import `drill` lazily: the import is slow, and the command line does not need it."""
     if name == "drill":
         from raftfleet.one_drill import drill  # noqa: PLC0415 - see above
 

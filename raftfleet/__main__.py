@@ -1,4 +1,4 @@
-"""`python -m raftfleet` is `raftfleet`."""
+"""Run the `raftfleet` command as `python -m raftfleet`."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
-"""Time: the clocks we read, a fake one for tests, and a host's clock mapped to ours.
+"""Clocks, deadlines, and the mapping of a host's clock to the controller's clock.
 
-All measured times are on the controller's monotonic clock, in seconds. Wall time is for people. A
-host's monotonic clock starts anywhere, so a stamp taken there means nothing here until it is mapped
-(`HostClock`), and a mapped stamp is an interval, never a number.
+All measured times are seconds on the controller's monotonic clock. Wall-clock time is only for
+display. A host's monotonic clock has an arbitrary origin, so its timestamps have to be converted
+with `HostClock`. The result of that conversion is always an interval.
 """
 
 from __future__ import annotations
@@ -25,9 +25,9 @@ _UNITS = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0, "w": 6048
 
 
 def seconds_in(given: object) -> float | None:
-    """Return the seconds of a duration, None if it is not one.
+    """Parse a duration into seconds, or return None if the value is not a duration.
 
-    A duration is a number, also as text, or has units as Prometheus writes them: `1h30m`.
+    Accepts a number, a numeric string, or a Prometheus-style duration such as `1h30m`.
     """
     if isinstance(given, int | float) and not isinstance(given, bool):
         return float(given)
@@ -42,7 +42,7 @@ def seconds_in(given: object) -> float | None:
 
 
 def boot_id() -> str:
-    """Return the id of this machine's current boot, since which its boot clock runs."""
+    """Return the kernel's boot ID, which changes whenever this machine reboots."""
     return Path("/proc/sys/kernel/random/boot_id").read_text(encoding="ascii").strip()
 
 
@@ -54,11 +54,11 @@ class Clock(Protocol):
         ...
 
     def boottime(self) -> float:
-        """Return seconds on the boot clock, which goes on while the machine is suspended."""
+        """Return seconds on the boot clock, which keeps running during system suspend."""
         ...
 
     def wall(self) -> float:
-        """Return Unix time, for people only."""
+        """Return Unix time. Use it for display, never for measurements."""
         ...
 
     def wait(self, condition: threading.Condition, timeout: float) -> bool:
@@ -67,7 +67,7 @@ class Clock(Protocol):
 
 
 class SystemClock:
-    """The machine's own clocks."""
+    """The real clocks of this machine."""
 
     def monotonic(self) -> float:
         """Return seconds on the monotonic clock."""
@@ -87,10 +87,10 @@ class SystemClock:
 
 
 class FakeClock:
-    """A clock that moves only by `advance`, `suspend` and `wait`.
+    """A clock for tests that only moves on `advance`, `suspend` and `wait`.
 
-    A wait advances time by its whole timeout at once and reports that nobody notified: code with
-    deadlines runs in microseconds.
+    `wait` skips its whole timeout and reports that it timed out, so code with deadlines runs in
+    microseconds.
     """
 
     def __init__(self, start: float = 1000.0, wall: float = 1_795_000_000.0) -> None:
@@ -99,33 +99,33 @@ class FakeClock:
         self._wall_offset = wall - start
 
     def monotonic(self) -> float:
-        """Return the fake now."""
+        """Return the current simulated time."""
         return self._now
 
     def boottime(self) -> float:
-        """Return the fake now plus all suspensions so far."""
+        """Return the current simulated time plus the time spent suspended."""
         return self._now + self._boot_offset
 
     def wall(self) -> float:
-        """Return the fake Unix time."""
+        """Return the simulated Unix time."""
         return self._now + self._boot_offset + self._wall_offset
 
     def advance(self, seconds: float) -> None:
-        """Let time pass."""
+        """Move the simulated time forward."""
         self._now += seconds
 
     def suspend(self, seconds: float) -> None:
-        """Let the machine sleep: boot time and wall time go on, monotonic time does not."""
+        """Simulate a system suspend: advance boot time and wall time, but not monotonic time."""
         self._boot_offset += seconds
 
     def wait(self, condition: threading.Condition, timeout: float) -> bool:  # noqa: ARG002
-        """Advance by the whole timeout; nobody notifies."""
+        """Advance the clock by the whole timeout and report that the wait timed out."""
         self.advance(max(timeout, 0.0))
         return False
 
 
 class Deadline(Record, frozen=True):
-    """A point on a clock by which something must have happened; it was set ``seconds`` ahead."""
+    """The monotonic time ``at`` which a timeout of ``seconds`` expires."""
 
     clock: Clock
     at: float
@@ -133,7 +133,7 @@ class Deadline(Record, frozen=True):
 
     @classmethod
     def after(cls, seconds: float, clock: Clock) -> Deadline:
-        """Return the deadline that lies this many seconds ahead."""
+        """Return a deadline that expires this many seconds from now."""
         return cls(clock, clock.monotonic() + seconds, seconds)
 
     @property
@@ -148,10 +148,10 @@ class Deadline(Record, frozen=True):
 
 
 class HostClock(Record, frozen=True):
-    """A host's monotonic clock, mapped to ours by the mid-point of one request (Cristian 1989).
+    """Converts a host's monotonic timestamps to the controller's clock (Cristian's algorithm).
 
-    The host read its clock somewhere between ``sent`` and ``received`` on ours, so any stamp of
-    the host maps to ours within half of that round trip.
+    The host's clock showed ``theirs`` at some point between the controller's times ``sent`` and
+    ``received``. A converted timestamp is therefore accurate to half of that round trip.
     """
 
     sent: float
@@ -160,10 +160,10 @@ class HostClock(Record, frozen=True):
 
     @property
     def uncertainty(self) -> float:
-        """Half the round trip, in seconds: the bound of every mapped stamp."""
+        """The maximum error of a converted timestamp, in seconds: half the round-trip time."""
         return (self.received - self.sent) / 2
 
     def ours(self, theirs: float) -> tuple[float, float]:
-        """Map a stamp of the host to an interval (lo, hi) on our monotonic clock."""
+        """Convert a host timestamp to an (earliest, latest) interval on the controller's clock."""
         passed = theirs - self.theirs
         return self.sent + passed, self.received + passed

@@ -1,4 +1,4 @@
-"""Find the encoding of a file that begins with a byte order mark, as written on Windows."""
+"""Detect a file's encoding from its byte order mark (BOM), which Windows editors write."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ __all__ = ["marked_encoding"]
 
 _MARKS: Final = {
     codecs.BOM_UTF8: "utf-8-sig",
-    codecs.BOM_UTF32_LE: "utf-32",  # before UTF-16, whose mark it begins with
+    codecs.BOM_UTF32_LE: "utf-32",  # before UTF-16, whose BOM is a prefix of this BOM
     codecs.BOM_UTF32_BE: "utf-32",
     codecs.BOM_UTF16_LE: "utf-16",
     codecs.BOM_UTF16_BE: "utf-16",
@@ -17,5 +17,8 @@ _MARKS: Final = {
 
 
 def marked_encoding(data: bytes) -> str | None:
-    """Return the encoding whose mark the data begins with; decoding with it removes the mark."""
+    """Return the encoding that the data's BOM indicates, or None if there is no BOM.
+
+    Decoding with the returned encoding strips the BOM.
+    """
     return next((name for mark, name in _MARKS.items() if data.startswith(mark)), None)

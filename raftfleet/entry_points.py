@@ -1,4 +1,4 @@
-"""What installed packages offer raftfleet: the entry points of a group, and errors that name them."""
+"""Discover the plugins that installed Python packages register as entry points."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ __all__ = ["Offer", "offers"]
 
 
 class Offer(Record, frozen=True):
-    """Something that an installed package offers; nothing of it is imported before `load`."""
+    """An entry point of an installed package. Its code is not imported until `load`."""
 
     entry: EntryPoint
 
@@ -27,20 +27,20 @@ class Offer(Record, frozen=True):
 
     @property
     def package(self) -> str:
-        """The name of the package, as pip knows it."""
+        """The distribution name of the package, as used with pip."""
         return self.entry.dist.name if self.entry.dist is not None else "an installed package"
 
     def error(self, message: str, hint: str | None) -> UsageError:
-        """Return the error to raise for what is wrong with it."""
+        """Build a `UsageError` that names this entry point and its package."""
         return UsageError(
             f"{self.entry.group}: {self.name} of {self.package}: {message}", hint=hint
         )
 
     def load(self) -> object:
-        """Import it; raises `UsageError`."""
+        """Import and return the entry point's object. Raise `UsageError` if the import fails."""
         try:
             return self.entry.load()
-        except Exception as error:  # noqa: BLE001 - what somebody's package raises is theirs to see
+        except Exception as error:  # noqa: BLE001 - a third-party import can raise anything
             raise self.error(
                 f"cannot be imported: {type(error).__name__}: {error}",
                 f"uninstall {self.package}, or install what it needs",
@@ -48,7 +48,7 @@ class Offer(Record, frozen=True):
 
 
 def offers(group: str) -> list[Offer]:
-    """Return what installed packages offer in a group of entry points, one of `raftfleet`'s."""
+    """Return the installed entry points of one `raftfleet.*` entry point group."""
     if not any(_may_offer(Path(folder)) for folder in sys.path):
         return []
     from importlib.metadata import entry_points  # noqa: PLC0415 - it is slow, and reads every package
@@ -57,6 +57,9 @@ def offers(group: str) -> list[Offer]:
 
 
 def _may_offer(folder: Path) -> bool:
-    """Whether a package there offers raftfleet anything; true for a file, such as a zip archive."""
+    """Return whether a `sys.path` entry could contain a raftfleet entry point.
+
+    A file, such as a zip archive, is not inspected and always counts.
+    """
     files = folder.glob("*-info/entry_points.txt")
     return folder.is_file() or any(b"[raftfleet." in file.read_bytes() for file in files)

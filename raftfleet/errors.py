@@ -1,25 +1,25 @@
-"""Every exception raftfleet raises on purpose, and the exit codes they lead to.
+"""The exceptions that raftfleet raises, and their exit codes.
 
     RaftfleetError
-    ├── UsageError                 5  the request itself is wrong
-    │   ├── SourceError            5  a file is wrong, and we know where
-    │   └── SandboxError           5  this machine cannot hold sandbox hosts, or not as asked
-    ├── TaskError                  2  something asked of a host did not work
-    │   ├── CommandFailedError     2  a command failed on a host; it has what the command said
-    │   ├── NodeError              2  a node of the system under drill did not do what was asked
-    │   ├── LackingError           2  a host lacks what a fault needs; a drill skips it by name instead
-    │   ├── LockHeldError          2  another controller has the cluster
-    │   └── LockLostError          2  a host refused us: the cluster lock is not ours any more
-    ├── UnreachableError           4  a host did not answer
-    │   ├── HostKeyError           4  a host showed another key than the one remembered
-    │   ├── AuthenticationError    4  a host, or a node's API, refused our credentials
-    │   ├── ForwardingError        4  a host does not carry connections to its ports for us
-    │   └── CertificateError       4  a node's API showed a certificate that is not to be trusted
-    ├── JournalError               5  a run folder cannot be read
+    ├── UsageError                 5  invalid command line, configuration or input
+    │   ├── SourceError            5  invalid file content, with its position
+    │   ├── SandboxError           5  the sandbox cannot be created on this machine
+    │   └── JournalError           5  a run directory cannot be read
+    ├── TaskError                  2  an operation on a host failed
+    │   ├── CommandFailedError     2  a remote command failed; carries its output
+    │   ├── NodeError              2  an operation on a cluster node failed
+    │   ├── LackingError           2  a prerequisite of a fault is missing; the drill is skipped
+    │   ├── LockHeldError          2  another controller holds the cluster lock
+    │   └── LockLostError          2  this controller does not hold the cluster lock
+    ├── UnreachableError           4  a host did not respond
+    │   ├── HostKeyError           4  a host's SSH key differs from its known key
+    │   ├── AuthenticationError    4  a host or a node's API rejected the credentials
+    │   ├── ForwardingError        4  a host refuses SSH port forwarding
+    │   └── CertificateError       4  a node's API presented an untrusted certificate
     └── InterruptedRun           130  SIGINT, SIGTERM or SIGHUP
 
-Anything else that escapes is a defect of raftfleet (exit code 250).
-A message says what happened and where; a hint says what to do next.
+Any other uncaught exception is a bug in raftfleet (exit code 250). An error's message states what
+happened and where. Its hint states what to do next.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ __all__ = [
 
 
 _WIDEST = 160
-_BREAK = re.compile(r"\r\n|[\r\n\x85\u2028\u2029]")  # YAML's; str.splitlines knows more
+_BREAK = re.compile(r"\r\n|[\r\n\x85\u2028\u2029]")  # YAML's line breaks; splitlines() has more
 _CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]")
 
 
@@ -92,7 +92,7 @@ _PRECEDENCE = (
 
 
 def worst(codes: Iterable[ExitCode]) -> ExitCode:
-    """Return the exit code that wins when several apply; PASSED for none."""
+    """Return the exit code with the highest precedence, or PASSED if there are none."""
     return min(codes, key=_PRECEDENCE.index, default=ExitCode.PASSED)
 
 
@@ -106,10 +106,10 @@ def nearest(word: str, known: Iterable[str]) -> str | None:
 
 
 class Mark(Record, frozen=True):
-    """A place in a source file.
+    """A position in a source file.
 
-    ``line`` and ``column`` count from 1. ``source`` is the text of the whole file when it is at
-    hand, so that the lines around the place can be shown.
+    ``line`` and ``column`` start at 1. ``source`` is the content of the whole file, if available.
+    It is used to show the surrounding lines in errors.
     """
 
     file: str
@@ -122,13 +122,13 @@ class Mark(Record, frozen=True):
 
     @property
     def lines(self) -> tuple[str, ...]:
-        """The lines of the source, numbered as ``line`` counts them; none when it is not at hand."""
+        """The lines of the source file, or an empty tuple if its content is not available."""
         return _lines(self.source or "")
 
     def excerpt(self) -> str:
         """Return the line with one line of context on each side and a caret under the column.
 
-        Of a very long line only the surroundings of the column are shown.
+        A very long line is truncated to the part around the column.
         """
         if self.source is None:
             return ""
@@ -152,7 +152,7 @@ def _lines(source: str) -> tuple[str, ...]:
 
 
 def _blank(character: str) -> str:
-    """Return spaces as wide as a terminal shows the character."""
+    """Return whitespace that has the same width in a terminal as the character."""
     if character == "\t":
         return character
     if unicodedata.combining(character):
@@ -161,9 +161,9 @@ def _blank(character: str) -> str:
 
 
 class RaftfleetError(Exception):
-    """Base of everything raftfleet raises on purpose.
+    """Base class of all expected errors.
 
-    ``message`` says what happened, ``hint`` what to do next.
+    ``message`` states what happened, and ``hint`` states what to do next.
     """
 
     exit_code: ExitCode = ExitCode.DEFECT
@@ -178,16 +178,16 @@ class RaftfleetError(Exception):
 
 
 class UsageError(RaftfleetError):
-    """The request itself is wrong."""
+    """The command line, the configuration or an input file is invalid."""
 
     exit_code = ExitCode.USAGE
 
 
 class SourceError(UsageError):
-    """A file is wrong at a known place.
+    """An error at a known position in a playbook, inventory or other input file.
 
-    ``unsupported`` is true for what Ansible would accept, false for what is wrong there too.
-    ``more`` are the errors that were found behind this one, in their order.
+    ``unsupported`` is true if Ansible accepts the input but raftfleet does not. ``more`` holds
+    further errors that were found in the same pass, in file order.
     """
 
     def __init__(
@@ -213,17 +213,17 @@ class SourceError(UsageError):
 
 
 class SandboxError(UsageError):
-    """This machine cannot hold sandbox hosts, or not as asked."""
+    """The sandbox hosts cannot be created on this machine with the requested settings."""
 
 
 class TaskError(RaftfleetError):
-    """Something asked of a host did not work."""
+    """An operation on a host failed."""
 
     exit_code = ExitCode.TASK_FAILED
 
 
 class CommandFailedError(TaskError):
-    """A command failed on a host; ``values`` are its rc, stdout and stderr, for `register`."""
+    """A command failed on a host. ``values`` holds its rc, stdout and stderr for `register`."""
 
     def __init__(
         self, message: str, values: Mapping[str, object], *, hint: str | None = None
@@ -233,11 +233,11 @@ class CommandFailedError(TaskError):
 
 
 class NodeError(TaskError):
-    """A node of the system under drill did not do what was asked of it."""
+    """An operation on a node of the cluster under test failed."""
 
 
 class LackingError(TaskError):
-    """A fault cannot be injected or undone here; nothing was changed."""
+    """A host is missing a prerequisite for injecting or undoing a fault. Nothing was changed."""
 
 
 class LockHeldError(TaskError):
@@ -245,33 +245,33 @@ class LockHeldError(TaskError):
 
 
 class LockLostError(TaskError):
-    """The cluster lock is not ours (any more), so nothing may be changed."""
+    """This controller does not hold the cluster lock, so it is not allowed to change hosts."""
 
 
 class UnreachableError(RaftfleetError):
-    """A host did not answer."""
+    """A host did not respond."""
 
     exit_code = ExitCode.UNREACHABLE
 
 
 class HostKeyError(UnreachableError):
-    """A host showed another key than the one remembered."""
+    """A host presented an SSH host key that differs from its known key."""
 
 
 class AuthenticationError(UnreachableError):
-    """A host, or a node's API, refused our credentials."""
+    """A host or a node's API rejected the credentials."""
 
 
 class ForwardingError(UnreachableError):
-    """A host does not carry connections to its ports for us."""
+    """A host's SSH server refuses port forwarding."""
 
 
 class CertificateError(UnreachableError):
-    """A node's API showed a certificate that is not to be trusted."""
+    """A node's API presented an untrusted TLS certificate."""
 
 
 class JournalError(UsageError):
-    """A run folder cannot be read."""
+    """A run directory or its journal cannot be read."""
 
 
 class InterruptedRun(RaftfleetError):  # noqa: N818 - an interruption is not an error
@@ -281,9 +281,9 @@ class InterruptedRun(RaftfleetError):  # noqa: N818 - an interruption is not an 
 
 
 def try_all(steps: Iterable[Callable[[], object]]) -> None:
-    """Take every step, also after one that failed; then raise one error for all that did.
+    """Run every step even if some fail, then raise a single error for all failures.
 
-    An interruption is raised at once.
+    `InterruptedRun` is raised immediately.
     """
     failed: list[RaftfleetError] = []
     for step in steps:

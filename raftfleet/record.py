@@ -1,4 +1,4 @@
-"""The base of classes that hold values and little else."""
+"""`Record`, the base class for simple value classes."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import msgspec
 
 __all__ = ["Record"]
 
-# Under a name of its own: what derives from `msgspec.Struct` by that name is also read from files,
-# for which its types have to be there at run time.
+# A separate name tells the linter that a class is not deserialised. Classes that derive from
+# `msgspec.Struct` by that name are decoded from files, so their field types have to be imported at
+# run time.
 Record = msgspec.Struct

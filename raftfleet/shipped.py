@@ -1,6 +1,6 @@
-"""Find the files that ship with raftfleet: playbooks, roles and config.
+"""Locate the playbooks, roles and configuration files that ship with raftfleet.
 
-An installed raftfleet has them in `raftfleet/share`; in a checkout they are next to the package.
+They are in `raftfleet/share` in an installation, and next to the package in a source checkout.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ __all__ = ["shipped"]
 
 
 def shipped(*parts: str) -> Path:
-    """Return the path of a shipped file or folder; raise `UsageError` when it is not there."""
+    """Return the path of a bundled file or directory. Raise `UsageError` if it is missing."""
     package = Path(__file__).parent
     places = [package / "share", package.parent]
     for place in places:

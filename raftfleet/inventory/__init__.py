@@ -1,4 +1,4 @@
-"""From inventory files to hosts, groups and their variables, every value with its place."""
+"""Load Ansible inventories: hosts, groups, and variables with their source positions."""
 
 from __future__ import annotations
 

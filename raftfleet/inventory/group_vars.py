@@ -1,4 +1,4 @@
-"""``group_vars`` and ``host_vars``: variables in files or folders named after groups and hosts."""
+"""Read variables from `group_vars` and `host_vars` directories."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _SUFFIXES: Final = ("", ".yml", ".yaml", ".json")
 
 
 def _load_variables(path: Path) -> dict[str, Any]:
-    """Read a file of variables; an empty one has none. Raises `SourceError` when it is not a mapping."""
+    """Read a variables file. Raise `SourceError` if it is neither empty nor a mapping."""
     document = load_yaml(path)
     if document is None:
         return {}
@@ -45,11 +45,11 @@ def _load_variables(path: Path) -> dict[str, Any]:
 
 
 class VarsFolder:
-    """The ``group_vars`` and ``host_vars`` below one folder.
+    """The `group_vars` and `host_vars` under one directory.
 
-    For a name, the first that exists is taken of `name` (a file, or a folder whose files are read
-    in name order), `name.yml`, `name.yaml`, `name.json`. Each folder is listed once and each file
-    read once, however many hosts there are.
+    For a group or host, the first existing path of `name`, `name.yml`, `name.yaml` and `name.json`
+    is used. If that is a directory, its files are read in sorted order. Directory listings and
+    files are cached.
     """
 
     def __init__(self, root: Path, combine: Combine = replaced) -> None:
@@ -59,11 +59,11 @@ class VarsFolder:
         self._read: dict[tuple[str, str], dict[str, Any]] = {}
 
     def group(self, name: str) -> dict[str, Any]:
-        """Return the variables of a group."""
+        """Return the variables that `group_vars` defines for an inventory group."""
         return self._variables("group_vars", name)
 
     def host(self, name: str) -> dict[str, Any]:
-        """Return the variables of a host."""
+        """Return the variables that `host_vars` defines for a host."""
         return self._variables("host_vars", name)
 
     def _variables(self, kind: str, name: str) -> dict[str, Any]:
@@ -85,7 +85,7 @@ class VarsFolder:
         return list(_inside(path)) if path.is_dir() else [path]
 
     def _entries(self, kind: str) -> dict[str, str]:
-        """Return the names in a folder, also by their suffix in small letters: `all.YML`."""
+        """List a directory, indexing each entry also by its lower-case extension (`all.YML`)."""
         if kind not in self._listed:
             folder = self.root / kind
             names = [entry.name for entry in folder.iterdir()] if folder.is_dir() else []
@@ -95,7 +95,7 @@ class VarsFolder:
 
 
 def _inside(folder: Path) -> Iterator[Path]:
-    """Yield the variable files of a folder in name order, hidden and backup files left out."""
+    """Yield a directory's variables files in sorted order, skipping hidden and backup files."""
     for path in sorted(folder.iterdir()):
         if path.name.startswith(".") or path.name.endswith("~"):
             continue

@@ -1,4 +1,4 @@
-"""The tree of groups and hosts in inventory files, before variables are merged."""
+"""The hierarchy of inventory groups and hosts, before variable precedence is applied."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ __all__ = ["GroupNode", "Tree"]
 
 
 class GroupNode(Record):
-    """One group: its direct children and hosts in the order they were named, its own variables."""
+    """An inventory group with its variables, and its direct children and hosts in file order."""
 
     name: str
     children: list[str] = field(default_factory=list)
@@ -33,10 +33,10 @@ class GroupNode(Record):
 
 
 class Tree(Record):
-    """Groups and hosts as the files name them; several files add to the same tree.
+    """The groups and hosts that one or more inventory files define.
 
-    A variable in a later file wins over an earlier one; ``combine`` does it.
-    ``warnings`` are for the user, one line each.
+    A variable from a later file overrides an earlier definition, using ``combine``. ``warnings``
+    holds one-line messages for the user.
     """
 
     groups: dict[str, GroupNode] = field(default_factory=dict)
@@ -51,7 +51,7 @@ class Tree(Record):
             self.group("ungrouped")
 
     def copy(self) -> Tree:
-        """Return the same groups and hosts, to which more may be added apart from these."""
+        """Return a copy that can be extended without changing this tree."""
         return replace(
             self,
             groups={
@@ -64,15 +64,15 @@ class Tree(Record):
         )
 
     def group(self, name: str) -> GroupNode:
-        """Return the group of this name, made when it is new."""
+        """Return the inventory group with this name, creating it if necessary."""
         return self.groups.setdefault(name, GroupNode(name))
 
     def add_host(
         self, group: str, name: str, variables: Mapping[str, Any], port: int | None = None
     ) -> None:
-        """Put a host into a group and add to its variables.
+        """Add a host to an inventory group and merge in its variables.
 
-        As in Ansible a port counts only where the host is named for the first time.
+        As in Ansible, the port only applies to the first definition of the host.
         """
         if name not in self.hosts:
             self.hosts[name] = {"ansible_port": port} if port else {}
@@ -80,12 +80,12 @@ class Tree(Record):
         self.group(group).hosts[name] = None
 
     def add_variables(self, group: str, variables: Mapping[str, Any]) -> None:
-        """Add to the variables of a group."""
+        """Merge variables into an inventory group."""
         node = self.group(group)
         node.variables = self.combine(node.variables, variables)
 
     def add_child(self, parent: str, child: str, mark: Mark | None) -> None:
-        """Put a group into another; `SourceError` when a group would contain itself."""
+        """Make an inventory group the child of another. Raise `SourceError` on a cycle."""
         self.group(child)
         if child == "all" or parent in self.descendants(child):
             raise SourceError(f"group {child!r} would contain itself through {parent!r}", mark)
@@ -93,11 +93,14 @@ class Tree(Record):
             children.append(child)
 
     def note_source(self, source: Path) -> None:
-        """Note this source for the hosts that no earlier one has named."""
+        """Record this inventory source for every host that does not have a source yet."""
         self.sources = dict.fromkeys(self.hosts, source) | self.sources
 
     def join(self, host: str, groups: Sequence[str], variables: Mapping[str, Any]) -> None:
-        """Put a host that a task names into groups; a new one is in ``all`` itself."""
+        """Add a host to inventory groups at run time (`add_host`, `group_by`).
+
+        A new host also becomes a direct member of `all`.
+        """
         if host not in self.hosts:
             self.add_host("all", host, {})
             self.groups["ungrouped"].hosts[host] = None
@@ -108,14 +111,14 @@ class Tree(Record):
             self.groups["ungrouped"].hosts.pop(host, None)
 
     def attach_to_all(self, names: Iterable[str]) -> None:
-        """Put those of these groups that have no parent into ``all``."""
+        """Make each of these inventory groups a child of `all` if it has no parent."""
         below = {child for group in self.groups.values() for child in group.children}
         self.groups["all"].children += [
             name for name in dict.fromkeys(names) if name != "all" and name not in below
         ]
 
     def groups_of(self, host: str) -> set[str]:
-        """Return the groups that a host is in, directly or through a child group, without ``all``."""
+        """Return the inventory groups that contain a host directly or indirectly, except `all`."""
         found = {name for name, group in self.groups.items() if host in group.hosts}
         level = found
         while level:
@@ -126,7 +129,7 @@ class Tree(Record):
         return found - {"all"}
 
     def descendants(self, name: str) -> list[str]:
-        """Return the group and all groups below it, breadth first, each once."""
+        """Return an inventory group and all its descendants, breadth first, without duplicates."""
         found = {name: None}
         level = [name]
         while level:
@@ -136,7 +139,7 @@ class Tree(Record):
         return list(found)
 
     def complete(self) -> None:
-        """Put every group without a parent into ``all``, every host without a group into ``ungrouped``."""
+        """Attach parentless groups to `all`, and put hosts without a group into `ungrouped`."""
         self.attach_to_all(self.groups)
         grouped = {host for group in self._named_groups() for host in group.hosts}
         ungrouped = self.groups["ungrouped"]
@@ -147,7 +150,7 @@ class Tree(Record):
         return (group for name, group in self.groups.items() if name not in {"all", "ungrouped"})
 
     def members(self, name: str) -> tuple[str, ...]:
-        """Return all hosts of a group and of the groups below it, breadth first."""
+        """Return the hosts of an inventory group and its descendants, breadth first."""
         return tuple(
             dict.fromkeys(
                 host for group in self.descendants(name) for host in self.groups[group].hosts
@@ -155,7 +158,7 @@ class Tree(Record):
         )
 
     def depths(self) -> dict[str, int]:
-        """Return how far below ``all`` each group lies, on the longest way."""
+        """Return the depth of each inventory group: its longest path from `all`."""
         depths = dict.fromkeys(self.groups, 0)
         level = ["all"]
         distance = 0

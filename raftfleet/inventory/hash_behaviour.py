@@ -1,4 +1,4 @@
-"""`hash_behaviour`: whether a mapping that is set at several levels is replaced or merged."""
+"""Ansible's `hash_behaviour`: replace or merge a dict that is defined at several levels."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ Combine: TypeAlias = Callable[[Mapping[str, Any], Mapping[str, Any]], dict[str, 
 
 
 def replaced(under: Mapping[str, Any], over: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the variables of two levels; the stronger level replaces."""
+    """Combine two sets of variables. A variable in ``over`` replaces the same one in ``under``."""
     return {**under, **over}
 
 
 def merged(under: Mapping[str, Any], over: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the variables of two levels; mappings in both are merged, however deep."""
+    """Combine two sets of variables, merging dicts recursively. ``over`` wins conflicts."""
     both = dict(under)
     for name, value in over.items():
         weaker = both.get(name)

@@ -1,4 +1,4 @@
-"""Hosts and groups of an inventory, after all variables are merged."""
+"""The hosts and groups of an inventory, with their variables merged."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ LOCALHOST: Final = ("localhost", "127.0.0.1", "::1")
 
 @dataclass(frozen=True, slots=True)
 class Host:
-    """A machine of the inventory; its name is its identity, never its address.
+    """An inventory host, identified by its inventory name and not by its address.
 
-    ``variables`` are merged from all groups and files by precedence and not templated yet; ``own_variables``
-    are those of this host alone. ``groups`` are the names of all groups it is
-    in, sorted, without ``all``. ``source`` is the inventory file, or list of names, that named it
-    first; None when a task did.
+    ``variables`` holds all its variables, merged by precedence but not yet templated.
+    ``own_variables`` excludes those inherited from groups. ``groups`` lists the names of its
+    inventory groups, sorted and without `all`. ``source`` is the inventory file or host list that
+    first defined the host, or None if a task added it.
     """
 
     name: str
@@ -33,12 +33,11 @@ class Host:
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """A named set of hosts.
+    """An inventory group.
 
-    ``hosts`` are all its hosts, those of child groups included, in the order that decides who is
-    first: breadth first over the child groups. ``children`` are its direct child groups, and
-    ``direct`` the hosts that were put into this very group. ``own_variables`` are those of the
-    group itself.
+    ``hosts`` includes the hosts of child groups, breadth first. ``children`` lists the direct child
+    groups, and ``direct`` the hosts that are direct members. ``own_variables`` holds the variables
+    that are defined on this group itself.
     """
 
     name: str

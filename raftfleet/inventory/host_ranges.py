@@ -1,4 +1,4 @@
-"""Host names as inventories write them: ranges such as `n[01:10]`, and `name:port`."""
+"""Parse inventory host names that have a range (`n[01:10]`) or a port (`name:port`)."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _MOST: Final = 65_536
 
 
 def split_port(name: str) -> tuple[str, int | None]:
-    """Split ``name:port``; an IPv6 address, or a range of them, needs brackets to carry a port."""
+    """Split `name:port` into name and port. An IPv6 address with a port needs brackets."""
     if ":" not in name:
         return name, None
     found = _BRACKETED.fullmatch(name)
@@ -33,7 +33,7 @@ def split_port(name: str) -> tuple[str, int | None]:
 
 
 def _is_address(text: str) -> bool:
-    """Whether this is an IPv6 address, or one with a range in it: ``2001:db8::[1:9]``."""
+    """Return whether the text is an IPv6 address, optionally with a range: `2001:db8::[1:9]`."""
     try:
         ipaddress.IPv6Address(_RANGE.sub("1", text))
     except ValueError:
@@ -42,10 +42,11 @@ def _is_address(text: str) -> bool:
 
 
 def expand(name: str) -> list[str]:
-    """Return all names of a name with ranges; both ends are included.
+    """Expand the ranges in a host name into a list of names. Both ends are inclusive.
 
-    `[01:10]` keeps its zeros, `[a:e]` runs over letters, `[1:9:2]` has a step; several ranges in
-    one name are multiplied, the first one slowest. Raises `ValueError` for an invalid range.
+    `[01:10]` keeps leading zeros, `[a:e]` iterates over letters, and `[1:9:2]` has a step. Several
+    ranges produce their Cartesian product, with the first range varying slowest. Raises
+    `ValueError` for an invalid range.
     """
     if lookalike := _INVALID_CHARACTER.search(name):
         character = (

@@ -1,4 +1,4 @@
-"""An INI inventory file: `[group]`, `[group:children]`, `[group:vars]` and `name key=value` lines."""
+"""Parse INI inventories: `[group]`, `[group:children]`, `[group:vars]` and host lines."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ __all__ = ["add_ini", "looks_like_ini"]
 _SECTION: Final = re.compile(r"\[(?P<group>[^:\]\s]+)(?::(?P<kind>\w+))?\]\s*(?:#.*)?")
 _HEADER: Final = re.compile(r"^\[[^\[\]]+\]\s*(?:#.*)?$", re.MULTILINE)
 _ASSIGNMENT: Final = re.compile(r"^\S+\s+\w+=", re.MULTILINE)
-_KEY: Final = re.compile(r"^[^#]*:(\s|$)")  # of YAML; n1:2222 is a host and its port
+_KEY: Final = re.compile(r"^[^#]*:(\s|$)")  # a YAML key, unlike n1:2222 (host and port)
 _RANGE_FIRST: Final = re.compile(r"\[[^\]]*:[^\]]*\][^\s:]")
 _COMMENT: Final = re.compile(r"(?<=\s)#.*")
 _UNQUOTED: Final = re.compile(r"[\t !$-&(-\[\]-~]*")  # no quote, backslash or comment
@@ -34,10 +34,10 @@ _KINDS: Final = ("hosts", "vars", "children")
 
 
 def looks_like_ini(text: str, *, called_yaml: bool = False) -> bool:
-    """Return whether a file is written as INI and not as YAML.
+    """Return whether an inventory file's content is INI rather than YAML.
 
-    One that is ``called_yaml`` must have a section or a host with variables in it; of others an
-    empty file and a list of names are INI too.
+    A file with a YAML extension (``called_yaml``) only counts as INI if it has a section header or
+    a host with variables. With any other name, an empty file or a plain list of hosts is INI too.
     """
     lines = [
         line for line in Mark("", 1, 1, text).lines if line.strip() and line.strip()[0] not in "#;"
@@ -52,7 +52,7 @@ def looks_like_ini(text: str, *, called_yaml: bool = False) -> bool:
 
 
 def add_ini(tree: Tree, text: str, file: str) -> None:
-    """Add an INI inventory to the tree; `SourceError` for an invalid line."""
+    """Add an INI inventory to the tree. Raise `SourceError` for an invalid line."""
     reader = _Reader(tree, text, file)
     for number, line in enumerate(Mark(file, 1, 1, text).lines, start=1):
         reader.line(line, number)
@@ -90,7 +90,7 @@ class _Reader:
             self._child(bare, mark)
 
     def finish(self) -> None:
-        """Refuse a group that is used but not declared."""
+        """Raise `SourceError` if a group is referenced but never declared."""
         for name, mark in self._needed.items():
             if name not in self._declared:
                 close = nearest(name, self._declared)
@@ -156,12 +156,12 @@ class _Reader:
 
 
 def _names_hosts(word: str) -> bool:
-    """Whether a word that begins with a bracket is an address, or a name with a range in front."""
+    """Return whether a word starting with `[` is an IPv6 address or starts with a host range."""
     return not split_port(word)[0].startswith("[") or _RANGE_FIRST.match(word) is not None
 
 
 def _literal(value: str, mark: Mark) -> Any:
-    """Read a value as a Python literal, as Ansible does; anything else is text."""
+    """Parse a value as a Python literal, as Ansible does, falling back to a string."""
     if _NUMBER.fullmatch(value):
         return int(value)
     if _WORD.fullmatch(value) and value not in _CONSTANTS:

@@ -1,4 +1,4 @@
-"""The inventory: all hosts and groups, and which of them a pattern and a limit choose."""
+"""The loaded inventory, and host selection by pattern and `--limit`."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ __all__ = ["Inventory"]
 
 @dataclass(frozen=True, slots=True)
 class Inventory:
-    """All hosts and groups, in the order of the inventory's files.
+    """All hosts and inventory groups, in the order of the inventory files.
 
-    ``groups`` holds ``all`` and ``ungrouped`` first. ``warnings`` are for the user, one line each.
-    ``implicit`` makes the host for a name that is not listed; ``reload`` reads the variable files
-    beside a playbook; ``joined`` makes the inventory that a host has joined.
+    ``groups`` starts with `all` and `ungrouped`. ``warnings`` holds one-line messages for the user.
+    ``implicit`` creates a host for a name that is not in the inventory. ``reload`` and ``joined``
+    implement `beside` and `with_host`.
     """
 
     hosts: Mapping[str, Host]
@@ -39,9 +39,10 @@ class Inventory:
     joined: Joined = field(repr=False, compare=False, kw_only=True)
 
     def host(self, name: str) -> Host | None:
-        """Return a host by name; this machine also when it is not listed.
+        """Return a host by name, or None. The implicit localhost is always available.
 
-        Where it is listed under one of them, that host answers to all of them.
+        If the inventory lists `localhost`, `127.0.0.1` or `::1`, all three names resolve to that
+        host.
         """
         if name in self.hosts or name not in LOCALHOST:
             return self.hosts.get(name)
@@ -49,17 +50,16 @@ class Inventory:
         return listed or self.implicit(name)
 
     def select(self, pattern: str, limit: str | None = None) -> list[Host]:
-        """Return the hosts that a pattern names and a limit allows, in the pattern's order.
+        """Return the hosts that match both a pattern and a limit, in the pattern's order.
 
-        An unknown name matches nothing (`unmatched` returns those). Raises `UsageError` for an
-        empty pattern, a broken regular expression, a subscript past the end and a limit file that
-        cannot be read.
+        An unknown name matches nothing (see `unmatched`). Raises `UsageError` for an empty pattern,
+        an invalid regular expression, a subscript out of range or an unreadable limit file.
         """
         chosen = patterns.evaluate(self, patterns.split(pattern))
         return chosen if limit is None else apply_limit(self, chosen, limit)
 
     def check_limit(self, limit: str | None) -> None:
-        """Raise `UsageError` for a limit that names something unknown, or leaves no host."""
+        """Raise `UsageError` if `--limit` has an unknown name or matches no host."""
         if limit is not None:
             check_limit(self, limit)
 
@@ -68,15 +68,16 @@ class Inventory:
         return patterns.unmatched(self, split_limit(pattern))
 
     def beside(self, playbook_dir: Path) -> Inventory:
-        """Return this inventory with the playbook's own ``group_vars`` and ``host_vars`` in it."""
+        """Return this inventory extended with the `group_vars` and `host_vars` of a playbook."""
         return self.reload(playbook_dir)
 
     def with_host(
         self, name: str, groups: Sequence[str], parents: Sequence[str], variables: Mapping[str, Any]
     ) -> Inventory:
-        """Return this inventory with a host in more groups and with more variables.
+        """Return this inventory with a host added to groups and given additional variables.
 
-        Hosts and groups are made when they are new; each of ``parents`` contains all ``groups``.
-        To be called on the newest inventory only, and only on one that `beside` returned.
+        Missing hosts and groups are created. Each of ``parents`` becomes a parent of all
+        ``groups``. Call this only on the most recent inventory, and only on one derived from
+        `beside`.
         """
         return self.joined(self, name, groups, parents, variables)

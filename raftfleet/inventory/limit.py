@@ -1,4 +1,4 @@
-"""`--limit`: which hosts plays run on, of those that their patterns name."""
+"""Apply `--limit`, which restricts the hosts that plays run on."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ _COMMENT: Final = re.compile(r"(?:^|\s)#.*")
 
 
 def apply_limit(inventory: HostsAndGroups, hosts: Iterable[Host], limit: str) -> list[Host]:
-    """Return those hosts that a limit names, in their own order."""
+    """Return the hosts that also match the limit, keeping their order."""
     allowed = {identity(inventory, host) for host in evaluate(inventory, split_limit(limit))}
     return [host for host in hosts if identity(inventory, host) in allowed]
 
 
 def check_limit(inventory: HostsAndGroups, limit: str) -> None:
-    """Raise `UsageError` for a limit that names something unknown, or leaves no host."""
+    """Raise `UsageError` if `--limit` has an unknown name or matches no host."""
     unknown = unmatched(inventory, split_limit(limit))
     if unknown:
         close = nearest(unknown[0].lstrip("&!"), [*inventory.hosts, *inventory.groups])
@@ -41,9 +41,9 @@ def check_limit(inventory: HostsAndGroups, limit: str) -> None:
 
 
 def split_limit(limit: str) -> list[str]:
-    """Split a limit; a part `@FILE` names a file of patterns, one or more a line."""
+    """Split a limit into patterns, replacing `@FILE` with the patterns in that file."""
     parts: list[str] = []
-    # A file's name may hold blanks and colons, at which a pattern is split.
+    # A file name can contain spaces and colons, which would otherwise split the pattern.
     alone = limit.startswith("@") and Path(limit[1:]).is_file()
     for part in [limit] if alone else split(limit):
         if not part.startswith("@"):

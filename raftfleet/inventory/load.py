@@ -1,4 +1,4 @@
-"""Loads inventories: the files, folders and lists of hosts that `-i` names."""
+"""Load the inventory sources given with `-i`: files, directories and host lists."""
 
 from __future__ import annotations
 
@@ -34,12 +34,12 @@ _NOT_INVENTORIES: Final = re.compile(
 def load_inventory(
     paths: Sequence[Path], *, playbook_dir: Path | None = None, merge: bool = False
 ) -> Inventory:
-    """Read inventories and merge them; variables of a later one win.
+    """Load and merge inventory sources. Variables from later sources take precedence.
 
-    Each path is a file, a folder of files (read in name order), or a list of host names with a
-    comma in it (`n1,n2,`). ``group_vars`` and ``host_vars`` beside each are read, and those beside
-    the playbook when ``playbook_dir`` is given. ``merge``: a mapping that is set at several levels
-    is merged and not replaced. Raises `UsageError` or `SourceError`.
+    Each path is a file, a directory (read in sorted order), or a comma-separated host list such as
+    `n1,n2,`. The `group_vars` and `host_vars` next to each source are read, as are those in
+    ``playbook_dir``. With ``merge``, a dict that is defined at several levels is merged instead of
+    replaced. Raises `UsageError` or `SourceError`.
     """
     combine = merged if merge else replaced
     tree = Tree(combine=combine)

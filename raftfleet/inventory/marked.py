@@ -1,4 +1,4 @@
-"""Values from files that remember their place."""
+"""Subclasses of str, int, list and dict that record their position in a source file."""
 
 from __future__ import annotations
 
@@ -13,33 +13,33 @@ __all__ = ["MarkedDict", "MarkedList", "MarkedStr", "Octal", "mark_of", "plain"]
 
 
 class MarkedStr(str):
-    """A text that was written in a file.
+    """A string from a source file, with its position.
 
-    Whatever is computed from it is an ordinary ``str``: a ``MarkedStr`` is literally the author's
-    own text, which is why it may be templated and a host's output may not.
+    Every string operation returns a plain `str`. A `MarkedStr` is therefore always text that the
+    playbook's author wrote. That makes it safe to template, unlike output from a host.
     """
 
     __slots__ = ("mark",)
     mark: Mark | None
 
     def __new__(cls, text: str = "", mark: Mark | None = None) -> MarkedStr:  # noqa: PYI034
-        """Return the text with its place."""
+        """Create the string and attach its source position."""
         made = super().__new__(cls, text)
         made.mark = mark
         return made
 
 
 class Octal(int):
-    """A whole number written with a leading zero (`mode: 0644`), which people mean as text.
+    """An integer written with a leading zero, such as `mode: 0644`.
 
-    ``text`` is what was written, ``mark`` where.
+    ``text`` is the original spelling, and ``mark`` is its source position.
     """
 
     text: str
     mark: Mark | None
 
     def __new__(cls, text: str = "0", mark: Mark | None = None) -> Octal:  # noqa: PYI034
-        """Return the number that YAML 1.1 reads, with the author's spelling."""
+        """Parse the text as a YAML 1.1 octal number, and keep its original spelling."""
         digits = text.replace("_", "").lstrip("+-") or "0"
         made = super().__new__(cls, int(digits, 8) * (-1 if text.startswith("-") else 1))
         made.text = text
@@ -48,7 +48,7 @@ class Octal(int):
 
 
 class MarkedList(list[Any]):
-    """A sequence that was written in a file."""
+    """A list from a source file, with the position of each item."""
 
     __slots__ = ("_items", "mark")
     mark: Mark | None
@@ -62,13 +62,13 @@ class MarkedList(list[Any]):
         self._items = tuple(marks)
 
     def item_mark(self, index: int) -> Mark | None:
-        """Return where an item was written; the place of the whole when that is not known."""
+        """Return the source position of an item, falling back to the position of the list."""
         known = -len(self._items) <= index < len(self._items)
         return self._items[index] if known else self.mark
 
 
 class MarkedDict(dict[Any, Any]):
-    """A mapping that was written in a file."""
+    """A dict from a source file, with the position of each key and value."""
 
     __slots__ = ("_keys", "_values", "mark")
     mark: Mark | None
@@ -88,18 +88,18 @@ class MarkedDict(dict[Any, Any]):
         self._values = dict(values or {})
 
     def key_mark(self, key: Hashable) -> Mark | None:
-        """Return where a key was written; the place of the whole when that is not known."""
+        """Return the source position of a key, falling back to the position of the dict."""
         return self._keys.get(key, self.mark)
 
     def value_mark(self, key: Hashable) -> Mark | None:
-        """Return where a key's value was written; its key's place when the value is empty."""
+        """Return the source position of a key's value, or of the key if the value is empty."""
         return self._values.get(key, self.key_mark(key))
 
 
 def mark_of(value: object) -> Mark | None:
-    """Return where a value was written, or None for a value without a place.
+    """Return the source position of a value, or None if it has none.
 
-    Booleans, null and ordinary numbers never do: ask the mapping or sequence that holds them.
+    Booleans, null and ordinary numbers have no position. Get it from the enclosing dict or list.
     """
     if isinstance(value, (MarkedStr, MarkedList, MarkedDict, Octal)):
         return value.mark
@@ -107,7 +107,7 @@ def mark_of(value: object) -> Mark | None:
 
 
 def plain(value: Any) -> Any:
-    """Return a copy without places, made of exactly dict, list, str and scalars."""
+    """Return a deep copy without source positions, using only built-in types."""
     if isinstance(value, dict):
         return {plain(key): plain(item) for key, item in value.items()}
     if isinstance(value, list):

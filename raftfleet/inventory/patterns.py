@@ -1,4 +1,4 @@
-"""Host patterns: names, groups, globs, `~regex`, `[n]`, `[a:b]`, and `:` `,` `&` `!` between them."""
+"""Evaluate Ansible host patterns: names, globs, `~regex`, subscripts and `:` `,` `&` `!`."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _GLOB: Final = frozenset("*?[.")
 
 
 class HostsAndGroups(Protocol):
-    """The hosts and groups that a pattern may name: an inventory."""
+    """The part of an inventory that host patterns are matched against."""
 
     @property
     def hosts(self) -> Mapping[str, Host]: ...  # noqa: D102
@@ -33,12 +33,12 @@ class HostsAndGroups(Protocol):
     def groups(self) -> Mapping[str, Group]: ...  # noqa: D102
 
     def host(self, name: str) -> Host | None:
-        """Return a host by name; this machine also when it is not listed."""
+        """Return a host by name, or None. The implicit localhost is always available."""
         ...
 
 
 def split(pattern: str) -> list[str]:
-    """Split a pattern at commas, or else at colons outside of brackets."""
+    """Split a host pattern at commas or, if it has none, at colons outside brackets."""
     if "," in pattern:
         parts = [part.strip() for part in pattern.split(",")]
     elif _is_ipv6(pattern):
@@ -57,10 +57,10 @@ def _is_ipv6(text: str) -> bool:
 
 
 def evaluate(inventory: HostsAndGroups, parts: Sequence[str]) -> list[Host]:
-    """Return the hosts of a split pattern: what is named, then `&` narrows, then `!` removes.
+    """Return the hosts that match the parts of a host pattern, in the order of the parts.
 
-    Hosts keep the order in which the parts name them. A pattern of `&` and `!` alone starts from
-    all hosts.
+    Plain parts are united first, then `&` parts intersect, then `!` parts exclude. A pattern with
+    only `&` and `!` parts starts from all hosts.
     """
     if not parts:
         raise UsageError("a host pattern is empty", hint="`all` names every host")
@@ -81,12 +81,12 @@ def evaluate(inventory: HostsAndGroups, parts: Sequence[str]) -> list[Host]:
 
 
 def identity(inventory: HostsAndGroups, host: Host) -> str:
-    """Return the host's name; this machine has one name when it is not listed."""
+    """Return the host's inventory name, or `localhost` for any alias of the implicit localhost."""
     return host.name if host.name in inventory.hosts else "localhost"
 
 
 def unmatched(inventory: HostsAndGroups, parts: Iterable[str]) -> list[str]:
-    """Return the parts that match no host and no group."""
+    """Return the parts of a host pattern that match no host and no inventory group."""
     return [
         part
         for part in parts
@@ -98,7 +98,7 @@ def unmatched(inventory: HostsAndGroups, parts: Iterable[str]) -> list[str]:
 
 
 def _match(inventory: HostsAndGroups, part: str) -> list[Host]:
-    """Return the hosts of one part without `&` or `!`."""
+    """Return the hosts that match a single pattern, given without its `&` or `!` prefix."""
     if not part:
         return []
     if part in inventory.hosts:
@@ -141,9 +141,10 @@ def _groups(inventory: HostsAndGroups, name: str) -> list[str]:
 
 
 def _named(inventory: HostsAndGroups, name: str) -> list[Host]:
-    """Return the hosts of all groups that match, and matching hosts unless a group's plain name did.
+    """Return the hosts of all matching groups, and the matching hosts themselves.
 
-    A host of several matching groups is there several times, and a subscript counts each.
+    Host names are not matched if the name is a plain group name. A host in several matching groups
+    appears several times, and a subscript counts each occurrence.
     """
     groups = _groups(inventory, name)
     found = [inventory.hosts[host] for group in groups for host in inventory.groups[group].hosts]

@@ -1,4 +1,4 @@
-"""Finds the place in a file of a character of a YAML text: quoted, folded or block."""
+"""Map an offset in a YAML string (plain, quoted or block) to its position in the file."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ _CONTINUED: Final = re.compile(r"\\(?:\r\n|[\r\n])[ \t]*")
 
 
 def mark_at_offset(text: MarkedStr, offset: int) -> Mark | None:
-    """Return the place of the character at ``offset``; the start of the text when that is not known."""
+    """Return the source position of ``text[offset]``, or of the string's start if unknown."""
     mark = text.mark
     if mark is None or mark.source is None:
         return mark
     starts = _line_starts(mark.source)
-    if mark.source == text:  # the text is the whole file
+    if mark.source == text:  # the string is the whole file
         index: int | None = offset
     elif mark.line > len(starts):
         return mark
@@ -40,7 +40,7 @@ def mark_at_offset(text: MarkedStr, offset: int) -> Mark | None:
 
 
 def mark_at(file: str, source: str, index: int) -> Mark:
-    """Return the place of the character at ``index`` of a file's text."""
+    """Convert an index into a file's content to a line and column."""
     starts = _line_starts(source)
     line = bisect.bisect_right(starts, index)
     return Mark(file, line, index - starts[line - 1] + 1, source)
@@ -52,7 +52,7 @@ def _line_starts(source: str) -> list[int]:
 
 
 class _Walk(Record):
-    """Goes through a text and its source in parallel."""
+    """Steps through a parsed string and its YAML source in lockstep."""
 
     source: str
     index: int
@@ -62,7 +62,7 @@ class _Walk(Record):
 
     @classmethod
     def to(cls, source: str, index: int, text: str) -> _Walk:
-        """Go to the first character of the text, after anchors, quotes and block headers."""
+        """Start at the string's first character, skipping anchors, quotes and block headers."""
         if found := _PROPERTIES.match(source, index):
             index = found.end()
         if header := _HEADER.match(source, index):
@@ -78,7 +78,7 @@ class _Walk(Record):
         return cls(source, index, text)
 
     def find(self, offset: int) -> int | None:
-        """Return the index in the source of the text's character at ``offset``, or None."""
+        """Return the index in the source that corresponds to ``offset`` in the string, or None."""
         at = 0
         while at < offset:
             step = self._step(at)
@@ -90,7 +90,7 @@ class _Walk(Record):
         return self.index
 
     def _step(self, at: int) -> int | None:
-        """Go past one character, or past line ends; return how far the text went."""
+        """Consume one character or a run of line breaks. Return how far the string advanced."""
         if self.quote == '"' and (found := _CONTINUED.match(self.source, self.index)):
             self.index = found.end()
             return 0
@@ -109,11 +109,11 @@ class _Walk(Record):
         return 1
 
     def _line_end(self) -> re.Match[str] | None:
-        """Match the end of a line; blanks before it belong to a block's text only."""
+        """Match a line break. Spaces before it are part of the string only in a block scalar."""
         return (_BREAK if self.indent is not None else _BREAKS).match(self.source, self.index)
 
     def _next_lines(self, at: int) -> int:
-        """Go to where the text continues; several line ends may be one blank or fewer line ends in it."""
+        """Skip line breaks, which YAML folds into one space or into fewer line breaks."""
         ends = 1
         self.indented()
         while found := self._line_end():
@@ -126,7 +126,7 @@ class _Walk(Record):
         return min(ends, breaks)
 
     def indented(self) -> None:
-        """Go past a line's indentation."""
+        """Skip the indentation of a line."""
         limit = len(self.source) if self.indent is None else self.index + self.indent
         while self.index < limit and self.source[self.index : self.index + 1] in {" ", "\t"}:
             self.index += 1

@@ -1,10 +1,15 @@
-"""Variable precedence: merges the variables of groups and hosts into an inventory.
+"""Merge group and host variables according to Ansible's variable precedence.
 
-From the lowest to the highest, as observed in ansible-core 2.19: the inventory files' ``all``,
-then their other groups from far to near; ``group_vars/all`` beside the inventory, then beside the
-playbook; the other ``group_vars`` from far to near, beside the inventory, then beside the
-playbook; the inventory files' hosts; ``host_vars`` beside the inventory, then beside the playbook.
-So every group variable inside an inventory file loses to ``group_vars/all`` in a folder.
+From lowest to highest, as observed in ansible-core 2.19:
+
+1. variables of `all` in inventory files
+2. variables of other groups in inventory files, parents before children
+3. `group_vars/all` of the inventory, then of the playbook
+4. other `group_vars` of the inventory, then of the playbook, parents before children
+5. host variables in inventory files
+6. `host_vars` of the inventory, then of the playbook
+
+`group_vars/all` therefore overrides every group variable inside an inventory file.
 """
 
 from __future__ import annotations
@@ -33,9 +38,10 @@ _PRIORITY = "ansible_group_priority"
 
 
 class InventorySources(Record, frozen=True):
-    """What an inventory is made from: the files' tree, and the folders with variable files.
+    """The inputs of an inventory: parsed inventory files, and directories of variables files.
 
-    ``inventory_folders`` in the order of the sources; ``playbook_folders`` holds one or none.
+    ``inventory_folders`` is in the order of the `-i` options. ``playbook_folders`` has at most one
+    entry.
     """
 
     tree: Tree
@@ -48,9 +54,9 @@ class InventorySources(Record, frozen=True):
         return _Assembly(self).inventory()
 
     def beside(self, playbook_dir: Path) -> Inventory:
-        """Return the inventory with the variable files beside a playbook in it."""
+        """Return the inventory including a playbook's `group_vars` and `host_vars`."""
         folders = (VarsFolder(playbook_dir, self.tree.combine),)
-        # A tree of its own: hosts may be added during a run.
+        # Copy the tree, because tasks can add hosts to it during a run.
         return InventorySources(
             self.tree.copy(), self.inventory_folders, folders, self.warnings
         ).inventory()
@@ -86,7 +92,7 @@ class _Assembly:
         parents: Sequence[str],
         variables: Mapping[str, Any],
     ) -> Inventory:
-        """Return the inventory with a host in more groups, which are made when they are new."""
+        """Return the inventory with a host added to groups. Missing groups are created."""
         tree, changed_hosts = self._tree, {host}
         tree.join(host, groups, variables)
         for parent, group in itertools.product(parents, groups):
@@ -113,7 +119,7 @@ class _Assembly:
         )
 
     def _memberships(self) -> dict[str, list[str]]:
-        """Return for every host the groups it is in, directly or through a child group."""
+        """Map each host to the groups that contain it, directly or through a child group."""
         found: dict[str, list[str]] = {name: [] for name in self._tree.hosts}
         for group in self._tree.groups:
             if group != "all":
@@ -133,7 +139,7 @@ class _Assembly:
         return Host(name, variables, groups, own_variables, self._tree.sources.get(name))
 
     def _own_variables(self, group: str) -> dict[str, Any]:
-        """Return a group's own variables; a priority is one of them unless it is the usual."""
+        """Return a group's variables, including `ansible_group_priority` unless it is 1."""
         own_variables = {**self._tree.groups[group].variables, _PRIORITY: self._priority(group)}
         if own_variables[_PRIORITY] == 1:
             del own_variables[_PRIORITY]

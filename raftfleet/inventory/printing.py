@@ -1,4 +1,4 @@
-"""An inventory as `ansible-inventory` prints it: for programs, as YAML, and as a tree."""
+"""Format an inventory like `ansible-inventory`: as JSON, as YAML or as a graph."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 __all__ = ["InventoryPrinter", "shown_variables"]
 
-# A run sets these itself, so their values in an inventory do not count.
+# Magic variables. The engine sets them, so values from an inventory are ignored.
 _GIVEN: Final = frozenset(
     {
         "ansible_config_file", "ansible_diff_mode", "ansible_facts", "ansible_forks",
@@ -31,16 +31,16 @@ _GIVEN: Final = frozenset(
 
 
 def shown_variables(variables: Mapping[str, Any]) -> dict[str, Any]:
-    """Return variables without places, and without those that a run gives itself."""
+    """Return variables as plain values for printing, without Ansible's magic variables."""
     return {str(name): plain(value) for name, value in variables.items() if name not in _GIVEN}
 
 
 class InventoryPrinter(Record, frozen=True):
-    """An inventory, to be printed.
+    """Formats an inventory for the `inventory` command.
 
-    Only the hosts of these names are in it. ``extra`` variables win over every host's. With
-    ``export`` each variable is shown at its own group or host, and ``extra``
-    is left out.
+    Only the hosts named in ``hosts`` are included. ``extra`` variables override host variables.
+    With ``export``, each variable is shown on the group or host that defines it, and ``extra`` is
+    omitted.
     """
 
     inventory: Inventory
@@ -49,15 +49,15 @@ class InventoryPrinter(Record, frozen=True):
     export: bool = False
 
     def variables(self, host: Host) -> dict[str, Any]:
-        """Return what is shown of a host."""
+        """Return the variables to print for a host."""
         return shown_variables(
             host.own_variables if self.export else {**host.variables, **self.extra}
         )
 
     def groups(self) -> dict[str, Any]:
-        """Return what a program that is an inventory prints.
+        """Return the inventory in the JSON format of dynamic inventory scripts (`--list`).
 
-        Groups with nothing in them are only named as children.
+        Empty groups only appear in their parent's list of children.
         """
         known = {name: host for name, host in self.inventory.hosts.items() if name in self.hosts}
         hostvars = {name: shown for name, host in known.items() if (shown := self.variables(host))}
@@ -69,12 +69,12 @@ class InventoryPrinter(Record, frozen=True):
         return printed
 
     def tree(self) -> dict[str, Any]:
-        """Return the inventory as one file would hold it, without empty groups."""
+        """Return the inventory in the structure of a YAML inventory file, without empty groups."""
         body = self._below(self.inventory.groups["all"], set())
         return {"all": body} if body else {}
 
     def _below(self, group: Group, shown: set[str]) -> dict[str, Any]:
-        """Return a group's contents; groups and hosts that were shown before get their names only."""
+        """Return a group's content. Groups and hosts that were already shown get only their name."""
         children: dict[str, Any] = {}
         for name in group.children:
             child = f"group {name}"
@@ -90,7 +90,7 @@ class InventoryPrinter(Record, frozen=True):
         return self._body(group, hosts, children)
 
     def _direct(self, group: Group) -> Iterator[str]:
-        """Yield the hosts of a group itself; `all` has none."""
+        """Yield the direct hosts of a group. None are listed for `all`."""
         if group.name != "all":
             yield from (name for name in group.direct if name in self.hosts)
 
@@ -100,7 +100,7 @@ class InventoryPrinter(Record, frozen=True):
         return {key: value for key, value in body.items() if value}
 
     def graph(self, group: str = "all", *, with_variables: bool, depth: int = 0) -> Iterator[str]:
-        """Yield the lines of a drawing of a group and what is below it."""
+        """Yield the lines of the `--graph` output for an inventory group and its descendants."""
         known = self.inventory.groups[group]
         yield _branch(f"@{group}:", depth)
         for child in known.children:

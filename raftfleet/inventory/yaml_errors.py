@@ -1,4 +1,4 @@
-"""Explains errors in YAML files, with their place and what to write."""
+"""Translate YAML parser errors into messages with a position and a suggested fix."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ __all__ = [
 
 _TEMPLATE_START = re.compile(r"(?:^|[:\-\[,]\s+|^\s*-\s+)(\{\{|\{%)")
 _SECOND_COLON = re.compile(r":\s+[^\"'\[{|>].*:(\s|$)")
-# They look like a space or like nothing, and come with a copy from a web page.
+# Invisible or space-like characters, which typically come from copying text from a web page.
 LOOKALIKE_SPACES: Final = "\u00a0\u2000-\u200b\u202f\u205f\u2060\u3000\ufeff"
 _LOOKALIKE_SPACE: Final = re.compile(f"[{LOOKALIKE_SPACES}]")
 _OTHER_SYNTAX: Final = {
@@ -45,7 +45,7 @@ def _line(mark: Mark) -> str:
 
 
 def _unquoted_template(mark: Mark) -> Mark | None:
-    """Find a template that starts a value without a quote, on the line or the one before."""
+    """Find an unquoted template at the start of a value, on this line or the previous line."""
     lines = mark.lines
     for number in (mark.line, mark.line - 1):
         if 1 <= number <= len(lines) and (found := _TEMPLATE_START.search(lines[number - 1])):
@@ -63,7 +63,7 @@ def _tab(mark: Mark) -> Mark | None:
 
 
 def _separates(line: str, space: re.Match[str]) -> bool:
-    """Whether a space has a meaning for YAML here, and is not inside a text."""
+    """Return whether a space-like character is in a position where YAML needs a real space."""
     before = line[: space.start()].rstrip(" ")
     return before[-1:] in {"", ":", "-"} or line.startswith(":", space.end())
 
@@ -75,7 +75,7 @@ def name_character(character: str) -> str:
 
 
 def lookalike_space(mark: Mark) -> SourceError | None:
-    """Return the error for a line with a character that only looks like a space, if it has one."""
+    """Return an error if the line has a Unicode lookalike where YAML needs a space."""
     line = _line(mark)
     found = next((one for one in _LOOKALIKE_SPACE.finditer(line) if _separates(line, one)), None)
     if found is None:
@@ -146,7 +146,7 @@ def _hint(problem: str, mark: Mark) -> str | None:
 
 
 def explain(error: yaml.YAMLError, file: str, text: str) -> SourceError:
-    """Turn the parser's error about a file into one that names the place and what to write."""
+    """Convert a YAML parser error into a `SourceError` with a position and a hint."""
     if isinstance(error, yaml.reader.ReaderError):
         return _control_character(error, file, text)
     if not isinstance(error, yaml.MarkedYAMLError) or error.problem_mark is None:
@@ -156,7 +156,7 @@ def explain(error: yaml.YAMLError, file: str, text: str) -> SourceError:
 
 
 def _error_mark(mark: yaml.Mark, file: str, text: str) -> Mark:
-    """Return the place; libyaml names a line behind the last one for what misses at the end."""
+    """Convert a parser position. For errors at the end, libyaml points past the last line."""
     found = Mark(file, mark.line + 1, mark.column + 1, text)
     if found.line <= len(found.lines):
         return found
@@ -164,7 +164,7 @@ def _error_mark(mark: yaml.Mark, file: str, text: str) -> Mark:
 
 
 def _control_character(error: yaml.reader.ReaderError, file: str, text: str) -> SourceError:
-    """Look the character up ourselves: libyaml counts bytes where we count characters."""
+    """Report a control character. Search for it here, because libyaml's offset is in bytes."""
     found = yaml.reader.Reader.NON_PRINTABLE.search(text)
     if found is None:
         return SourceError(f"not valid YAML: {error.reason}", Mark(file, 1, 1, text))
@@ -176,7 +176,7 @@ def _control_character(error: yaml.reader.ReaderError, file: str, text: str) -> 
 
 
 def _indentation(error: yaml.MarkedYAMLError, mark: Mark) -> SourceError | None:
-    """Find the cause of most errors: a tab, an odd space, or a template without a quote."""
+    """Check for the most common causes: a tab, a lookalike space or an unquoted template."""
     if tab := _tab(mark):
         return SourceError(
             "a tab in the indentation", tab, hint="indent with spaces: YAML knows no tabs"
@@ -223,7 +223,7 @@ def _parser_message(error: yaml.MarkedYAMLError) -> str:
 
 
 def tag_error(tag: str, mark: Mark) -> SourceError:
-    """Return the error for a tag that we give no meaning."""
+    """Return the error for an unknown or unsupported YAML tag."""
     if tag in {"!vault", "!vault-encrypted"}:
         return SourceError(
             "vault-encrypted values are not supported",

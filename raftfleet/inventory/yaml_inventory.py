@@ -1,4 +1,4 @@
-"""A YAML inventory file: groups with hosts, vars and children."""
+"""Parse YAML inventories: groups with `hosts`, `vars` and `children`."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ _SECTIONS: Final = ("hosts", "vars", "children")
 
 
 def add_yaml(tree: Tree, document: Any, mark: Mark) -> None:
-    """Add a YAML document to the tree; ``mark`` is for a document without a place.
+    """Add a YAML inventory to the tree. ``mark`` is the fallback position for errors.
 
-    Raises `SourceError` for unknown keys, wrong types, broken ranges and groups in a circle.
+    Raises `SourceError` for unknown keys, wrong types, invalid host ranges and group cycles.
     """
     if isinstance(document, MarkedList) and any(
         isinstance(item, MarkedDict) and "hosts" in item for item in document
@@ -61,7 +61,7 @@ def add_yaml(tree: Tree, document: Any, mark: Mark) -> None:
 
 
 def _add_group(tree: Tree, parent: MarkedDict, key: object) -> None:
-    """Add one group of a mapping of groups."""
+    """Add the group that ``key`` names in a mapping of groups."""
     name = _text(parent, key, "a group's name")
     tree.group(name)
     body = parent[key]
@@ -101,7 +101,7 @@ def _unknown_section(group: str, body: MarkedDict, key: object) -> SourceError:
 
 
 def _section(body: MarkedDict, section: str, group: str) -> MarkedDict:
-    """Return a section as a mapping; Ansible takes a lone name for a mapping with one key."""
+    """Return a section as a mapping. As in Ansible, a single name is a mapping with one key."""
     value = body[section]
     if value is None:
         return MarkedDict()

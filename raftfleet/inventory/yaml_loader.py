@@ -1,8 +1,8 @@
-"""Loads YAML; every value has its place in the file.
+"""Load YAML into values that record their position in the file.
 
-YAML 1.1 without some of its traps: a duplicate key is an error, dates and `1:30` stay
-text, and a number with a leading zero keeps its spelling (`Octal`) so that the error for
-a file mode can say "quote it".
+The dialect is YAML 1.1 without some of its pitfalls. A duplicate key is an error. Dates and `1:30`
+stay strings. A number with a leading zero keeps its spelling (`Octal`), which error messages about
+file modes use.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ __all__ = [
 ]
 
 
-_LONGEST: Final = 1000  # Python writes no number of more than some thousand digits
+_LONGEST: Final = 1000  # Python refuses to convert integers with thousands of digits
 _TRUE: Final = frozenset({"yes", "true", "on"})
 _FALSE: Final = frozenset({"no", "false", "off"})
 _INFINITY: Final = {".inf": math.inf, "+.inf": math.inf, "-.inf": -math.inf, ".nan": math.nan}
@@ -86,7 +86,7 @@ _SCALARS: Final[dict[str, Any]] = {
     "value": MarkedStr,
     "merge": MarkedStr,
 }
-"""Readers by the name of YAML's tag; each raises ValueError or KeyError for what it cannot read."""
+"""Parsers by YAML tag name. Each raises ValueError or KeyError for an invalid value."""
 
 
 _DEEPEST: Final = 100
@@ -100,16 +100,16 @@ _EXPONENT: Final = re.compile(r"-?\d+(\.\d+)?[eE][-+]?\d+")
 _ODD_ENDS: Final = re.compile(f"^[{LOOKALIKE_SPACES}]+|[{LOOKALIKE_SPACES}]+$")
 _Loader: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 _NOT_ONLY_TEXT: Final = frozenset(_Loader.yaml_implicit_resolvers)
-"""What a word without quotes begins with when it may be a number, a boolean or null."""
+"""The first characters of unquoted scalars that could be a number, a boolean or null."""
 
 
 def load_yaml(path: Path | None = None, *, text: str | None = None, file: str | None = None) -> Any:
-    """Read one YAML document into plain values that carry marks; an empty one gives None.
+    """Load one YAML document into values with source positions. An empty document is None.
 
-    Give a ``path``, or the ``text`` itself; ``file`` is the name that errors show. Mappings,
-    sequences and texts come back as `MarkedDict`, `MarkedList` and `MarkedStr`; a text tagged
-    ``!unsafe`` as an ordinary ``str``, which is never templated. Raises
-    `SourceError` for what cannot be read as YAML, `UsageError` for a file that cannot be read.
+    Pass either ``path`` or ``text``. ``file`` is the name to show in errors. Mappings, sequences
+    and strings are returned as `MarkedDict`, `MarkedList` and `MarkedStr`. A string tagged
+    `!unsafe` becomes a plain `str`, which is never templated. Raises `SourceError` for invalid YAML
+    and `UsageError` for an unreadable file.
     """
     name = file or (str(path) if path is not None else "<text>")
     if text is None:
@@ -127,7 +127,7 @@ def load_yaml(path: Path | None = None, *, text: str | None = None, file: str | 
 
 
 def _is_json(text: str) -> bool:
-    """Whether the text is JSON, in which a few things mean something else than in YAML."""
+    """Return whether the text is JSON, whose escapes and exponents differ from YAML 1.1."""
     if not text.lstrip().startswith(("{", "[")):
         return False
     try:
@@ -138,15 +138,17 @@ def _is_json(text: str) -> bool:
 
 
 def _character(pair: re.Match[str]) -> str:
-    """Return the character for which JSON writes two escapes; YAML knows no such pairs."""
+    """Decode a JSON surrogate pair, which YAML does not support, into one character."""
     return pair[1] + json.loads(f'"{pair[2]}"')  # type: ignore[no-any-return]
 
 
 def read_text(path: Path, name: str, *, exact: bool = False) -> str:
-    """Return a file's text; `UsageError`, or `SourceError` with the line that is not text.
+    """Read and decode a text file.
 
-    It is UTF-8, or the encoding of a byte order mark, which is no part of the text.
-    ``exact``: it is UTF-8 and stays as it is, for a file whose content is handed on.
+    The encoding is UTF-8 unless a byte order mark (BOM) indicates otherwise. The BOM is stripped.
+    With ``exact``, the file is decoded as UTF-8 and a BOM is kept, for content that is passed on
+    unchanged. Raises `UsageError` if the file is unreadable and `SourceError` if it cannot be
+    decoded.
     """
     encoding = "utf-8"
     try:
@@ -168,7 +170,7 @@ def read_text(path: Path, name: str, *, exact: bool = False) -> str:
 
 
 class _Anchored(NamedTuple):
-    """The value of an anchor, its height, and how many values are in it."""
+    """The value of a YAML anchor, with its nesting depth and the number of values in it."""
 
     value: Any
     height: int
@@ -176,7 +178,7 @@ class _Anchored(NamedTuple):
 
 
 class _Reader:
-    """Builds values from the parser's events, so that depth is bounded by us and not by C."""
+    """Builds values from parser events, so that nesting is limited before the C stack is."""
 
     def __init__(self, file: str, text: str, *, json: bool) -> None:
         self._file = file
@@ -217,13 +219,13 @@ class _Reader:
         return Mark(self._file, mark.line + 1, mark.column + 1, self._text)
 
     def _value(self, event: Any, mark: Mark | None = None) -> Any:
-        """Build the value that begins with this event; ``mark`` saves looking up where that is."""
+        """Build the value that starts with this event. ``mark`` is its position, if known."""
         if isinstance(event, yaml.AliasEvent):
             return self._alias(event)
         mark = mark or self._mark(event.start_mark)
         anchor = event.anchor
         if not anchor and event.tag is None and isinstance(event, yaml.ScalarEvent):
-            # Most values, by far.
+            # Fast path for the most common case.
             self._count += 1
             self._deepest = max(self._deepest, self._depth)
             return self._scalar(event, mark)
@@ -371,7 +373,7 @@ def _is_empty(event: Any) -> bool:
 
 
 def _merged(mapping: MarkedDict, others: list[MarkedDict]) -> MarkedDict:
-    """Add the keys that the mapping does not have; an earlier merged mapping wins over a later one."""
+    """Apply `<<` merge keys. Explicit keys win, then earlier merged mappings."""
     if not others:
         return mapping
     items: dict[Any, Any] = {}
@@ -388,7 +390,7 @@ def _merged(mapping: MarkedDict, others: list[MarkedDict]) -> MarkedDict:
 
 
 def _never_templated(value: Any) -> Any:
-    """Turn marked texts into ordinary ones, which are never templated."""
+    """Convert marked strings to plain strings, which are never templated."""
     if isinstance(value, MarkedStr):
         return str(value)
     if isinstance(value, MarkedList):

@@ -1,8 +1,8 @@
-"""Playbooks: reading and checking (`syntax`), templates (`templating`), running (`engine`).
+"""Parse (`syntax`), template (`templating`) and run (`engine`) Ansible playbooks.
 
-The behaviour is that of ansible-core 2.19 where it is supported at all; what is not supported is
-refused by name, with its place and an alternative. Modules are handed in: this package knows none
-but those that act on the playbook itself (`builtin`), and no product.
+Supported features behave as in ansible-core 2.19. An unsupported feature is rejected with its name,
+its position and an alternative. The caller supplies the task modules. This package only implements
+includes, imports and `meta`, and is independent of the product under test.
 """
 
 from __future__ import annotations

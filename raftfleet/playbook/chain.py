@@ -1,4 +1,4 @@
-"""Several mappings as one, without copying them."""
+"""A read-only view that combines several mappings without copying them."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ Value = TypeVar("Value")
 
 
 def chain(*tables: Mapping[str, Value]) -> Mapping[str, Value]:
-    """Return one mapping of several; the first that has a name wins.
+    """Return a combined view of the mappings. The first mapping that has a key wins.
 
-    Values that a mapping makes on first use are not made here.
+    Lazily computed values are not evaluated until they are read.
     """
     changeable: Any = (
         tables  # ChainMap is typed for mappings that it may change; the result cannot be changed

@@ -1,4 +1,4 @@
-"""Keys of a play beyond Ansible's (`drill:`), implemented by other parts of raftfleet."""
+"""The interface for play keywords that Ansible does not have, such as `drill:`."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ __all__ = ["PlayExtension", "PlayInfo"]
 
 
 class PlayInfo(Record, frozen=True, kw_only=True):
-    """A play that is about to run.
+    """The information that a `PlayExtension` receives about the play that is about to run.
 
-    ``hosts`` are those within `--limit` that have not failed before; ``everyone`` is what the
-    pattern names, without `--limit`. ``variables(host_name)`` are that host's variables as a
-    task of the play would see them, templated when read.
+    ``hosts`` are the play's hosts that match `--limit` and have not failed. ``everyone`` holds all
+    hosts that match the play's pattern, ignoring `--limit`. ``variables(host_name)`` returns a
+    host's variables as a task would see them, templated on access.
     """
 
     name: str
@@ -34,20 +34,20 @@ class PlayInfo(Record, frozen=True, kw_only=True):
 
 
 class PlayExtension(Protocol):
-    """What an extra key of a play does (`drill:`)."""
+    """The implementation of an additional play keyword, such as `drill:`."""
 
     forbids: tuple[str, ...]
-    """Keywords of the play that are refused beside the key."""
+    """Play keywords that cannot be combined with this keyword."""
 
     def parse(self, value: Any, mark: Mark | None) -> object:
-        """Read the key's value when the playbook is loaded; raise `SourceError` when it is wrong."""
+        """Parse the keyword's value at load time. Raise `SourceError` if it is invalid."""
         ...
 
     def wrap(self, parsed: Any, play: PlayInfo, proceed: Callable[[], None]) -> None:
-        """Run the play by calling ``proceed`` once, with whatever belongs before and after.
+        """Run the play by calling ``proceed`` once, surrounded by any setup and cleanup.
 
-        It is called also when no host matches. ``proceed`` returns when the play ended, however
-        its tasks came out, and raises `InterruptedRun` when the run was interrupted. What is
-        raised here ends the run.
+        This is called even if no host matches. ``proceed`` returns when the play has ended, even if
+        tasks failed. It raises `InterruptedRun` if the run was interrupted. An exception from this
+        method ends the run.
         """
         ...

@@ -1,7 +1,7 @@
-"""Arguments in one line: `src=a.txt dest="{{ folder }}/two words" mode=0600`.
+"""Parse `key=value` module arguments: `src=a.txt dest="{{ dir }}/two words" mode=0600`.
 
-The line is divided as Ansible divides it: at blanks outside of quotes and templates, and before any
-template is evaluated, so that a value with blanks in it stays one value.
+As in Ansible, the line is split at whitespace outside quotes and templates. Splitting happens
+before templating, so a value that expands to several words stays one value.
 """
 
 from __future__ import annotations
@@ -32,14 +32,14 @@ _QUOTES: Final = frozenset("\"'")
 
 
 class Word(NamedTuple):
-    """A part of the line; ``key`` is None for one without an equals sign."""
+    """One word of a `key=value` line. ``key`` is None if the word has no equals sign."""
 
     key: str | None
     value: str
 
 
 def words_of(text: str) -> list[Word]:
-    """Return the parts of a line; `SourceError` for a quote or template that is not closed."""
+    """Split a `key=value` line into words. Raise `SourceError` for an unclosed quote."""
     words: list[Word] = []
     at = 0
     while (at := _next(text, at)) < len(text):
@@ -69,7 +69,7 @@ def _word(text: str, original: str, at: int) -> Word:
 
 
 def _marked_part(text: str, value: str, at: int) -> str:
-    """Return a value marked with its place, when the line is marked."""
+    """Attach the value's source position, if the line has a position."""
     return MarkedStr(value, _mark(text, at)) if isinstance(text, MarkedStr) else value
 
 
@@ -78,13 +78,13 @@ def _mark(text: str, at: int) -> Mark | None:
 
 
 def _unquoted(value: str) -> str:
-    r"""Return a value without the quotes around it; `\"` at its end is none of them."""
+    r"""Strip the surrounding quotes from a value. A trailing `\"` is not a closing quote."""
     quoted = len(value) > 1 and value[0] in _QUOTES and value[-1] == value[0] and value[-2] != "\\"
     return value[1:-1] if quoted else value
 
 
 def _unescaped(value: str) -> str:
-    r"""Return a value with its escapes read: `\t` and the like; others stay, as in `\d`."""
+    r"""Decode escapes such as `\t`. Unknown escapes such as `\d` are left unchanged."""
     return _ESCAPE.sub(_character, value)
 
 

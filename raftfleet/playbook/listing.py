@@ -1,4 +1,4 @@
-"""`--list-hosts`, `--list-tasks` and `--list-tags`: what a playbook would run."""
+"""Collect the data for `--list-hosts`, `--list-tasks` and `--list-tags`."""
 
 from __future__ import annotations
 
@@ -30,16 +30,16 @@ __all__ = ["PlayListing", "TaskListing", "list_plays"]
 
 
 class TaskListing(Record, frozen=True):
-    """A task, its name as Ansible lists it, not templated, and its tags with the inherited ones."""
+    """A task in `--list-tasks`: its untemplated name and its tags, including inherited tags."""
 
     name: str
     tags: tuple[str, ...]
 
 
 class PlayListing(Record, frozen=True):
-    """A play, its patterns, the hosts it would run on and the tasks it would run.
+    """A play with its host patterns, and the hosts and tasks that it would run.
 
-    ``unmatched`` are the parts of its patterns that match nothing. The tasks of `include_tasks` and
+    ``unmatched`` holds the patterns that match nothing. Tasks from `include_tasks` and
     `include_role` are not listed.
     """
 
@@ -52,7 +52,7 @@ class PlayListing(Record, frozen=True):
 
     @property
     def task_tags(self) -> tuple[str, ...]:
-        """The tags of all its tasks."""
+        """The sorted tags of all tasks in the play."""
         return tuple(sorted({tag for task in self.tasks for tag in task.tags}))
 
 
@@ -65,9 +65,9 @@ def list_plays(
     tags: Collection[str] = (),
     skip_tags: Collection[str] = (),
 ) -> list[PlayListing]:
-    """Return every play with what the limit and the tags leave of it.
+    """List each play with the hosts and tasks that the limit and the tags select.
 
-    Raises `UsageError` for a limit that matches no host.
+    Raises `UsageError` if the limit matches no host.
     """
     live_inventory = LiveInventory(inventory, playbook.directory)
     inventory = live_inventory.inventory
@@ -79,7 +79,7 @@ def list_plays(
     for original in playbook.plays:
         play = defaults_of(original, variables.extra)
         header = header_of(play, roles_of(play), variables, playbook.loader)
-        play = evaluate_play_tags(play, header)  # from here on it has no template in a tag
+        play = evaluate_play_tags(play, header)  # resolves templates in tags
         pattern = pattern_of(play, header)
         hosts = tuple(host.name for host in inventory.select(pattern, limit))
         tasks = tuple(
@@ -125,7 +125,7 @@ def _walk(
 
 
 def _name(task: Task, prefix: str) -> str:
-    """Return a task's name with its role's before it, which only named tasks of modules have."""
+    """Return a task's name. Named tasks, except `include_role`, get the role name as a prefix."""
     if not task.name:
         return task.action_key or task.action
     return task.name if task.action == "include_role" else f"{prefix}{task.name}"

@@ -1,6 +1,6 @@
-"""The interface of task modules: arguments, context, result.
+"""The interface of task modules: their arguments, context and result.
 
-The engine imports no modules: they are passed to it by name.
+The engine does not import any module. The caller passes them in as a mapping by name.
 """
 
 from __future__ import annotations
@@ -53,10 +53,10 @@ class Status(enum.StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Argument:
-    """One argument of a module.
+    """The specification of one module argument.
 
-    ``kind`` is one of str, int, float, bool, path, list, dict, raw, mode; ``choices`` bounds a
-    str. A value of the wrong kind is refused with its place before the module runs.
+    ``kind`` is str, int, float, bool, path, list, dict, raw or mode. ``choices`` restricts the
+    values of a str. A value of the wrong type is rejected before the module runs.
     """
 
     kind: str = "str"
@@ -68,7 +68,11 @@ class Argument:
 
 @dataclass(frozen=True, slots=True)
 class Placement:
-    """A host, new or known, with more variables and in more groups; ``parents`` contain these."""
+    """A change to the inventory by `add_host` or `group_by`.
+
+    The host is added to ``groups`` and receives ``variables``. ``parents`` become parents of those
+    groups.
+    """
 
     host: str
     groups: tuple[str, ...] = ()
@@ -78,95 +82,109 @@ class Placement:
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """What a module returns."""
+    """The result of running a module on one host."""
 
     status: Status = Status.OK
     msg: str = ""
     values: Mapping[str, Any] = field(default_factory=dict)
-    """What `register` sees beside changed, failed, msg. A module that failed and yet may have
-    changed something (a command) says ``changed: True`` here: `failed_when: false` must not turn it
-    into a task that changed nothing."""
+    """The return values that `register` stores in addition to changed, failed and msg.
+
+    A module that failed but could have changed something, such as a command, sets `changed: True`
+    here. Otherwise `failed_when: false` would report the task as unchanged.
+    """
     facts: Mapping[str, Any] = field(default_factory=dict)
-    """Set on the host as `set_fact` does."""
+    """Variables to set on the host, with the precedence of `set_fact`."""
     gathered: Mapping[str, Any] = field(default_factory=dict)
-    """Found out about the host, as `setup` does: it goes below play variables and into
-    ``ansible_facts``."""
+    """Facts as gathered by `setup`. They appear in `ansible_facts` and rank below play vars."""
     included: Mapping[str, Any] = field(default_factory=dict)
-    """Variables read from a file of the playbook, templates in them included."""
+    """Variables loaded by `include_vars`. Templates in them are evaluated on use."""
     placements: tuple[Placement, ...] = ()
-    """They put hosts into groups for the rest of the run."""
+    """Hosts to add to inventory groups for the rest of the run."""
     diff: tuple[str, str] | None = None
-    """(before, after) as text."""
+    """The content before and after the change, for `--diff`."""
     quiet: bool = False
-    """The result is registered, and not worth showing."""
+    """Whether to register the result without printing it."""
     acted_on: tuple[str, ...] = ()
-    """The hosts that something was done to, where the module chose them itself."""
+    """The hosts that the module acted on, if it selected them itself."""
     timed_out: bool = False
-    """What it waited for did not happen in time, which is not a failure."""
+    """Whether the module gave up waiting for a condition. This does not count as a failure."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ModuleContext:
-    """What a module may use while it runs."""
+    """The connection, variables and task settings that are available to a running module."""
 
     host: Host
-    """That of the task, or the one it is delegated to; for a module with ``once`` the first of the
-    batch."""
+    """The task's host or its `delegate_to` target. For a ``once`` module, the batch's first host."""
     transport: Transport
     hosts: Sequence[Host]
-    """All hosts of the play that are still in it."""
+    """All hosts that are still active in the play."""
     variables: Mapping[str, Any]
     template: Callable[[str], Any]
-    """Renders a text with the task's variables: one lone expression keeps its type. A text whose
-    mark's source is the text itself is a file: Jinja's own escapes apply, and errors name the line.
+    """Renders a string with the task's variables. A single expression keeps its native type.
+
+    If the string is the entire source of its mark, it is treated as a template file. Jinja's
+    backslash escapes then apply, and errors include the line number.
     """
     condition: Callable[[Any], bool]
-    """Evaluates a condition, or a list of which all must hold. It raises when the outcome is not a
-    boolean or the condition is not the author's own text."""
+    """Evaluates a conditional, or a list of conditionals that must all be true.
+
+    It raises an error if the result is not a boolean or the conditional is not from a source file.
+    """
     find: Callable[[str, str], Path]
-    """``find(kind, name)`` looks a file up as Ansible does: in ``files`` or ``templates`` (the
-    kind) of the role, beside the tasks, beside the playbook."""
+    """``find(kind, name)`` locates a file on the controller with Ansible's search path.
+
+    ``kind`` is `files` or `templates`. It searches the role, the task file's directory, and then
+    the playbook's directory.
+    """
     check_mode: bool
     diff: bool
     deadline: float
-    """Seconds for the module as a whole."""
+    """The timeout for the whole module call, in seconds."""
     clock: Clock
     environment: Mapping[str, str]
-    """For every command."""
+    """Environment variables to set for every command."""
     become: str | None
-    """The user that every command runs as."""
+    """The user to run commands as, or None for the login user."""
     progress: Callable[..., None]
-    """``progress(text, done=None, total=None)`` shows something while the module is busy."""
+    """``progress(text, done=None, total=None)`` reports progress while the module runs."""
     mark: Mark | None = None
     stopping: Callable[[], bool] = _never
-    """Whether the run was interrupted: a module that waits checks it in every loop and stops."""
+    """Returns whether the run was interrupted. A waiting module has to poll it and stop."""
     leave_after: float | None = None
-    """A command is to be left running, for so many seconds at most; only a module that is
-    ``can_run_in_background`` is given that."""
+    """With `async` and `poll: 0`, the maximum time in seconds to leave the command running.
+
+    It is only set for modules that have ``can_run_in_background``.
+    """
     poll: float | None = None
-    """The task has `async` and is waited for: it goes on when the connection breaks, and is looked
-    at every so many seconds."""
+    """The polling interval in seconds of an `async` task, which survives a lost connection."""
     secret: bool = False
-    """The task has `no_log`, so no log may hear of its arguments or its result."""
+    """Whether the task has `no_log`. If so, its arguments and result must not be logged."""
     run_module: Callable[[str, Mapping[str, Any]], Result] = _no_other
-    """``run_module(name, arguments)`` runs another module in place of this one, with its
-    `module_defaults`."""
+    """``run_module(name, arguments)`` delegates to another module, with its `module_defaults`."""
 
 
 class Module(Protocol):
-    """A task module. One object serves all hosts and threads: it keeps no state.
+    """A task module. One instance serves all hosts and threads, so it has to be stateless.
 
-    ``arguments`` declares every argument; the key ``*`` is for any other name (`set_fact`).
-    `run` is given all declared arguments under their own names (never an alias), converted to
-    their kind, with the default for those not given, as plain dict, list and str.
-    ``free_form`` names the argument that takes a task's plain string (`command: ls`), or is None.
-    ``once``: run once per task and not once per host, as Ansible's `pause` does.
-    ``local``: needs no connection. ``raw`` names arguments that are not templated (conditions).
-    A module may have ``exclusive`` and ``one_of`` too: groups of names of which at most one may, or
-    at least one has to be given; and ``nullable``: names for which null is a value, where it
-    otherwise counts as not given. ``through`` names who runs the module when it is not raftfleet,
-    and ``missing_requirement()`` returns what this machine lacks for it and how to install that, or
-    None.
+    Required attributes:
+
+    * ``arguments`` declares every argument. The key `*` accepts any other name (`set_fact`).
+    * ``free_form`` names the argument that receives a free-form string (`command: ls`), or is None.
+    * ``once`` runs the module once per task instead of once per host, like Ansible's `pause`.
+    * ``local`` means that the module needs no connection.
+    * ``raw`` names the arguments that are not templated, such as conditionals.
+
+    Optional attributes:
+
+    * ``exclusive`` lists sets of mutually exclusive arguments.
+    * ``one_of`` lists sets of arguments of which at least one is required.
+    * ``nullable`` names arguments for which null is a value. Otherwise null means "not given".
+    * ``through`` names the tool that runs the module, if that is not raftfleet.
+    * ``missing_requirement()`` returns a message and a hint for a missing dependency, or None.
+
+    `run` receives every declared argument under its canonical name. Values are converted to their
+    declared type as plain dict, list and str, and defaults are filled in.
     """
 
     name: str
@@ -183,13 +201,13 @@ class Module(Protocol):
 
 @runtime_checkable
 class RunsForAllHosts(Protocol):
-    """A module that is called once for all hosts of a task that are ready for it."""
+    """A module that handles all hosts of a task in a single call."""
 
     def run_all(
         self, calls: Sequence[tuple[Mapping[str, Any], ModuleContext]]
     ) -> Iterator[tuple[int, Result]]:
-        """Run it on each host with its arguments; yield each result as it comes, with its call's place.
+        """Run the module for every call, and yield (call index, result) as results arrive.
 
-        What is raised holds for those that have no result yet.
+        An exception applies to all calls that do not have a result yet.
         """
         ...

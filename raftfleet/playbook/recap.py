@@ -1,4 +1,4 @@
-"""The recap: results per host, counted from the events."""
+"""The play recap: task results per host, counted from the journal's events."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ __all__ = ["Counters", "Recap"]
 
 
 class Counters(Record):
-    """Numbers of results on one host; a changed or ignored one counts as ok too.
+    """The recap counters of one host. Changed and ignored results also count as ok.
 
-    ``timed_out`` are waits that reached their time limit, which are not failures.
+    ``timed_out`` counts waits that reached their timeout without failing the task.
     """
 
     ok: int = 0
@@ -57,26 +57,26 @@ class Counters(Record):
 
 
 class Recap(Record):
-    """Counters per host, hosts in the order of their first event."""
+    """The recap counters of all hosts, in the order of each host's first result."""
 
     hosts: dict[str, Counters] = field(default_factory=dict)
 
     @classmethod
     def of(cls, events: Iterable[Event]) -> Recap:
-        """Count a run's events."""
+        """Build the recap from the events of a run."""
         recap = cls()
         for event in events:
             recap.add(event)
         return recap
 
     def add(self, event: Event) -> None:
-        """Take note of an event; results of single loop items are part of their task's result."""
+        """Count the event if it is a task result. Results of single loop items are not counted."""
         if isinstance(event, TaskResult) and event.item is None:
             self.hosts.setdefault(event.host, Counters()).add(event)
 
     @property
     def exit_code(self) -> ExitCode:
-        """The exit code by the hosts' results: a failed task outranks an unreachable host."""
+        """The exit code for these results. A failed task outranks an unreachable host."""
         if any(counters.failed for counters in self.hosts.values()):
             return ExitCode.TASK_FAILED
         if any(counters.unreachable for counters in self.hosts.values()):
@@ -84,9 +84,9 @@ class Recap(Record):
         return ExitCode.PASSED
 
     def plain(self) -> dict[str, dict[str, int]]:
-        """Return the counters as ordinary values, ready for JSON.
+        """Return the counters as plain dicts for JSON output.
 
-        They are the seven that Ansible has; ``timed_out`` is added when it is not 0.
+        Ansible's seven counters are always present. `timed_out` is only included if it is not 0.
         """
         found = {host: asdict(counters) for host, counters in self.hosts.items()}
         for counters in found.values():

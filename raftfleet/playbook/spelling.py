@@ -1,4 +1,4 @@
-"""Suggests the right spelling of a module, filter or keyword."""
+"""Suggest a correction for a misspelt module, filter or keyword name."""
 
 from __future__ import annotations
 
@@ -11,9 +11,10 @@ __all__ = ["nearest_spelling"]
 
 
 def nearest_spelling(word: str, known: Iterable[str]) -> str | None:
-    """Return the most similar known word, with at most one mistake for every four letters.
+    """Return the closest known word, allowing at most one typo per four letters, or None.
 
-    Of the thousands of modules and filters that others have, many merely resemble one of ours.
+    The threshold is strict because many of Ansible's thousands of modules and filters have names
+    that merely resemble a built-in name.
     """
     most = max(1, len(word) // 4)
     close = [(slips, other) for other in known if (slips := _slips(word, other, most)) <= most]
@@ -21,7 +22,7 @@ def nearest_spelling(word: str, known: Iterable[str]) -> str | None:
 
 
 def _slips(one: str, other: str, most: int) -> int:
-    """Count letters that are missing, added, wrong or swapped, up to ``most``."""
+    """Return the Damerau-Levenshtein distance, or any larger value if it exceeds ``limit``."""
     if abs(len(one) - len(other)) > most:
         return most + 1
     above: list[int] = []
