@@ -24,19 +24,19 @@ _DURATION = re.compile(r"(\d+(?:\.\d+)?)(ms|s|m|h|d|w)")
 _UNITS = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0, "w": 604800.0}
 
 
-def seconds_in(given: object) -> float | None:
+def seconds_in(value: object) -> float | None:
     """Parse a duration into seconds, or return None if the value is not a duration.
 
     Accepts a number, a numeric string, or a Prometheus-style duration such as `1h30m`.
     """
-    if isinstance(given, int | float) and not isinstance(given, bool):
-        return float(given)
-    if not isinstance(given, str):
+    if isinstance(value, int | float) and not isinstance(value, bool):
+        return float(value)
+    if not isinstance(value, str):
         return None
-    if _NUMBER.fullmatch(given):
-        return float(given)
-    parts = _DURATION.findall(given)
-    if not parts or "".join(number + unit for number, unit in parts) != given:
+    if _NUMBER.fullmatch(value):
+        return float(value)
+    parts = _DURATION.findall(value)
+    if not parts or "".join(number + unit for number, unit in parts) != value:
         return None
     return sum(float(number) * _UNITS[unit] for number, unit in parts)
 

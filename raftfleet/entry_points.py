@@ -43,7 +43,7 @@ class Offer(Record, frozen=True):
         except Exception as error:  # noqa: BLE001 - a third-party import can raise anything
             raise self.error(
                 f"cannot be imported: {type(error).__name__}: {error}",
-                f"uninstall {self.package}, or install what it needs",
+                f"install the dependencies of {self.package}, or uninstall it",
             ) from None
 
 

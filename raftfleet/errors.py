@@ -100,7 +100,7 @@ def nearest(word: str, known: Iterable[str]) -> str | None:
     """Return the known word that is most similar to a misspelt one, ignoring case, or None."""
     import difflib  # noqa: PLC0415 - only errors need it
 
-    folded = {one.casefold(): one for one in known}
+    folded = {candidate.casefold(): candidate for candidate in known}
     close = difflib.get_close_matches(word.casefold(), folded, n=1, cutoff=0.6)
     return folded[close[0]] if close else None
 
@@ -296,4 +296,4 @@ def try_all(steps: Iterable[Callable[[], object]]) -> None:
     if len(failed) == 1:
         raise failed[0]
     if failed:
-        raise NodeError("\n".join(one.message for one in failed), hint=failed[0].hint)
+        raise NodeError("\n".join(failure.message for failure in failed), hint=failed[0].hint)

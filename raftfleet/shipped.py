@@ -23,5 +23,5 @@ def shipped(*parts: str) -> Path:
     looked = " and ".join(str(place.joinpath(*parts)) for place in places)
     raise UsageError(
         f"{'/'.join(parts)} does not ship with this raftfleet (looked for {looked})",
-        hint="install raftfleet again: its wheel carries playbooks, roles and config",
+        hint="reinstall raftfleet: its wheel includes the playbooks, roles and config",
     )

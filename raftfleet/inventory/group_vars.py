@@ -37,7 +37,7 @@ def _load_variables(path: Path) -> dict[str, Any]:
     for key in document:
         if not isinstance(key, str):
             raise SourceError(
-                f"a variable's name must be a text, not {key!r}",
+                f"a variable name must be a string, not {key!r}",
                 document.key_mark(key),
                 hint="quote it",
             )
@@ -78,10 +78,10 @@ class VarsFolder:
         entries = self._entries(kind)
         if not entries:
             return []
-        found = next((name + suffix for suffix in _SUFFIXES if name + suffix in entries), None)
-        if found is None:
+        entry = next((name + suffix for suffix in _SUFFIXES if name + suffix in entries), None)
+        if entry is None:
             return []
-        path = self.root / kind / entries[found]
+        path = self.root / kind / entries[entry]
         return list(_inside(path)) if path.is_dir() else [path]
 
     def _entries(self, kind: str) -> dict[str, str]:
@@ -89,8 +89,8 @@ class VarsFolder:
         if kind not in self._listed:
             folder = self.root / kind
             names = [entry.name for entry in folder.iterdir()] if folder.is_dir() else []
-            lowered = {Path(one).stem + Path(one).suffix.lower(): one for one in names}
-            self._listed[kind] = lowered | {one: one for one in names}
+            lowered = {Path(name).stem + Path(name).suffix.lower(): name for name in names}
+            self._listed[kind] = lowered | {name: name for name in names}
         return self._listed[kind]
 
 

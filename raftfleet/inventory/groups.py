@@ -119,24 +119,24 @@ class Tree(Record):
 
     def groups_of(self, host: str) -> set[str]:
         """Return the inventory groups that contain a host directly or indirectly, except `all`."""
-        found = {name for name, group in self.groups.items() if host in group.hosts}
-        level = found
+        names = {name for name, group in self.groups.items() if host in group.hosts}
+        level = names
         while level:
             level = {
                 name for name, group in self.groups.items() if not level.isdisjoint(group.children)
-            } - found
-            found = found | level
-        return found - {"all"}
+            } - names
+            names = names | level
+        return names - {"all"}
 
     def descendants(self, name: str) -> list[str]:
         """Return an inventory group and all its descendants, breadth first, without duplicates."""
-        found = {name: None}
+        visited = {name: None}
         level = [name]
         while level:
             level = [child for parent in level for child in self.groups[parent].children]
-            level = [child for child in dict.fromkeys(level) if child not in found]
-            found |= dict.fromkeys(level)
-        return list(found)
+            level = [child for child in dict.fromkeys(level) if child not in visited]
+            visited |= dict.fromkeys(level)
+        return list(visited)
 
     def complete(self) -> None:
         """Attach parentless groups to `all`, and put hosts without a group into `ungrouped`."""

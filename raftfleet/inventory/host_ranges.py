@@ -25,11 +25,11 @@ def split_port(name: str) -> tuple[str, int | None]:
     """Split `name:port` into name and port. An IPv6 address with a port needs brackets."""
     if ":" not in name:
         return name, None
-    found = _BRACKETED.fullmatch(name)
-    if found and _is_address(found["address"]):
-        return found["address"], int(found["port"]) if found["port"] else None
-    found = _PORT.fullmatch(name)
-    return (found["name"], int(found["port"])) if found else (name, None)
+    match = _BRACKETED.fullmatch(name)
+    if match and _is_address(match["address"]):
+        return match["address"], int(match["port"]) if match["port"] else None
+    match = _PORT.fullmatch(name)
+    return (match["name"], int(match["port"])) if match else (name, None)
 
 
 def _is_address(text: str) -> bool:
@@ -56,42 +56,42 @@ def expand(name: str) -> list[str]:
     if "[" not in name and "]" not in name:
         return [name]
     names = [name]
-    while any(_RANGE.search(one) for one in names):
-        names = [spread for one in names for spread in _expand_first(one)]
+    while any(_RANGE.search(partial) for partial in names):
+        names = [expanded for partial in names for expanded in _expand_first(partial)]
         if len(names) > _MOST:
-            raise ValueError(f"{name!r} stands for more than {_MOST} hosts")
+            raise ValueError(f"{name!r} expands to more than {_MOST} hosts")
     if name.count("[") != name.count("]"):
-        raise ValueError(f"a bracket in {name!r} is not closed or not opened")
+        raise ValueError(f"{name!r} has unbalanced brackets")
     return names
 
 
 def _expand_first(name: str) -> list[str]:
-    found = _RANGE.search(name)
-    if found is None:
+    match = _RANGE.search(name)
+    if match is None:
         return [name]
-    return [name[: found.start()] + item + name[found.end() :] for item in _items(found)]
+    return [name[: match.start()] + item + name[match.end() :] for item in _items(match)]
 
 
-def _items(found: re.Match[str]) -> Sequence[str]:
-    first, last, step = found["first"] or "0", found["last"], found["step"]
+def _items(match: re.Match[str]) -> Sequence[str]:
+    first, last, step = match["first"] or "0", match["last"], match["step"]
     if not last:
-        raise ValueError(f"the range {found[0]} has no end")
+        raise ValueError(f"the range {match[0]} has no end")
     if step is not None and not (step.isdecimal() and int(step) > 0):
-        raise ValueError(f"the step of the range {found[0]} must be a number above 0")
+        raise ValueError(f"the step of the range {match[0]} must be a number above 0")
     stride = int(step or 1)
     letters = string.ascii_letters
     if len(first) == len(last) == 1 and first in letters and last in letters:
         items: Sequence[str] = letters[letters.index(first) : letters.index(last) + 1 : stride]
     else:
-        items = _numbers(found[0], first, last, stride)
+        items = _numbers(match[0], first, last, stride)
     if not items:
-        raise ValueError(f"the range {found[0]} ends before it begins")
+        raise ValueError(f"the range {match[0]} ends before it begins")
     return items
 
 
 def _numbers(original: str, first: str, last: str, stride: int) -> list[str]:
     if not (first.isdecimal() and last.isdecimal()):
-        raise ValueError(f"the range {original} must run over numbers or over single letters")
+        raise ValueError(f"the range {original} must consist of numbers or of single letters")
     padded = len(first) > 1 and first.startswith("0")
     if padded and len(first) != len(last):
         raise ValueError(f"both ends of the range {original} must have the same number of digits")

@@ -78,9 +78,9 @@ class _Reader:
             self._section(section, mark)
         elif bare.startswith("[") and not _names_hosts(bare.split()[0]):
             raise SourceError(
-                f"{bare!r} is not a section",
+                f"{bare!r} is not a valid section header",
                 mark,
-                hint="write [group] or [group:vars], without blanks",
+                hint="write [group] or [group:vars], without spaces",
             )
         elif self._kind == "hosts":
             self._host(bare, mark)
@@ -102,7 +102,7 @@ class _Reader:
         if self._kind not in _KINDS:
             close = nearest(self._kind, _KINDS)
             raise SourceError(
-                f"a section of kind {self._kind!r} is not known; hosts, vars and children are",
+                f"unknown section type {self._kind!r}: expected hosts, vars or children",
                 mark,
                 hint=f"did you mean [{self._group}:{close}]?" if close else None,
             )
@@ -120,13 +120,13 @@ class _Reader:
             pattern, port = split_port(name)
             hosts = expand(pattern)
         except ValueError as error:
-            raise SourceError(f"this host line cannot be read: {error}", mark) from error
+            raise SourceError(f"invalid host line: {error}", mark) from error
         variables: dict[str, Any] = {}
         for pair in pairs:
             key, equals, value = pair.partition("=")
             if not equals:
                 spaced = re.search(r"\s=|=\s", line)
-                hint = "no blanks around the `=`" if spaced else "a host has a line of its own"
+                hint = "remove the spaces around `=`" if spaced else "put each host on its own line"
                 at = replace(mark, column=mark.column + max(0, line.find(pair, len(name))))
                 raise SourceError(f"expected key=value, not {pair!r}", at, hint=hint)
             variables[key] = _literal(value, mark)
@@ -145,7 +145,7 @@ class _Reader:
         if isinstance(read, MarkedStr) and (comment := _COMMENT.search(read)):
             self._tree.warnings.append(
                 f"{mark.file}:{mark.line}: {comment[0]!r} is part of the value of {key.strip()}:"
-                " a comment has a line of its own"
+                " put the comment on its own line"
             )
         self._tree.add_variables(self._group, {key.strip(): read})
 

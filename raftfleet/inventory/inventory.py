@@ -46,7 +46,7 @@ class Inventory:
         """
         if name in self.hosts or name not in LOCALHOST:
             return self.hosts.get(name)
-        listed = next((self.hosts[one] for one in self.hosts if one in LOCALHOST), None)
+        listed = next((self.hosts[alias] for alias in self.hosts if alias in LOCALHOST), None)
         return listed or self.implicit(name)
 
     def select(self, pattern: str, limit: str | None = None) -> list[Host]:

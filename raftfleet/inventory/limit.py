@@ -33,7 +33,7 @@ def check_limit(inventory: HostsAndGroups, limit: str) -> None:
     unknown = unmatched(inventory, split_limit(limit))
     if unknown:
         close = nearest(unknown[0].lstrip("&!"), [*inventory.hosts, *inventory.groups])
-        hint = f"did you mean {close}?" if close else "name hosts or groups of the inventory"
+        hint = f"did you mean {close}?" if close else "use host or group names from the inventory"
         raise UsageError(f"--limit: no host or group matches {', '.join(unknown)}", hint=hint)
     all_hosts = evaluate(inventory, ["all"])
     if not apply_limit(inventory, all_hosts, limit) and not evaluate(inventory, split(limit)):
@@ -53,7 +53,7 @@ def split_limit(limit: str) -> list[str]:
         if not path.is_file():
             raise UsageError(
                 f"there is no limit file {path}",
-                hint="--limit @FILE names a file with one pattern a line",
+                hint="--limit @FILE expects a file with one pattern per line",
             )
         for line in read_text(path, str(path)).splitlines():
             parts += split(_COMMENT.sub("", line))

@@ -53,7 +53,7 @@ def load_inventory(
             continue
         files = list(_files(path))
         if not files:
-            warnings.append(f"the folder {path} holds no inventory file")
+            warnings.append(f"the directory {path} contains no inventory file")
         for file in files:
             _add_file(tree, file)
             tree.note_source(file.absolute())
@@ -69,10 +69,10 @@ def _warnings(tree: Tree) -> Iterator[str]:
     yield from tree.warnings
     for name in tree.groups:
         if name in tree.hosts:
-            yield f"{name!r} is the name of a group and of a host"
+            yield f"{name!r} is the name of both a group and a host"
     local = [name for name in tree.hosts if name in LOCALHOST]
     if len(local) > 1:
-        yield f"this machine is listed as {' and as '.join(local)}"
+        yield f"localhost is listed more than once, as {' and as '.join(local)}"
     if not tree.hosts:
         yield "the inventory has no hosts: only localhost can be used, and `all` matches no host"
 
@@ -87,7 +87,7 @@ def _files(path: Path) -> Iterator[Path]:
     else:
         raise UsageError(
             f"the inventory {path} does not exist",
-            hint="name a file, a folder, or hosts with a comma after each: -i n1,n2,",
+            hint="pass a file, a directory, or a host list with a trailing comma: -i n1,n2,",
         )
 
 
@@ -96,7 +96,7 @@ def _add_file(tree: Tree, path: Path) -> None:
     start = Mark(str(path), 1, 1, text)
     if text.startswith("#!") and os.access(path, os.X_OK):
         raise SourceError(
-            "inventories that are programs are not supported",
+            "dynamic inventory scripts are not supported",
             start,
             hint=f"save its output: ansible-inventory -i {path} --list --yaml > hosts.yml",
         )
@@ -120,5 +120,5 @@ def _add_names(tree: Tree, names: str) -> None:
             hosts = expand(pattern)
         except ValueError as error:
             raise UsageError(f"in the inventory {names!r}: {error}") from error
-        for host in (one for one in hosts if one not in tree.hosts):
+        for host in (name for name in hosts if name not in tree.hosts):
             tree.add_host("ungrouped", host, {}, port)

@@ -24,9 +24,9 @@ class MarkedStr(str):
 
     def __new__(cls, text: str = "", mark: Mark | None = None) -> MarkedStr:  # noqa: PYI034
         """Create the string and attach its source position."""
-        made = super().__new__(cls, text)
-        made.mark = mark
-        return made
+        instance = super().__new__(cls, text)
+        instance.mark = mark
+        return instance
 
 
 class Octal(int):
@@ -41,10 +41,10 @@ class Octal(int):
     def __new__(cls, text: str = "0", mark: Mark | None = None) -> Octal:  # noqa: PYI034
         """Parse the text as a YAML 1.1 octal number, and keep its original spelling."""
         digits = text.replace("_", "").lstrip("+-") or "0"
-        made = super().__new__(cls, int(digits, 8) * (-1 if text.startswith("-") else 1))
-        made.text = text
-        made.mark = mark
-        return made
+        instance = super().__new__(cls, int(digits, 8) * (-1 if text.startswith("-") else 1))
+        instance.text = text
+        instance.mark = mark
+        return instance
 
 
 class MarkedList(list[Any]):

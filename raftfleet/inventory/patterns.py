@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 __all__ = ["HostsAndGroups", "evaluate", "identity", "split", "unmatched"]
 
 _PARTS: Final = re.compile(r"(?:[^\s:\[\]]|\[[^\]]*\])+")
-_SUBSCRIPT: Final = re.compile(r"(?P<name>.+)\[(?:(?P<one>-?\d+)|(?P<first>\d+):(?P<last>\d*))\]")
+_SUBSCRIPT: Final = re.compile(r"(?P<name>.+)\[(?:(?P<index>-?\d+)|(?P<first>\d+):(?P<last>\d*))\]")
 _OLD_SUBSCRIPT: Final = re.compile(r".+\[\d+-\d*\]")
 _GLOB: Final = frozenset("*?[.")
 
@@ -63,7 +63,7 @@ def evaluate(inventory: HostsAndGroups, parts: Sequence[str]) -> list[Host]:
     only `&` and `!` parts starts from all hosts.
     """
     if not parts:
-        raise UsageError("a host pattern is empty", hint="`all` names every host")
+        raise UsageError("a host pattern is empty", hint="use `all` to select every host")
     named = [part for part in parts if part[0] not in "&!"] or ["all"]
     chosen: dict[str, Host] = {}
     for part in named:
@@ -112,7 +112,7 @@ def _match(inventory: HostsAndGroups, part: str) -> list[Host]:
     if not -len(hosts) <= subscript < len(hosts):
         raise UsageError(
             f"no host matches {part!r}: {name} has {len(hosts)} "
-            f"host{'s' * (len(hosts) != 1)}, counted from 0"
+            f"host{'s' * (len(hosts) != 1)}, and indexes start at 0"
         )
     return [hosts[subscript]]
 
@@ -124,16 +124,16 @@ def _subscript(part: str) -> tuple[str, int | slice | None]:
     if _OLD_SUBSCRIPT.fullmatch(part):
         name, _, subscript = part.rpartition("[")
         raise UsageError(
-            f"{part!r} is neither a subscript nor, as Ansible reads it, a glob",
-            hint=f"write {name}[{subscript.replace('-', ':')} for some hosts of {name}, "
-            f"or ~{part}$ for names that end so",
+            f"{part!r} is neither a valid subscript nor a glob",
+            hint=f"write {name}[{subscript.replace('-', ':')} for a range of the hosts in {name}, "
+            f"or ~{part}$ to match names with a regular expression",
         )
-    if (found := _SUBSCRIPT.fullmatch(part)) is None:
+    if (match := _SUBSCRIPT.fullmatch(part)) is None:
         return part, None
-    if found["one"]:
-        return found["name"], int(found["one"])
-    last = int(found["last"]) + 1 if found["last"] else None
-    return found["name"], slice(int(found["first"]), last)
+    if match["index"]:
+        return match["name"], int(match["index"])
+    last = int(match["last"]) + 1 if match["last"] else None
+    return match["name"], slice(int(match["first"]), last)
 
 
 def _groups(inventory: HostsAndGroups, name: str) -> list[str]:
@@ -147,13 +147,13 @@ def _named(inventory: HostsAndGroups, name: str) -> list[Host]:
     appears several times, and a subscript counts each occurrence.
     """
     groups = _groups(inventory, name)
-    found = [inventory.hosts[host] for group in groups for host in inventory.groups[group].hosts]
+    hosts = [inventory.hosts[host] for group in groups for host in inventory.groups[group].hosts]
     if not groups or name.startswith("~") or _GLOB & set(name):
         matches = _matcher(name)
-        found += [known for host, known in inventory.hosts.items() if matches(host)]
-    if not found and not groups and (implicit := inventory.host(name)):
+        hosts += [known for host, known in inventory.hosts.items() if matches(host)]
+    if not hosts and not groups and (implicit := inventory.host(name)):
         return [implicit]
-    return found
+    return hosts
 
 
 @functools.cache

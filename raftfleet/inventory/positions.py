@@ -48,7 +48,7 @@ def mark_at(file: str, source: str, index: int) -> Mark:
 
 @functools.lru_cache(maxsize=8)
 def _line_starts(source: str) -> list[int]:
-    return [0, *(found.end() for found in _BREAK.finditer(source))]
+    return [0, *(match.end() for match in _BREAK.finditer(source))]
 
 
 class _Walk(Record):
@@ -63,8 +63,8 @@ class _Walk(Record):
     @classmethod
     def to(cls, source: str, index: int, text: str) -> _Walk:
         """Start at the string's first character, skipping anchors, quotes and block headers."""
-        if found := _PROPERTIES.match(source, index):
-            index = found.end()
+        if match := _PROPERTIES.match(source, index):
+            index = match.end()
         if header := _HEADER.match(source, index):
             first = _FIRST_LINE.match(source, header.end())
             text_indent = _FIRST_LINE.match(text)
@@ -85,23 +85,23 @@ class _Walk(Record):
             if step is None:
                 return None
             at += step
-        while self.quote == '"' and (found := _CONTINUED.match(self.source, self.index)):
-            self.index = found.end()
+        while self.quote == '"' and (match := _CONTINUED.match(self.source, self.index)):
+            self.index = match.end()
         return self.index
 
     def _step(self, at: int) -> int | None:
         """Consume one character or a run of line breaks. Return how far the string advanced."""
-        if self.quote == '"' and (found := _CONTINUED.match(self.source, self.index)):
-            self.index = found.end()
+        if self.quote == '"' and (match := _CONTINUED.match(self.source, self.index)):
+            self.index = match.end()
             return 0
-        if self.quote == '"' and (found := _ESCAPE.match(self.source, self.index)):
-            self.index = found.end()
+        if self.quote == '"' and (match := _ESCAPE.match(self.source, self.index)):
+            self.index = match.end()
             return 1
         if self.quote == "'" and self.source.startswith("''", self.index):
             self.index += 2
             return 1
-        if found := self._line_end():
-            self.index = found.end()
+        if match := self._line_end():
+            self.index = match.end()
             return self._next_lines(at)
         if self.source[self.index : self.index + 1] != self.text[at : at + 1]:
             return None
@@ -116,8 +116,8 @@ class _Walk(Record):
         """Skip line breaks, which YAML folds into one space or into fewer line breaks."""
         ends = 1
         self.indented()
-        while found := self._line_end():
-            self.index = found.end()
+        while match := self._line_end():
+            self.index = match.end()
             ends += 1
             self.indented()
         if self.text.startswith(" ", at):

@@ -105,11 +105,11 @@ class _Assembly:
         groups_of = {name: tree.groups_of(name) for name in changed_hosts}
         hosts = {name: self._host(name, tuple(sorted(groups_of[name]))) for name in changed_hosts}
         changed = {"all", "ungrouped", *groups, *parents, *itertools.chain(*groups_of.values())}
-        made = {
+        updated_groups = {
             name: self._group(name) if name in changed else known.groups[name]
             for name in tree.groups
         }
-        return replace(known, hosts={**known.hosts, **hosts}, groups=made)
+        return replace(known, hosts={**known.hosts, **hosts}, groups=updated_groups)
 
     def _group(self, name: str) -> Group:
         node = self._tree.groups[name]
@@ -120,12 +120,12 @@ class _Assembly:
 
     def _memberships(self) -> dict[str, list[str]]:
         """Map each host to the groups that contain it, directly or through a child group."""
-        found: dict[str, list[str]] = {name: [] for name in self._tree.hosts}
+        memberships: dict[str, list[str]] = {name: [] for name in self._tree.hosts}
         for group in self._tree.groups:
             if group != "all":
                 for host in self._tree.members(group):
-                    found[host].append(group)
-        return found
+                    memberships[host].append(group)
+        return memberships
 
     def _implicit(self, name: str) -> Host:
         here = {"ansible_connection": "local"} if name in LOCALHOST else {}

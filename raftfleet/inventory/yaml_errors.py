@@ -28,12 +28,12 @@ _SECOND_COLON = re.compile(r":\s+[^\"'\[{|>].*:(\s|$)")
 LOOKALIKE_SPACES: Final = "\u00a0\u2000-\u200b\u202f\u205f\u2060\u3000\ufeff"
 _LOOKALIKE_SPACE: Final = re.compile(f"[{LOOKALIKE_SPACES}]")
 _OTHER_SYNTAX: Final = {
-    "```": ("this line is Markdown: it marks a block of code", "remove it"),
-    "//": ("a comment begins with #", "write # instead of //"),
+    "```": ("this line is a Markdown code fence, not YAML", "remove it"),
+    "//": ("YAML comments begin with #", "write # instead of //"),
 }
 _LOOKED_AT: Final = 1000
 _OPEN_QUOTE: Final = "found unexpected end of stream"
-_QUOTE_BRACKETS: Final = "a text with any of , [ ] { } in it must be quoted inside brackets"
+_QUOTE_BRACKETS: Final = "a string that contains any of , [ ] { } must be quoted inside brackets"
 _NO_COLON: Final = "could not find expected ':'"
 _TWO_COLONS: Final = "mapping values"
 _NO_START: Final = "found character that cannot start any token"
@@ -48,8 +48,8 @@ def _unquoted_template(mark: Mark) -> Mark | None:
     """Find an unquoted template at the start of a value, on this line or the previous line."""
     lines = mark.lines
     for number in (mark.line, mark.line - 1):
-        if 1 <= number <= len(lines) and (found := _TEMPLATE_START.search(lines[number - 1])):
-            return Mark(mark.file, number, found.start(1) + 1, mark.source)
+        if 1 <= number <= len(lines) and (match := _TEMPLATE_START.search(lines[number - 1])):
+            return Mark(mark.file, number, match.start(1) + 1, mark.source)
     return None
 
 
@@ -77,13 +77,15 @@ def name_character(character: str) -> str:
 def lookalike_space(mark: Mark) -> SourceError | None:
     """Return an error if the line has a Unicode lookalike where YAML needs a space."""
     line = _line(mark)
-    found = next((one for one in _LOOKALIKE_SPACE.finditer(line) if _separates(line, one)), None)
-    if found is None:
+    match = next(
+        (space for space in _LOOKALIKE_SPACE.finditer(line) if _separates(line, space)), None
+    )
+    if match is None:
         return None
     return SourceError(
-        f"{name_character(found[0])}, which YAML takes for a letter",
-        replace(mark, column=found.start() + 1),
-        hint="type an ordinary space instead: it may have come with a copy from a web page",
+        f"{name_character(match[0])}, which YAML does not treat as whitespace",
+        replace(mark, column=match.start() + 1),
+        hint="replace it with an ordinary space (it may have been copied from a web page)",
     )
 
 
@@ -93,21 +95,21 @@ def _unexpected_character(mark: Mark) -> str:
 
 
 _MESSAGES: Final = {
-    _NO_COLON: "a key without its ':', or a text that goes on at too little indentation",
+    _NO_COLON: "a key is missing its ':', or a continuation line is not indented enough",
     _OPEN_QUOTE: "this quote is never closed",
-    "exceeded maximum nesting depth": "nested deeper than the YAML parser goes",
-    "mapping values are not allowed in this context": "a second ': ' in one line, or a key at an indentation that fits nothing",
+    "exceeded maximum nesting depth": "the nesting is too deep for the YAML parser",
+    "mapping values are not allowed in this context": "this line has a second ': ', or its key is indented incorrectly",
     "did not find expected key": "expected a key here, at the indentation of the other keys",
-    "did not find expected '-' indicator": "expected '- ' here, or another indentation",
+    "did not find expected '-' indicator": "expected '- ' here, or a different indentation",
     "did not find expected ',' or ']'": "this '[' is never closed, or a ',' is missing",
     "did not find expected ',' or '}'": "this '{' is never closed, or a ',' is missing",
-    "did not find expected node content": "expected a value here, or what closes the bracket",
-    "found undefined alias": "'*' starts an alias, and there is no anchor of this name above",
-    "did not find expected alphabetic or numeric character": "'*' and '&' start an alias or an anchor, and no name follows",
-    "found unknown escape character": "this backslash escape means nothing in a text in double quotes",
-    "did not find expected comment or line break": "'|' and '>' start a block of text, and something follows them",
-    "did not find expected <document start>": "the text above ends the document: a key or '- ' was expected here",
-    "but found another document": "a second document starts here ('---'); a file holds one",
+    "did not find expected node content": "expected a value here, or a closing bracket",
+    "found undefined alias": "'*' starts an alias, but no anchor of this name is defined above",
+    "did not find expected alphabetic or numeric character": "'*' and '&' start an alias or an anchor, but no name follows",
+    "found unknown escape character": "invalid backslash escape in a double-quoted string",
+    "did not find expected comment or line break": "'|' and '>' start a block scalar, so the text must begin on the next line",
+    "did not find expected <document start>": "the document already ended above: check for a missing key or '- '",
+    "but found another document": "a second document starts here ('---'), but a file can only contain one",
 }
 _AT_CONTEXT: Final = frozenset(
     {
@@ -118,12 +120,12 @@ _AT_CONTEXT: Final = frozenset(
     }
 )
 _HINTS: Final = {
-    _NO_COLON: "write `key: value`; a list's item starts with '- '",
-    _OPEN_QUOTE: "close it, or quote the text with the other kind of quote",
-    "did not find expected key": "compare the indentation with the lines above; text after a closing quote needs quotes around all of it",
+    _NO_COLON: "write `key: value`; a list item starts with '- '",
+    _OPEN_QUOTE: "close it, or quote the string with the other kind of quote",
+    "did not find expected key": "compare the indentation with the lines above; if text follows a closing quote, quote the whole value",
     "did not find expected '-' indicator": "compare the indentation with the lines above",
     "did not find expected node content": _QUOTE_BRACKETS,
-    "found undefined alias": "a text that starts with '*' must be quoted: \"*.example.org\"",
+    "found undefined alias": "a string that starts with '*' must be quoted: \"*.example.org\"",
     "did not find expected alphabetic or numeric character": 'quote it: "*"',
     "found unknown escape character": "use single quotes, or write the backslash twice",
     _NO_START: "quote the value",
@@ -138,7 +140,7 @@ def _has_two_colons(mark: Mark) -> bool:
 def _hint(problem: str, mark: Mark) -> str | None:
     if problem.startswith(_TWO_COLONS):
         if _has_two_colons(mark):
-            return "a text that contains ': ' must be quoted"
+            return "a string that contains ': ' must be quoted"
         return (
             "compare the indentation with the lines above, and look for a missing space after ':'"
         )
@@ -157,20 +159,20 @@ def explain(error: yaml.YAMLError, file: str, text: str) -> SourceError:
 
 def _error_mark(mark: yaml.Mark, file: str, text: str) -> Mark:
     """Convert a parser position. For errors at the end, libyaml points past the last line."""
-    found = Mark(file, mark.line + 1, mark.column + 1, text)
-    if found.line <= len(found.lines):
-        return found
+    position = Mark(file, mark.line + 1, mark.column + 1, text)
+    if position.line <= len(position.lines):
+        return position
     return mark_at(file, text, len(text.rstrip()))
 
 
 def _control_character(error: yaml.reader.ReaderError, file: str, text: str) -> SourceError:
     """Report a control character. Search for it here, because libyaml's offset is in bytes."""
-    found = yaml.reader.Reader.NON_PRINTABLE.search(text)
-    if found is None:
+    match = yaml.reader.Reader.NON_PRINTABLE.search(text)
+    if match is None:
         return SourceError(f"not valid YAML: {error.reason}", Mark(file, 1, 1, text))
     return SourceError(
-        f"a control character (U+{ord(found[0]):04X}) in the text",
-        mark_at(file, text, found.start()),
+        f"a control character (U+{ord(match[0]):04X}) is not allowed in YAML",
+        mark_at(file, text, match.start()),
         hint="remove it",
     )
 
@@ -179,7 +181,7 @@ def _indentation(error: yaml.MarkedYAMLError, mark: Mark) -> SourceError | None:
     """Check for the most common causes: a tab, a lookalike space or an unquoted template."""
     if tab := _tab(mark):
         return SourceError(
-            "a tab in the indentation", tab, hint="indent with spaces: YAML knows no tabs"
+            "a tab in the indentation", tab, hint="indent with spaces: YAML does not allow tabs"
         )
     for number in range(mark.line, max(0, mark.line - 2), -1):
         at = replace(mark, line=number, column=1)
@@ -196,7 +198,7 @@ def _indentation(error: yaml.MarkedYAMLError, mark: Mark) -> SourceError | None:
 def template_error(mark: Mark) -> SourceError:
     """Return the error for a value that starts with ``{{`` outside of quotes."""
     return SourceError(
-        "a template starts this value, and no quote before it",
+        "this value starts with an unquoted template",
         mark,
         hint='a value that starts with a template must be quoted: "{{ ... }}"',
     )
@@ -235,6 +237,6 @@ def tag_error(tag: str, mark: Mark) -> SourceError:
     return SourceError(
         f"the tag {shown!r} is not known",
         mark,
-        hint="a text that starts with '!' must be quoted",
+        hint="a string that starts with '!' must be quoted",
         unsupported=shown != tag,
     )

@@ -34,7 +34,7 @@ def add_yaml(tree: Tree, document: Any, mark: Mark) -> None:
         )
     if not isinstance(document, MarkedDict) or not document:
         raise SourceError(
-            "an inventory is a mapping of groups",
+            "an inventory must be a mapping of groups",
             mark_of(document) or mark,
             hint="start with `all:`, and `hosts:` below it",
         )
@@ -46,14 +46,14 @@ def add_yaml(tree: Tree, document: Any, mark: Mark) -> None:
         )
     if "_meta" in document:
         raise SourceError(
-            "this is what a program that is an inventory prints, not an inventory file",
+            "this is the output of a dynamic inventory script, not an inventory file",
             document.key_mark("_meta"),
-            hint="print it as YAML: ansible-inventory -i PROGRAM --list --yaml",
+            hint="print it as YAML: ansible-inventory -i SCRIPT --list --yaml",
         )
     for name in document:
         if name in _SECTIONS:
             raise SourceError(
-                f"{name!r} is in the place of a group",
+                f"{name!r} is at the top level, where a group name is expected",
                 document.key_mark(name),
                 hint="put it below `all:`",
             )
@@ -62,7 +62,7 @@ def add_yaml(tree: Tree, document: Any, mark: Mark) -> None:
 
 def _add_group(tree: Tree, parent: MarkedDict, key: object) -> None:
     """Add the group that ``key`` names in a mapping of groups."""
-    name = _text(parent, key, "a group's name")
+    name = _text(parent, key, "a group name")
     tree.group(name)
     body = parent[key]
     if body is None:
@@ -71,7 +71,7 @@ def _add_group(tree: Tree, parent: MarkedDict, key: object) -> None:
         raise SourceError(
             f"group {name!r} must be a mapping",
             parent.value_mark(key),
-            hint="below a group belong `hosts:`, `vars:` and `children:`",
+            hint="a group can contain `hosts:`, `vars:` and `children:`",
         )
     for section in body:
         if section not in _SECTIONS:
@@ -94,7 +94,7 @@ def _unknown_section(group: str, body: MarkedDict, key: object) -> SourceError:
     else:
         hint = "a variable belongs below `vars:`"
     return SourceError(
-        f"{str(key)!r} is not known in group {group!r}; hosts, vars and children are",
+        f"unknown key {str(key)!r} in group {group!r}: expected hosts, vars or children",
         body.key_mark(key),
         hint=hint,
     )
@@ -110,7 +110,7 @@ def _section(body: MarkedDict, section: str, group: str) -> MarkedDict:
         return MarkedDict({value: None}, value.mark, at, at)
     if not isinstance(value, MarkedDict):
         hint = (
-            "write each as a key, with a colon: `name:`, not `- name`"
+            "write each entry as a key, with a colon: `name:`, not `- name`"
             if section != "vars"
             else "write `name: value`"
         )
@@ -122,19 +122,19 @@ def _section(body: MarkedDict, section: str, group: str) -> MarkedDict:
 
 def _add_children(tree: Tree, group: str, children: MarkedDict) -> None:
     for key in children:
-        tree.add_child(group, _text(children, key, "a group's name"), children.key_mark(key))
+        tree.add_child(group, _text(children, key, "a group name"), children.key_mark(key))
         _add_group(tree, children, key)
 
 
 def _add_hosts(tree: Tree, group: str, hosts: MarkedDict) -> None:
     for key, value in hosts.items():
-        original = _text(hosts, key, "a host's name")
+        original = _text(hosts, key, "a host name")
         mark = hosts.key_mark(key)
         if value is not None and not isinstance(value, MarkedDict):
             raise SourceError(
                 f"host {original!r} must be a mapping of variables or empty",
                 hosts.value_mark(key),
-                hint="write `host: {name: value}`; a variable of a host belongs below it, indented further",
+                hint="write `host: {name: value}`, or indent the variables below the host",
             )
         pattern, port = split_port(original)
         variables = _variables(value or MarkedDict())
@@ -142,20 +142,20 @@ def _add_hosts(tree: Tree, group: str, hosts: MarkedDict) -> None:
             names = expand(pattern)
         except ValueError as error:
             raise SourceError(
-                str(error), mark, hint="as in n[01:10], n[a:e] or n[1:9:2]"
+                str(error), mark, hint="valid ranges look like n[01:10], n[a:e] or n[1:9:2]"
             ) from error
         for name in names:
             tree.add_host(group, name, variables, port)
 
 
 def _variables(value: MarkedDict) -> dict[str, Any]:
-    return {_text(value, key, "a variable's name"): item for key, item in value.items()}
+    return {_text(value, key, "a variable name"): item for key, item in value.items()}
 
 
 def _text(mapping: MarkedDict, key: object, what: str) -> str:
     if not isinstance(key, str) or not key:
         raise SourceError(
-            f"{what} must be a text, not {key!r}",
+            f"{what} must be a string, not {key!r}",
             mapping.key_mark(key),
             hint="quote it",
         )

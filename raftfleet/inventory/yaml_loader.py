@@ -10,12 +10,13 @@ from __future__ import annotations
 import json
 import math
 import re
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final
 
 import yaml
 
 from raftfleet.encodings import marked_encoding
 from raftfleet.errors import Mark, SourceError, UsageError
+from raftfleet.record import Record
 
 from .marked import (
     MarkedDict,
@@ -169,7 +170,7 @@ def read_text(path: Path, name: str, *, exact: bool = False) -> str:
         ) from error
 
 
-class _Anchored(NamedTuple):
+class _Anchored(Record, frozen=True):
     """The value of a YAML anchor, with its nesting depth and the number of values in it."""
 
     value: Any
@@ -266,17 +267,17 @@ class _Reader:
     def _alias(self, event: Any) -> Any:
         if event.anchor in self._open:
             raise SourceError(
-                "an alias inside the value it stands for", self._mark(event.start_mark)
+                "this alias refers to a value that contains it", self._mark(event.start_mark)
             )
         if event.anchor not in self._anchors:
             raise yaml.composer.ComposerError(None, None, "found undefined alias", event.start_mark)
-        found = self._anchors[event.anchor]
+        anchored = self._anchors[event.anchor]
         mark = self._mark(event.start_mark)
-        self._check_depth(self._depth + found.height, mark)
-        self._count += found.size
+        self._check_depth(self._depth + anchored.height, mark)
+        self._count += anchored.size
         if self._count > _MOST:
-            raise SourceError(f"aliases make more than {_MOST} values of this file", mark)
-        return found.value
+            raise SourceError(f"aliases expand this file to more than {_MOST} values", mark)
+        return anchored.value
 
     @staticmethod
     def _refuse_tag(tag: str | None, expected: str, mark: Mark) -> None:
@@ -292,7 +293,7 @@ class _Reader:
         return MarkedList(items, mark, marks)
 
     def _mapping(self, mark: Mark) -> MarkedDict:
-        found: dict[Any, Any] = {}
+        items: dict[Any, Any] = {}
         keys: dict[Any, Mark] = {}
         values: dict[Any, Mark] = {}
         merged: list[MarkedDict] = []
@@ -306,30 +307,30 @@ class _Reader:
                 raise SourceError(
                     f"the key {key!s} appears twice in one mapping; first at {_short(keys[key])}",
                     at,
-                    hint="remove one of the two: only one can apply",
+                    hint="remove one of the two keys",
                 )
             event = self._next()
             keys[key] = at
             if _is_empty(event):
-                found[key] = self._value(event)
+                items[key] = self._value(event)
             else:
                 values[key] = at = self._mark(event.start_mark)
-                found[key] = self._value(event, at)
-        return _merged(MarkedDict(found, mark, keys, values), merged)
+                items[key] = self._value(event, at)
+        return _merged(MarkedDict(items, mark, keys, values), merged)
 
     def _key(self, event: Any, mark: Mark) -> Hashable:
         if self._has_braces and self._text.startswith("{{", event.start_mark.index - 1):
             raise template_error(Mark(mark.file, mark.line, mark.column - 1, mark.source))
         key = self._value(event, mark)
         if isinstance(key, (MarkedDict, MarkedList)):
-            raise SourceError("a key must be a text or a number", mark)
+            raise SourceError("a key must be a string or a number", mark)
         return key  # type: ignore[no-any-return]
 
     def _merge(self, mark: Mark) -> list[MarkedDict]:
         value = self._value(self._next())
         parts = value if isinstance(value, MarkedList) else [value]
         if not all(isinstance(part, MarkedDict) for part in parts):
-            raise SourceError("'<<' merges a mapping or a list of mappings", mark)
+            raise SourceError("'<<' requires a mapping or a list of mappings", mark)
         return list(parts)
 
     def _scalar(self, event: Any, mark: Mark) -> Any:

@@ -18,7 +18,6 @@ def chain(*tables: Mapping[str, Value]) -> Mapping[str, Value]:
 
     Lazily computed values are not evaluated until they are read.
     """
-    changeable: Any = (
-        tables  # ChainMap is typed for mappings that it may change; the result cannot be changed
-    )
+    # ChainMap's annotation requires mutable mappings, but the result is read-only.
+    changeable: Any = tables
     return ChainMap(*changeable)

@@ -43,14 +43,14 @@ def words_of(text: str) -> list[Word]:
     words: list[Word] = []
     at = 0
     while (at := _next(text, at)) < len(text):
-        found = _WORD.match(text, at)
-        if found is None or not (found.end() == len(text) or text[found.end()].isspace()):
-            wrong = at if found is None else found.end()
+        match = _WORD.match(text, at)
+        if match is None or not (match.end() == len(text) or text[match.end()].isspace()):
+            wrong = at if match is None else match.end()
             raise SourceError(
                 f"the {text[wrong]} that begins here is not closed", _mark(text, wrong)
             )
-        words.append(_word(text, found[0], at))
-        at = found.end()
+        words.append(_word(text, match[0], at))
+        at = match.end()
     return words
 
 
@@ -88,10 +88,10 @@ def _unescaped(value: str) -> str:
     return _ESCAPE.sub(_character, value)
 
 
-def _character(found: re.Match[str]) -> str:
-    digits = found[1] or found[2] or found[3]
+def _character(match: re.Match[str]) -> str:
+    digits = match[1] or match[2] or match[3]
     if digits:
         return chr(int(digits, 16))
-    if found[4]:
-        return unicodedata.lookup(found[4])
-    return _LETTERS.get(found[5], found[5])
+    if match[4]:
+        return unicodedata.lookup(match[4])
+    return _LETTERS.get(match[5], match[5])

@@ -75,7 +75,7 @@ def list_plays(
     options = Options(extra_vars=extra_vars or {}, playbook_dir=playbook.directory)
     variables = Variables(options, live_inventory)
     chosen = Selection(frozenset(tags) or frozenset({"all"}), frozenset(skip_tags))
-    found = []
+    listings = []
     for original in playbook.plays:
         play = defaults_of(original, variables.extra)
         header = header_of(play, roles_of(play), variables, playbook.loader)
@@ -83,14 +83,14 @@ def list_plays(
         pattern = pattern_of(play, header)
         hosts = tuple(host.name for host in inventory.select(pattern, limit))
         tasks = tuple(
-            TaskListing(title, tuple(sorted(own)))
-            for title, own in _tasks(play)
-            if chosen.takes(own)
+            TaskListing(title, tuple(sorted(task_tags)))
+            for title, task_tags in _tasks(play)
+            if chosen.takes(task_tags)
         )
         patterns, unmatched = _patterns(play, header), tuple(inventory.unmatched(pattern))
-        title, own = _title(play, patterns, header), tuple(sorted(play.settings.tags))
-        found.append(PlayListing(title, patterns, own, hosts, tasks, unmatched))
-    return found
+        title, play_tags = _title(play, patterns, header), tuple(sorted(play.settings.tags))
+        listings.append(PlayListing(title, patterns, play_tags, hosts, tasks, unmatched))
+    return listings
 
 
 def _patterns(play: Play, header: Scope) -> tuple[str, ...]:

@@ -88,8 +88,8 @@ class Recap(Record):
 
         Ansible's seven counters are always present. `timed_out` is only included if it is not 0.
         """
-        found = {host: asdict(counters) for host, counters in self.hosts.items()}
-        for counters in found.values():
+        by_host = {host: asdict(counters) for host, counters in self.hosts.items()}
+        for counters in by_host.values():
             if not counters["timed_out"]:
                 del counters["timed_out"]
-        return found
+        return by_host

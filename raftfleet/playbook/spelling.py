@@ -16,23 +16,27 @@ def nearest_spelling(word: str, known: Iterable[str]) -> str | None:
     The threshold is strict because many of Ansible's thousands of modules and filters have names
     that merely resemble a built-in name.
     """
-    most = max(1, len(word) // 4)
-    close = [(slips, other) for other in known if (slips := _slips(word, other, most)) <= most]
+    limit = max(1, len(word) // 4)
+    close = [
+        (distance, other)
+        for other in known
+        if (distance := _edit_distance(word, other, limit)) <= limit
+    ]
     return min(close)[1] if close else None
 
 
-def _slips(one: str, other: str, most: int) -> int:
+def _edit_distance(word: str, other: str, limit: int) -> int:
     """Return the Damerau-Levenshtein distance, or any larger value if it exceeds ``limit``."""
-    if abs(len(one) - len(other)) > most:
-        return most + 1
+    if abs(len(word) - len(other)) > limit:
+        return limit + 1
     above: list[int] = []
     before: list[int] = []
     row: list[int] = [*range(len(other) + 1)]
-    for i, letter in enumerate(one, 1):
+    for i, letter in enumerate(word, 1):
         above, before, row = before, row, [i]
         for j, wanted in enumerate(other, 1):
             cost = min(row[j - 1] + 1, before[j] + 1, before[j - 1] + (letter != wanted))
-            if i > 1 and j > 1 and letter == other[j - 2] and one[i - 2] == wanted:
+            if i > 1 and j > 1 and letter == other[j - 2] and word[i - 2] == wanted:
                 cost = min(cost, above[j - 2] + 1)
             row.append(cost)
     return row[-1]
