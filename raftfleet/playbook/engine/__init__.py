@@ -1,4 +1,4 @@
-"""The engine: linear strategy, handlers, loops, blocks, roles. It needs no module and no product."""
+"""Run playbooks with Ansible's linear strategy, including handlers, loops, blocks and roles."""
 
 from __future__ import annotations
 

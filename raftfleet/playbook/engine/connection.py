@@ -1,4 +1,4 @@
-"""Which host a task acts on (`delegate_to`), how it is reached, and as whom (`become`)."""
+"""Resolve a task's connection keywords: `delegate_to`, `become`, `environment` and others."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ if TYPE_CHECKING:
 
 __all__ = ["acting_host", "become_user", "environment", "flag", "number", "with_connection"]
 
-# What is read of a host when it is acted on; every one may be a template, or be set by a task.
+# The connection variables of a host. Each can be a template, and tasks can set them.
 _CONNECTION: Final = (*CONNECTION_VARIABLES, "ansible_python_interpreter")
 
 
 def flag(value: Any, scope: Scope, *, key: str) -> bool:
-    """Return a keyword's value as a boolean; absent counts as false."""
+    """Template a keyword's value and convert it to a boolean. A missing value is false."""
     templated = scope.template(value)
     if templated is None or isinstance(templated, Omit):
         return False
@@ -37,7 +37,7 @@ def flag(value: Any, scope: Scope, *, key: str) -> bool:
 
 
 def number(value: Any, scope: Scope, *, key: str, default: float = 0.0) -> float:
-    """Return a keyword's value as a number; ``default`` when it is omitted."""
+    """Template a keyword's value and convert it to a number. `omit` gives ``default``."""
     templated = scope.template(value)
     if isinstance(templated, Omit):
         return default
@@ -48,7 +48,7 @@ def number(value: Any, scope: Scope, *, key: str, default: float = 0.0) -> float
 
 
 def acting_host(host: Host, inherited: Inherited, scope: Scope, variables: Variables) -> Host:
-    """Return the host that a task acts on: the one it is delegated to, or its own."""
+    """Return the host that a task runs on: its `delegate_to` target, or else its own host."""
     keyword_value = inherited.value("delegate_to")
     target = scope.template(keyword_value)
     if keyword_value in (None, "") or target is None or isinstance(target, Omit):
@@ -59,9 +59,10 @@ def acting_host(host: Host, inherited: Inherited, scope: Scope, variables: Varia
 
 
 def with_connection(host: Host, inherited: Inherited, scope: Scope) -> Host:
-    """Return the host with its connection variables as this task sees them, templates done.
+    """Return a copy of the host with its connection variables templated for this task.
 
-    A variable outranks the keyword with the same meaning (`ansible_user`, `remote_user`).
+    A variable overrides the equivalent keyword. For example, `ansible_user` overrides
+    `remote_user`.
     """
     changed: dict[str, Any] = {}
     for name in _CONNECTION:
@@ -78,11 +79,11 @@ def with_connection(host: Host, inherited: Inherited, scope: Scope) -> Host:
     return replace(host, variables={**host.variables, **changed}) if changed else host
 
 
-_AS_SUDO = ("sudo", "su")  # neither may ask for a password, and then they do the same
+_AS_SUDO = ("sudo", "su")  # equivalent here, because password prompts are not supported
 
 
 def become_user(inherited: Inherited, scope: Scope) -> str | None:
-    """Return the user to become, or None to stay the user of the connection."""
+    """Return the task's `become_user`, or None if the task does not use `become`."""
     wanted = _variable_or_keyword("ansible_become", "become", inherited, scope)
     if not flag(wanted, scope, key="become"):
         return None
@@ -102,7 +103,7 @@ def _variable_or_keyword(variable: str, keyword: str, inherited: Inherited, scop
 
 
 def environment(inherited: Inherited, scope: Scope) -> dict[str, str]:
-    """Return the environment that a task adds; the nearer place wins."""
+    """Return the merged `environment` of a task. The innermost definition wins."""
     merged: dict[str, str] = {}
     for part in inherited.settings.environment:
         value = scope.template(part)

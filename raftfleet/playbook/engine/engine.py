@@ -1,4 +1,4 @@
-"""Runs a playbook against an inventory and records what happens as events."""
+"""Run a playbook against an inventory and record its progress as journal events."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ __all__ = ["Engine", "PlaybookResult"]
 
 
 class PlaybookResult(Record, frozen=True):
-    """The result of a run. ``defects`` are exceptions that are bugs of raftfleet."""
+    """The result of running a playbook. ``defects`` are exceptions caused by raftfleet bugs."""
 
     recap: Recap
     exit_code: ExitCode
@@ -47,18 +47,20 @@ class PlaybookResult(Record, frozen=True):
 
 
 def _no_answer(question: str, *, echo: bool) -> None:
-    """Answer no question."""
+    """Return no answer to a `vars_prompt` question, as if there were no terminal."""
     del question, echo
 
 
 class Engine:
     """Runs one playbook once.
 
-    ``transports`` gives the transport of a host whose connection variables are templated already;
-    it is called for every task and should reuse connections. ``record`` is called with one event
-    at a time, from any thread. ``read_inventory`` reads the inventory again, for `meta:
-    refresh_inventory`. ``fact_cache`` holds what playbooks before this one left: facts and added
-    hosts. ``ask`` puts the questions of `vars_prompt`. Once ``stop`` is set nothing new starts.
+    * ``transports`` returns the transport for a host whose connection variables are already
+    templated. It is called for every task and should reuse connections.
+    * ``record`` receives one event at a time, from any thread.
+    * ``read_inventory`` reloads the inventory for `meta: refresh_inventory`.
+    * ``fact_cache`` carries over facts and added hosts from earlier playbooks.
+    * ``ask`` prompts the user for `vars_prompt`.
+    * ``stop`` signals an interruption. Once it is set, no new task starts.
     """
 
     def __init__(
@@ -98,14 +100,15 @@ class Engine:
 
     @property
     def recap(self) -> Recap:
-        """The results so far, per host."""
+        """The recap of the task results so far."""
         return self._recorder.recap
 
     def run(self) -> PlaybookResult:
         """Run all plays.
 
-        Raises `UsageError` before anything runs when `--limit` or `--start-at-task` name nothing,
-        `InterruptedRun` when the run was interrupted, and what an extension raises.
+        Raises `UsageError` before any task runs if `--limit` or `--start-at-task` matches nothing.
+        Raises `InterruptedRun` if the run is interrupted. Exceptions from play extensions
+        propagate.
         """
         options = self._services.options
         self._services.variables.live_inventory.inventory.check_limit(options.limit)

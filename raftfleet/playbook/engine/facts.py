@@ -1,4 +1,4 @@
-"""What is known of each host during a run: facts, registered results, included variables."""
+"""The variables that hosts acquire during a run: facts, registered results, included vars."""
 
 from __future__ import annotations
 
@@ -16,9 +16,10 @@ __all__ = ["FactCache", "HostFacts"]
 
 
 class HostFacts(Record):
-    """One host's: ``gathered`` by `setup`, ``included`` by `include_vars`, ``facts`` set or registered.
+    """The variables that one host has acquired during a run.
 
-    ``hidden`` names those that a task with `no_log` set or registered.
+    ``gathered`` comes from `setup`, ``included`` from `include_vars`, and ``facts`` from `set_fact`
+    and `register`. ``hidden`` names the variables that a `no_log` task set.
     """
 
     gathered: dict[str, Any] = field(default_factory=dict)
@@ -28,10 +29,10 @@ class HostFacts(Record):
 
 
 class FactCache:
-    """All hosts'. Written between tasks only, so that the threads of a task may read it.
+    """The `HostFacts` of all hosts, carried over from one playbook to the next.
 
-    ``placements`` are the hosts that joined the inventory and its groups, in that order. It is
-    passed on from one playbook to the next.
+    It is only written between tasks, so a task's threads can read it without a lock. ``placements``
+    records the inventory changes of `add_host` and `group_by`, in order.
     """
 
     def __init__(self) -> None:

@@ -1,4 +1,4 @@
-"""The handlers of a play, and which of them a notification runs."""
+"""Register a play's handlers, and resolve `notify` names to handlers."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def add_handlers(
     *,
     role: str | None = None,
 ) -> None:
-    """Add handlers of one source, behind those that are there."""
+    """Append the handlers of one play or role to the play's handlers."""
     source = 1 + max((entry.source for entry in state.handlers), default=0)
     inherited = replace(inherited, in_handler=True, has_rescue=False, always_follows=False)
     for handler in handlers:
@@ -43,7 +43,7 @@ def add_handlers(
 
 
 def add_role_handlers(state: PlayState, roles: Iterable[UsedRole], scope: Scope) -> None:
-    """Add the handlers of roles, behind those of the roles that they need, for each use anew."""
+    """Append the handlers of each role use, after the handlers of the role's dependencies."""
     for role in roles:
         for use, inherited in (*needed_by(role), role):
             add_handlers(state, use.role.handlers, inherited, scope, role=use.role.name)
@@ -57,10 +57,11 @@ def _name(name: str | None, scope: Scope) -> str | None:
 
 
 def notify(state: PlayState, names: Sequence[str], host: Host, *, flushing: bool) -> None:
-    """Notify handlers for a host; raises `SourceError` for a name without a handler.
+    """Queue notifications for a host. Raise `SourceError` for a name without a handler.
 
-    Which handler a name means is decided when handlers are flushed: an included role may still
-    bring another of that name; ``flushing``: they are.
+    A name is only resolved when handlers are flushed, because an included role can still add
+    another handler with that name. ``flushing`` means that a flush is in progress, so the names are
+    resolved immediately.
     """
     for name in names:
         if not list(_notified_by(state, name)):
@@ -72,7 +73,7 @@ def notify(state: PlayState, names: Sequence[str], host: Host, *, flushing: bool
 
 
 def assign_notifications(state: PlayState, hosts: Sequence[Host]) -> None:
-    """Find the handlers for the pending notifications of hosts."""
+    """Resolve the pending notifications of these hosts to handlers."""
     for host in hosts:
         for name in state.pending.pop(host.name, {}):
             for entry in _notified_by(state, name):
@@ -80,9 +81,10 @@ def assign_notifications(state: PlayState, hosts: Sequence[Host]) -> None:
 
 
 def _notified_by(state: PlayState, notification: str) -> Iterator[HandlerEntry]:
-    """Yield the handler of this name, and all that listen to it.
+    """Yield the handler with this name, and all handlers that `listen` to it.
 
-    Of handlers with one name the last source wins (a play's over a role's), in it the first.
+    Among handlers with the same name, the source added last wins, so a play's handler overrides a
+    role's. Within one source, the first handler wins.
     """
     by_source = sorted(state.handlers, key=lambda entry: -entry.source)
     for entry in by_source:

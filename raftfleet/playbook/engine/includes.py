@@ -1,4 +1,4 @@
-"""`include_tasks` and `include_role`: each host may include other tasks."""
+"""Run `include_tasks` and `include_role`, which can resolve differently on each host."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ __all__ = ["Includes"]
 
 
 class _Inclusion(Record):
-    """The same thing included with the same loop variables, by one host or several."""
+    """An included file or role with its loop variables, and the hosts that include it."""
 
     arguments: dict[str, Any]
     passed: dict[str, Any]
@@ -50,7 +50,7 @@ class _Inclusion(Record):
 
     @property
     def name(self) -> str:
-        """What is included."""
+        """The name of the included file or role."""
         return str(self.arguments.get("file") or self.arguments.get("name"))
 
 
@@ -68,7 +68,7 @@ class Includes:
         self._run_nodes = run_nodes
 
     def run(self, job: Job, hosts: Sequence[Host], inherited: Inherited) -> set[str]:
-        """Find out what each host includes, then run one inclusion after the other."""
+        """Resolve the include on each host and run the inclusions in turn. Return failed hosts."""
         failed: set[str] = set()
         inclusions: list[_Inclusion] = []
         for host in hosts[:1] if self._once(job, hosts[0]) else hosts:
@@ -77,7 +77,7 @@ class Includes:
             except RaftfleetError as error:
                 failed |= self._fail(job, [host], error)
         ready = []
-        for inclusion in inclusions:  # all are read before any runs
+        for inclusion in inclusions:  # load all files before running any of them
             inclusion.hosts = [host for host in inclusion.hosts if host.name not in failed]
             try:
                 ready.append((inclusion, *self._nodes(job, inclusion, inherited)))
@@ -98,7 +98,7 @@ class Includes:
         return connection.flag(job.inherited.value("run_once"), job.scope(host), key="run_once")
 
     def _collect(self, job: Job, host: Host, found: list[_Inclusion]) -> None:
-        """Add what a host includes, item by item of its loop, and register it."""
+        """Add a host's inclusions, one per loop item, and register the task's result."""
         scope, loop = job.scope(host), job.task.loop
         if loop is None:
             outcome = _turn(job, host, scope, {}, found)
@@ -143,7 +143,7 @@ class Includes:
     def _nodes(
         self, job: Job, inclusion: _Inclusion, inherited: Inherited
     ) -> tuple[Sequence[Node], Inherited]:
-        """Return what is included, and what its tasks inherit."""
+        """Return the included tasks or role, and the keywords and variables that they inherit."""
         task = job.task
         passed = {**task.settings.variables, **inclusion.passed}
         loader = job.services.loader
@@ -167,33 +167,35 @@ class Includes:
         return nodes, inner
 
     def _adopt(self, nodes: Iterable[Node], inherited: Inherited) -> None:
-        """Take the roles of what is included into the play: handlers, and variables of public ones."""
+        """Add included roles to the play: their handlers and, if public, their variables."""
         places = list(imported_by(nodes, inherited))
         scope = self._run.services.variables.of_play(self._state.play.settings.variables)
         add_role_handlers(self._state, places, scope)
         self._state.roles += [use for use, _ in places]
 
     def _fail(self, job: Job, hosts: Sequence[Host], error: RaftfleetError) -> set[str]:
-        """Record that the include failed; a wrong included file is shown with its place."""
+        """Record that the include task failed on these hosts, and return the failed hosts."""
         return TaskRun(self._run, job, hosts).fail(error)
 
     @staticmethod
     def _record(job: Job, host: Host, outcome: Outcome, *, item: str | None = None) -> None:
-        outcome.secret = bool(job.inherited.value("no_log"))  # a template may put it into the name
+        outcome.secret = bool(
+            job.inherited.value("no_log")
+        )  # a templated file name could contain a secret
         job.services.recorder.result(job.number, host, outcome, seconds=0.0, item=item)
 
 
 def _turn(
     job: Job, host: Host, scope: Scope, passed: dict[str, Any], found: list[_Inclusion]
 ) -> Outcome:
-    """Add what a host includes for one item of the loop; return what `register` sees."""
+    """Add a host's inclusion for one loop item, and return the result for `register`."""
     failing = first_false(job.inherited.settings.conditions, scope)
     if failing is not None:
         outcome = Outcome.skipped(failing)
         outcome.values |= plain_data(passed)
         return outcome
     arguments = _arguments(job, scope)
-    # An item that is in one host's loop twice is included twice.
+    # An item that occurs twice in one host's loop is included twice.
     known = next(
         (
             one
@@ -210,7 +212,7 @@ def _turn(
 
 
 def _registered(job: Job, inclusion: _Inclusion) -> dict[str, Any]:
-    """Return what `register` sees of what is included."""
+    """Return the values that `register` stores for an inclusion."""
     if job.task.action == "include_tasks":
         return {"include": inclusion.name, "include_args": {}}
     given = job.task.arguments.keys() - {"apply"}

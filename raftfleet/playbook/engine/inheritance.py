@@ -1,4 +1,4 @@
-"""What a task inherits from its play, blocks and roles: keywords, variables, tags."""
+"""The keywords, variables and tags that a task inherits from its play, blocks and roles."""
 
 from __future__ import annotations
 
@@ -23,12 +23,14 @@ _CONNECTION_KEYWORDS = {
 
 
 class Inherited(Record, frozen=True):
-    """What a task inherits.
+    """The keywords, variables and roles that a task inherits from its enclosing scopes.
 
-    ``layers`` are the variables of blocks, imports and tasks, the innermost first; ``passed`` what
-    includes pass on, which wins over facts. ``uses`` are the roles on the way, the innermost last.
-    ``has_rescue``: a failure here leads to some block's rescue; ``always_follows``: to some always.
-    ``in_handler``: this is a handler, or what one includes.
+    * ``layers`` are the `vars` of blocks, imports and tasks, innermost first.
+    * ``passed`` are include parameters, which take precedence over facts.
+    * ``uses`` are the enclosing roles, innermost last.
+    * ``has_rescue`` and ``always_follows`` mean that an enclosing block has a `rescue` or an
+    `always` section that runs after a failure here.
+    * ``in_handler`` means that the task is a handler or is included by a handler.
     """
 
     settings: Settings
@@ -40,15 +42,15 @@ class Inherited(Record, frozen=True):
     in_handler: bool = False
 
     def enter(self, settings: Settings) -> Inherited:
-        """Return what is inherited inside a block or task with these settings."""
+        """Return the inherited context inside a block or task with these keywords."""
         layers = (settings.variables, *self.layers) if settings.variables else self.layers
         return replace(self, settings=self.settings.with_inner(_bare(settings)), layers=layers)
 
     def enter_role(self, use: RoleUse) -> Inherited:
-        """Return what is inherited inside a role.
+        """Return the inherited context inside a role.
 
-        A role that imports or includes another passes its own parameters on, and they
-        win over those of the roles that the other one needs.
+        A role that imports or includes another role passes on its own parameters. They take
+        precedence over the parameters of the other role's dependencies.
         """
         inner = self.enter(use.settings)
         parent = self.uses[-1].parameters if use.imported and self.uses else {}
@@ -56,39 +58,40 @@ class Inherited(Record, frozen=True):
         return replace(inner, uses=(*self.uses, use), passed=passed)
 
     def including(self, passed: Mapping[str, Any], apply: Settings | None) -> Inherited:
-        """Return what is inherited inside an included file or role.
+        """Return the inherited context inside an included file or role.
 
-        Of the include itself only its variables are inherited, and the keywords in ``apply``.
+        The included tasks only inherit the include's variables and the keywords under `apply`.
         """
         inherited = replace(self, passed=(passed, *self.passed)) if passed else self
         return inherited.enter(apply) if apply else inherited
 
     def in_block(self, *, rescue: bool, always: bool) -> Inherited:
-        """Return what is inherited inside a block that may have a rescue and an always."""
+        """Return the inherited context inside a block, noting its `rescue` and `always`."""
         return replace(
             self, has_rescue=self.has_rescue or rescue, always_follows=self.always_follows or always
         )
 
     @property
     def role(self) -> Role | None:
-        """The role that this is part of."""
+        """The innermost enclosing role, or None outside roles."""
         return self.uses[-1].role if self.uses else None
 
     @property
     def roles(self) -> list[Role]:
-        """The role that this is part of, and those that led to it, the innermost first."""
+        """All enclosing roles, innermost first."""
         return [use.role for use in reversed(self.uses)]
 
     @property
     def parameters(self) -> tuple[Mapping[str, Any], ...]:
-        """What wins over facts, the strongest first."""
+        """The include parameters and role parameters, highest precedence first."""
         return (*self.passed, *(use.parameters for use in reversed(self.uses)))
 
     @property
     def role_variables(self) -> Iterator[Mapping[str, Any]]:
-        """The variables of the roles on the way, the strongest first.
+        """The variables of the enclosing roles, highest precedence first.
 
-        An entry's own `vars` win over the variables of its role only inside that very role.
+        The `vars` of a role entry override the role's own variables only inside that role, and not
+        in the roles that it includes.
         """
         *outer, inner = self.uses or (None,)
         if inner is not None:
@@ -98,22 +101,22 @@ class Inherited(Record, frozen=True):
 
     @property
     def role_defaults(self) -> Iterator[Mapping[str, Any]]:
-        """The defaults of the roles on the way, the strongest first."""
+        """The defaults of the enclosing roles, highest precedence first."""
         yield from (role.defaults for role in self.roles)
         if self.role is not None:
             yield self.role.dependency_defaults
 
     @property
     def connection_variables(self) -> dict[str, Any]:
-        """The values of `connection`, `remote_user` and `port`, by the variables that outrank them."""
+        """The keywords `connection`, `remote_user` and `port`, as `ansible_*` variables."""
         values = {name: self.value(keyword) for keyword, name in _CONNECTION_KEYWORDS.items()}
         return {name: value for name, value in values.items() if value is not None}
 
     def value(self, key: str, default: Any = None) -> Any:
-        """Return a keyword's value; the innermost wins."""
+        """Return the value of an inherited keyword. The innermost definition wins."""
         return self.settings.values.get(key, default)
 
 
 def _bare(settings: Settings) -> Settings:
-    """Return settings without variables: those are layers here."""
+    """Return the settings without their variables, which `Inherited` keeps as layers."""
     return replace(settings, variables={}) if settings.variables else settings

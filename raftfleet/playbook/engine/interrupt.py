@@ -1,4 +1,4 @@
-"""Stopping an interrupted run: before its next step, and in the middle of a pause."""
+"""Stop an interrupted run before its next step, or during a pause."""
 
 from __future__ import annotations
 
@@ -13,25 +13,25 @@ if TYPE_CHECKING:
 
 __all__ = ["Stop", "pause", "refuse_when_stopped"]
 
-_POLL: Final = 0.2  # seconds between two looks at whether the run was interrupted
+_POLL: Final = 0.2  # seconds between checks for an interruption
 
 
 class Stop(Protocol):
-    """Whether the run was interrupted; a `threading.Event` is one."""
+    """A flag that signals that the run was interrupted, such as a `threading.Event`."""
 
     def is_set(self) -> bool:
-        """Return True once the run is to end."""
+        """Return True if the run was interrupted."""
         ...
 
 
 def refuse_when_stopped(stop: Stop) -> None:
-    """Raise `InterruptedRun` once the run is to end."""
+    """Raise `InterruptedRun` if the run was interrupted."""
     if stop.is_set():
         raise InterruptedRun("the run was interrupted")
 
 
 def pause(seconds: float, clock: Clock, stop: Stop) -> None:
-    """Let time pass, as long as the run is not interrupted."""
+    """Sleep for the given time. Raise `InterruptedRun` as soon as the run is interrupted."""
     deadline = Deadline.after(seconds, clock)
     condition = threading.Condition()
     while not deadline.passed:

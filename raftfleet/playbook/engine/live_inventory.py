@@ -1,4 +1,4 @@
-"""The inventory while a run lasts: hosts may join it, and groups."""
+"""The inventory during a run, which tasks can extend with hosts and groups."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ __all__ = ["LiveInventory"]
 
 
 class LiveInventory:
-    """The current inventory. A change makes a new one, so that other threads can go on reading.
+    """Holds the current inventory. Changes replace it, so other threads can keep reading.
 
-    ``read`` reads its files again; without it they are taken not to change.
+    ``read`` reloads the inventory files. Without it, the files are assumed not to change.
     """
 
     def __init__(
@@ -32,17 +32,17 @@ class LiveInventory:
         self.groups = _members(self.inventory)
 
     def refresh(self, placements: Iterable[Placement]) -> None:
-        """Read the inventory again, and put the hosts that had joined it back into their groups."""
+        """Reload the inventory, then reapply the changes of `add_host` and `group_by`."""
         self._use(self._read())
         for placement in placements:
             self.add(placement)
 
     def host(self, name: str) -> Host:
-        """Return a host by name; a name that is not in the inventory gives a new host."""
+        """Return a host by name. An implicit host is created for a name that is not listed."""
         return self.inventory.host(name) or self.inventory.implicit(name)
 
     def add(self, placement: Placement) -> None:
-        """Put a host into groups, with more variables; both are made when they are new."""
+        """Add a host to groups and set its variables, creating the host and groups if needed."""
         self.inventory = self.inventory.with_host(
             placement.host, placement.groups, placement.parents, placement.variables
         )

@@ -1,4 +1,4 @@
-"""The items of a task's loop (`loop`, `with_*`), and the variables for each."""
+"""Evaluate the items of a task's loop (`loop`, `with_*`) and their loop variables."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ __all__ = ["ends", "items_of", "turns"]
 
 
 def items_of(loop: Loop, scope: Scope, conditions: Iterable[Any], action: str) -> list[Any] | None:
-    """Return the items; raises `TemplatingError` when the loop's value is nothing to go over.
+    """Return the items of a loop. Raise `TemplatingError` if they cannot be evaluated.
 
-    Returns None when the task's conditions skip it anyway.
+    If the evaluation fails but the task's `when` is false anyway, return None instead.
     """
     try:
         return _items(loop, scope, action)
@@ -33,7 +33,7 @@ def items_of(loop: Loop, scope: Scope, conditions: Iterable[Any], action: str) -
 
 
 def _items(loop: Loop, scope: Scope, action: str) -> list[Any]:
-    if loop.form == "with_first_found":  # it looks where the task will
+    if loop.form == "with_first_found":  # search the directory that the module would search
         kind = {"template": "templates", "include_vars": "vars"}.get(action, "files")
         return run_lookup("first_found", _terms(loop, scope), scope, loop.mark, kind=kind)
     if loop.form != "loop":
@@ -46,7 +46,7 @@ def _items(loop: Loop, scope: Scope, action: str) -> list[Any]:
 
 
 def _terms(loop: Loop, scope: Scope) -> list[Any]:
-    """Return the terms for a lookup; `first_found` skips names that are undefined."""
+    """Return the terms for a `with_*` lookup. `first_found` skips undefined terms."""
     if loop.form != "with_first_found" or not isinstance(loop.items, MarkedList):
         value = scope.template(loop.items)
         return value if isinstance(value, list) else [value]
@@ -78,7 +78,7 @@ def turns(loop: Loop, items: Sequence[Any]) -> Iterator[tuple[Any, dict[str, Any
 
 
 def ends(loop: Loop, scope: Scope) -> bool:
-    """Whether `break_when` ends the loop after the item with these variables."""
+    """Return whether `break_when` ends the loop after the current item."""
     return bool(loop.break_when) and holds(loop.break_when, scope)
 
 

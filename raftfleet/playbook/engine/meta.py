@@ -1,4 +1,4 @@
-"""`meta` tasks: flush_handlers, end_play, clear_facts and the like."""
+"""Run `meta` tasks such as `flush_handlers`, `end_play` and `clear_facts`."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 __all__ = ["Meta"]
 
 
-# The actions that act on each host whose condition holds.
+# These actions apply to each host separately, if its `when` is true.
 _EACH: Final = frozenset({"noop", "flush_handlers", "reset_connection", "end_host", "end_role"})
 _UNCONDITIONAL: Final = frozenset(
     {"noop", "reset_connection", "refresh_inventory"}
@@ -32,7 +32,7 @@ _UNCONDITIONAL: Final = frozenset(
 
 
 class Meta:
-    """The actions of `meta`; none of them counts as a task in the recap."""
+    """Runs the actions of `meta`. They do not count as tasks in the recap."""
 
     def __init__(
         self, run: RunState, state: PlayState, run_handlers: Callable[..., set[str]]
@@ -52,7 +52,7 @@ class Meta:
         }
 
     def run(self, task: Task, hosts: Sequence[Host], inherited: Inherited) -> set[str]:
-        """Carry the action out for the hosts whose condition holds."""
+        """Run a `meta` task on the hosts whose `when` is true. Return the hosts that failed."""
         action = str(task.arguments["action"])
         job = make_job(self._run, self._state, task, inherited.enter(task.settings))
         flushing: list[Host] = []
@@ -64,7 +64,7 @@ class Meta:
                     continue
                 if action == "flush_handlers":
                     flushing.append(host)
-                else:  # at once: the next host's condition may depend on it
+                else:  # immediately, because the next host's `when` can depend on it
                     self._act(action, host, job)
             except RaftfleetError as error:
                 wrong[host.name] = error
@@ -72,7 +72,7 @@ class Meta:
         return failed | self._run_handlers(flushing, has_rescue=inherited.has_rescue)
 
     def _fail(self, job: Job, hosts: list[Host], wrong: Mapping[str, RaftfleetError]) -> set[str]:
-        """Record the hosts whose condition cannot be evaluated: only then `meta` is a task."""
+        """Record a failed task for each host whose `when` could not be evaluated."""
         failed: set[str] = set()
         if hosts:
             record_start(job, hosts[0])
@@ -93,7 +93,7 @@ class Meta:
         self._state.ending_role.add(name)
 
     def _clear_facts(self, _name: str) -> None:
-        """Forget what was gathered about every host of the play."""
+        """Clear the gathered facts of every host in the play."""
         for host in self._state.all_hosts:
             self._run.services.variables.fact_cache[host.name].gathered.clear()
 
@@ -105,7 +105,7 @@ class Meta:
         self._end_batch(name)
 
     def _clear_host_errors(self, _name: str) -> None:
-        """Take every host of the play back, whatever happened to it."""
+        """Clear the failed and unreachable state of every host in the play."""
         state, run = self._state, self._run
         all_hosts = {host.name for host in state.all_hosts}
         state.errors_cleared |= all_hosts
@@ -126,5 +126,5 @@ class Meta:
 
     def _reset(self, host: Host, job: Job) -> None:
         target = connection.with_connection(host, job.inherited, job.scope(host))
-        with suppress(UnreachableError):  # then there is no connection to close
+        with suppress(UnreachableError):  # an unreachable host has no connection to close
             self._run.services.transports(target).close()

@@ -1,4 +1,4 @@
-"""One call of a module on one host: condition, arguments, `changed_when` and `failed_when`, retries."""
+"""Call a module on one host, applying `when`, `changed_when`, `failed_when` and `until`."""
 
 from __future__ import annotations
 
@@ -42,15 +42,15 @@ __all__ = ["ModuleCall"]
 
 _RETRIES = 3
 _AFTERWARDS = ("delegate_facts", "ignore_unreachable", "no_log")
-_DELAY = 5.0  # seconds between two tries
-_POLL = 15.0  # seconds between two looks at a task with `async`
-_COMMANDS = 3  # the verbosity from which on commands are shown
+_DELAY = 5.0  # default seconds between retries
+_POLL = 15.0  # default seconds between polls of an `async` task
+_COMMANDS = 3  # the verbosity at which remote commands are shown
 
 
 class ModuleCall(Record, frozen=True):
-    """A task on a host, with the variables of this moment (of this item of its loop).
+    """One execution of a task on a host, with the variables of the current loop item.
 
-    ``target`` are the variables of the host that it is delegated to, if it is.
+    ``target`` holds the variables of the `delegate_to` host, or None if the task is not delegated.
     """
 
     job: Job
@@ -60,7 +60,7 @@ class ModuleCall(Record, frozen=True):
     target: Scope | None = None
 
     def run(self) -> Outcome:
-        """Run the task, unless a condition does not hold."""
+        """Run the task, or skip it if its `when` is false."""
         refuse_when_stopped(self.job.services.stop)
         variables = self.job.services.variables
         acting = connection.acting_host(self.host, self.job.inherited, self.scope, variables)
@@ -69,11 +69,11 @@ class ModuleCall(Record, frozen=True):
             return Outcome.skipped(failing)
         call = self._complete()
         if acting.name != self.host.name:
-            call = call._delegated(acting)  # noqa: SLF001 - it is one of these, too
+            call = call._delegated(acting)  # noqa: SLF001 - same class
         return call.run_on(acting)
 
     def _complete(self) -> ModuleCall:
-        """Return the call with the module that `action` means here, and with its `module_defaults`."""
+        """Return this call with a templated `action` resolved and `module_defaults` applied."""
         task, defaults = self.job.task, self.job.inherited.settings.module_defaults
         if not defaults and not isinstance(task.module, TemplatedAction):
             return self
@@ -82,7 +82,7 @@ class ModuleCall(Record, frozen=True):
         return replace(self, job=replace(self.job, task=task))
 
     def _delegated(self, acting: Host) -> ModuleCall:
-        """Return the attempt as it sees the host that it is delegated to."""
+        """Return this call with the variables of its `delegate_to` host added."""
         target = self.job.scope(acting)
         seen: dict[str, Any] = {"ansible_delegated_vars": {acting.name: target}}
         if (
@@ -93,11 +93,11 @@ class ModuleCall(Record, frozen=True):
         return replace(self, scope=self.scope.over(seen), target=target)
 
     def run_on(self, acting: Host) -> Outcome:
-        """Run the module on the host that is acted on, with its retries."""
+        """Run the module on the given host, retrying if the task has `until` or `retries`."""
         module = self.job.task.module
-        if module is None:  # the flow runs includes and meta itself
+        if module is None:  # the strategy handles includes and meta
             raise TypeError(f"{self.job.task.action} is not a module")
-        for key in _AFTERWARDS:  # what is wrong with them is to be known before anything is done
+        for key in _AFTERWARDS:  # validate these keywords before the module changes anything
             connection.flag(self.job.inherited.value(key), self.scope, key=key)
         if self._leave_after() is not None and not getattr(module, "can_run_in_background", False):
             raise TaskError(f"{module.name} {NOT_IN_BACKGROUND}", hint=WAIT_INSTEAD)
@@ -107,7 +107,7 @@ class ModuleCall(Record, frozen=True):
             context = self._context(acting, local=module.local)
         except UnreachableError:
             outcome = Outcome({})
-            if self._timed_out(began, outcome):  # connecting is part of what the task does
+            if self._timed_out(began, outcome):  # connecting counts towards the timeout
                 return outcome
             raise
         retry = self.job.task.retry
@@ -157,11 +157,11 @@ class ModuleCall(Record, frozen=True):
         return context
 
     def _run_other(self, name: str, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Run the module of this name as if the task had named it."""
+        """Run another module as if the task had named it."""
         given = MarkedDict(arguments, self.job.task.mark)
         task = replace(self.job.task, module=TemplatedAction(name), arguments=given)
-        other = replace(self, job=replace(self.job, task=task))._complete().job.task  # noqa: SLF001 - it is one of these, too
-        assert other.module is not None  # noqa: S101 - else `_complete` has raised
+        other = replace(self, job=replace(self.job, task=task))._complete().job.task  # noqa: SLF001 - same class
+        assert other.module is not None  # noqa: S101 - `_complete` raises otherwise
         return other.module.run(finish_arguments(other.module, other.arguments, given), context)
 
     def _transport(self, target: Host) -> Transport:
@@ -195,16 +195,16 @@ class ModuleCall(Record, frozen=True):
         return connection.number(value, self.scope, key="timeout")
 
     def _async(self) -> float:
-        """Return the seconds that `async` gives the task, or 0."""
+        """Return the task's `async` time limit in seconds, or 0."""
         background = self.job.task.background
         return connection.number(background.seconds, self.scope, key="async") if background else 0
 
     def _leave_after(self) -> float | None:
-        """Return for how long the task's command may be left running; None: it is waited for."""
+        """Return the time limit of a task with `poll: 0`, or None if the task is waited for."""
         return None if self._poll() else self._async() or None
 
     def _poll(self) -> float:
-        """Return the seconds between two looks at a task with `async`; 0: there are none."""
+        """Return the polling interval of an `async` task in seconds, or 0 if it is not polled."""
         background = self.job.task.background
         if background is None or not self._async():
             return 0
@@ -238,7 +238,7 @@ class ModuleCall(Record, frozen=True):
     ) -> Outcome:
         """Run the module and apply `changed_when` and `failed_when`.
 
-        ``number`` counts the tries of a task that is repeated.
+        ``number`` is the attempt number of a task that is retried.
         """
         began = context.clock.monotonic()
         outcome = self._run_module(module, arguments, context)
@@ -254,10 +254,10 @@ class ModuleCall(Record, frozen=True):
     def _run_module(
         self, module: Module, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Outcome:
-        """Run the module; an error it means to raise is a failure like any other, and may be retried."""
+        """Run the module. An expected error becomes a failed result, which can be retried."""
         shared_call = self.job.shared_call
         try:
-            # Asking for the protocol by name takes longer than all else here.
+            # hasattr is used because isinstance() with a protocol is slow.
             if shared_call is not None and hasattr(module, "run_all"):
                 result = shared_call.run(cast("RunsForAllHosts", module), arguments, context)
             else:
@@ -271,8 +271,8 @@ class ModuleCall(Record, frozen=True):
         return Outcome.of(result, diff=context.diff)
 
     def _timed_out(self, began: float, outcome: Outcome) -> bool:
-        """Let the outcome be a failure if the task's time is over; return whether it is."""
-        by_ansible = "ansible_job_id" in outcome.values  # which has ended what took longer
+        """Mark the outcome as failed if the task exceeded its timeout. Return whether it did."""
+        by_ansible = "ansible_job_id" in outcome.values  # Ansible enforces `async` itself
         limit = self._timeout() if by_ansible else self._deadline()
         if not limit or self.job.services.clock.monotonic() - began < limit:
             return False
@@ -297,14 +297,14 @@ class ModuleCall(Record, frozen=True):
             outcome.values |= {"failed": True, key: str(error), "msg": str(error)}
 
     def _with_result(self, outcome: Outcome) -> Scope:
-        """Return the variables with this outcome already registered."""
+        """Return the task's variables with this outcome already registered."""
         name = self.job.task.register
         return self.scope.over({name: outcome.values}) if name else self.scope.over()
 
     def _retry(
         self, module: Module, arguments: Mapping[str, Any], context: ModuleContext, retry: Retry
     ) -> Outcome:
-        """Try until the condition holds; without one, until the task does not fail."""
+        """Retry the task until its `until` is true or, without `until`, until it succeeds."""
         retries = _RETRIES
         if retry.retries is not None:
             count = connection.number(retry.retries, self.scope, key="retries", default=_RETRIES)
@@ -333,7 +333,7 @@ class ModuleCall(Record, frozen=True):
 
 
 def _without_omit(value: Any) -> Any:
-    """Return a value without the `omit` parts of mappings and lists."""
+    """Remove `omit` values from dicts and lists, recursively."""
     if isinstance(value, dict):
         return {key: _without_omit(item) for key, item in value.items() if item is not OMIT}
     if isinstance(value, list):

@@ -1,4 +1,4 @@
-"""The options of a run."""
+"""The options for running a playbook."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ __all__ = ["Options"]
 
 
 class Options(Record, frozen=True, kw_only=True):
-    """The command line's options, beside playbook and inventory."""
+    """The options for running a playbook, mostly those of `ansible-playbook`."""
 
     extra_vars: Mapping[str, Any] = field(default_factory=dict)
     limit: str | None = None
     tags: Sequence[str] = ()
-    """As on the command line; empty means all."""
+    """The values of `--tags`. Empty means all tasks."""
     skip_tags: Sequence[str] = ()
     start_at_task: str | None = None
     check: bool = False
@@ -32,29 +32,29 @@ class Options(Record, frozen=True, kw_only=True):
     forks: int = 20
     verbosity: int = 0
     defaults: Mapping[str, Any] = field(default_factory=dict)
-    """Keywords for plays that do not set them: become, remote_user, ..."""
+    """Default values for play keywords such as `become` and `remote_user`."""
     providers: Mapping[str, Callable[[], object]] = field(default_factory=dict)
-    """Variables that are the same for every host of a task; each is asked for at most once a task."""
+    """Functions that compute variables shared by all hosts. Each runs at most once per task."""
     variables: Mapping[str, Any] = field(default_factory=dict)
-    """Weaker than all others."""
+    """Variables with the lowest precedence."""
     merge: bool = False
-    """Whether a mapping that is set at several levels is merged and not replaced."""
+    """Whether dicts that are defined at several levels are merged (`hash_behaviour`)."""
     gathering: str = "implicit"
-    """For plays without `gather_facts`: implicit (they gather), explicit (they do not), smart (of hosts without facts)."""
+    """Ansible's `gathering` setting for plays without `gather_facts`: implicit, explicit or smart."""
     task_deadline: float = 3600.0
-    """Seconds for a task without `timeout`."""
+    """The timeout in seconds for a task without `timeout`."""
     playbook_dir: Path = field(default_factory=Path.cwd)
     inventory_file: Path | None = None
-    """For `ansible_inventory_sources`."""
+    """The value for `ansible_inventory_sources`."""
 
     @classmethod
     def named(cls, given: Mapping[str, Any]) -> Options:
-        """Return options from values by name; other names are those of keywords."""
+        """Build options from a mapping. Keys that are not options become keyword defaults."""
         own = {name: value for name, value in given.items() if name in cls.__struct_fields__}
         others = {name: value for name, value in given.items() if name not in own}
         return cls(**own, defaults={name: one for name, one in others.items() if one is not None})
 
     @property
     def selection(self) -> Selection:
-        """Which tasks run."""
+        """The task filter that `--tags` and `--skip-tags` define."""
         return Selection(frozenset(self.tags) or frozenset({"all"}), frozenset(self.skip_tags))

@@ -1,4 +1,4 @@
-"""The result of a task on one host, as `register` sees it."""
+"""The result of a task on one host, including the values that `register` stores."""
 
 from __future__ import annotations
 
@@ -24,40 +24,40 @@ __all__ = ["Outcome", "plain_data"]
 
 
 class Outcome(Record):
-    """What came of a task on a host."""
+    """The result of a task on one host, with the side effects that the engine has to apply."""
 
     values: dict[str, Any]
-    """What `register` sees; the rest is what the run has to remember."""
+    """The values that `register` stores."""
     facts: dict[str, Any] = field(default_factory=dict)
     gathered: dict[str, Any] = field(default_factory=dict)
     included: dict[str, Any] = field(default_factory=dict)
     placements: list[Placement] = field(default_factory=list)
     defect: Exception | None = None
-    """An exception that is a bug."""
+    """An unexpected exception, which indicates a bug."""
     fatal: RaftfleetError | None = None
     """An error that ends the run."""
     secret: bool = False
-    """Nothing of it may be shown or recorded."""
+    """Whether `no_log` applies, so the result must not be shown or recorded."""
     delegated: str = ""
-    """The host acted on instead, or several with commas between."""
+    """The hosts that the task acted on instead of its own host, separated by commas."""
     diff: Any = None
-    """The one of ``values`` as it may be shown."""
+    """The diff from ``values``, with secrets masked."""
     quiet: bool = False
-    """Not worth showing."""
+    """Whether to omit the result from the terminal output."""
     timed_out: bool = False
-    """What it waited for did not happen."""
+    """Whether the module gave up waiting for a condition without failing."""
     ignored: bool = False
-    """A failure that counts as none."""
+    """Whether `ignore_errors` or `ignore_unreachable` applies to this failure."""
     notify: tuple[str, ...] = ()
-    """The handlers to run."""
+    """The names of the handlers to notify."""
     owner: str | None = None
-    """The host that the facts are set on, when that is another one."""
+    """The host that receives the facts, if the task has `delegate_facts`."""
     parts: tuple[Outcome, ...] = ()
     """The outcomes of a loop's items."""
 
     @property
     def status(self) -> Status:
-        """The status; unreachable outranks failed, which outranks the others."""
+        """The task's status. Unreachable outranks failed, which outranks the other statuses."""
         if self.values.get("unreachable"):
             return Status.UNREACHABLE
         if self._failed:
@@ -68,7 +68,7 @@ class Outcome(Record):
 
     @property
     def _failed(self) -> bool:
-        """Whether it counts as a failure: where there is a `failed_when`, that alone decides."""
+        """Whether the task failed. If it has `failed_when`, only that result counts."""
         found = [self.values, *(part.values for part in self.parts)]
         judged = [values for values in found if "failed_when_result" in values]
         if judged:
@@ -77,14 +77,14 @@ class Outcome(Record):
 
     @classmethod
     def of(cls, result: Result, *, diff: bool) -> Outcome:
-        """Return the outcome for a module's result."""
+        """Convert a module's result to an outcome."""
         values = plain_data(result.values)
         for stream in ("stdout", "stderr"):
             if isinstance(text := values.get(stream), str):
                 values.setdefault(f"{stream}_lines", text.splitlines())
         if facts := result.facts or result.gathered:
             values.setdefault("ansible_facts", plain_data(facts))
-        if result.included:  # marked as the author's own, for the templates in it
+        if result.included:  # keep the values marked, so that their templates are evaluated
             values = MarkedDict(values | {"ansible_facts": MarkedDict(result.included)})
         if result.msg:
             values["msg"] = str(result.msg)
@@ -110,17 +110,17 @@ class Outcome(Record):
 
     @classmethod
     def failed(cls, message: str, **more: Any) -> Outcome:
-        """Return a failure with a message."""
+        """Return a failed outcome with this message."""
         return cls({"changed": False, "failed": True, "msg": message, **more})
 
     @classmethod
     def unreachable(cls, message: str) -> Outcome:
-        """Return that the host did not answer."""
+        """Return the outcome for an unreachable host."""
         return cls({"changed": False, "unreachable": True, "msg": message})
 
     @classmethod
     def skipped(cls, condition: Any = None) -> Outcome:
-        """Return that nothing was done, because of a condition that did not hold."""
+        """Return the outcome of a task that was skipped because its `when` was false."""
         reason = "Conditional result was False"
         values: dict[str, Any] = {"changed": False, "skipped": True, "skip_reason": reason}
         if condition is not None:
@@ -129,7 +129,7 @@ class Outcome(Record):
 
     @classmethod
     def of_loop(cls, parts: Sequence[Outcome]) -> Outcome:
-        """Return the result of a loop from those of its items."""
+        """Combine the outcomes of a loop's items into the outcome of the task."""
         results = [part.values for part in parts]
         values: dict[str, Any] = {
             "changed": any(values.get("changed") for values in results),
@@ -150,7 +150,7 @@ class Outcome(Record):
             part for part in parts if part.values.get("failed") or part.values.get("unreachable")
         ]
         merged.ignored = bool(bad) and all(part.ignored for part in bad)
-        if values["changed"] and not bad:  # a task that failed does not notify, whatever changed
+        if values["changed"] and not bad:  # a failed task never notifies handlers
             merged.notify = tuple(dict.fromkeys(name for part in parts for name in part.notify))
         merged.timed_out = any(part.timed_out for part in parts)
         hosts_acted_on = {part.delegated for part in parts}
@@ -166,13 +166,13 @@ _PLAIN: Final = frozenset({type(None), bool, int, float})
 
 
 def plain_data(value: Any) -> Any:
-    """Return a value made of dict, list, str and scalars only.
+    """Convert a value to plain dicts, lists, strings and scalars.
 
-    So it can be written as JSON, and none of it is marked as the author's own text any more: output
-    of a host is never templated.
+    The result can be written as JSON. It has no source marks, which guarantees that output from a
+    host is never templated.
     """
     if type(value) in _PLAIN or (type(value) is str and value.isascii()):
-        return value  # most values; asking for abstract types takes ten times as long
+        return value  # fast path; isinstance with abstract types is ten times slower
     if isinstance(value, Mapping):
         return {_key(key): plain_data(item) for key, item in value.items()}
     if isinstance(value, AbstractSet):
@@ -199,13 +199,13 @@ def _scalar(value: Any) -> Any:
 
 
 def _key(key: Any) -> Any:
-    """Return a key that JSON can have: a text or a number."""
+    """Convert a dict key to a string or a number, so that it can be written as JSON."""
     plain = _scalar(key)
     return str(plain) if plain is None or isinstance(plain, bool) else plain
 
 
 def _lone_surrogates(text: str) -> bool:
-    """Whether a text holds halves of characters, as undecodable bytes leave them behind."""
+    """Return whether the text has lone surrogates, which result from undecodable bytes."""
     if text.isascii():
         return False
     try:

@@ -1,4 +1,4 @@
-"""Runs one play: its hosts, batches, facts, sections and handlers."""
+"""Run one play: select hosts, split them into batches, gather facts and run the sections."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ class PlayRun:
         return header_of(play, roles_of(play), self._services.variables, self._services.loader)
 
     def run(self) -> None:
-        """Run the play, wrapped in its extensions; raises what they raise, and `InterruptedRun`."""
+        """Run the play inside its extensions. Their errors and `InterruptedRun` propagate."""
         options = self._services.options
         inventory = self._services.variables.live_inventory.inventory
         pattern = pattern_of(self._play, self._header)
@@ -97,7 +97,7 @@ class PlayRun:
         return state
 
     def _force_handlers(self) -> bool:
-        """Whether handlers run on failed hosts; the play's keyword outranks the command line."""
+        """Return whether handlers run on failed hosts. The play overrides the command line."""
         keyword = self._play.force_handlers
         return self._services.options.force_handlers if keyword is None else bool(keyword)
 
@@ -123,9 +123,9 @@ class PlayRun:
         return self._services.variables.of_task(host, state, state.inherited, search_path, {})
 
     def _read_vars_files(self, state: PlayState, *, facts: bool) -> None:
-        """Read the `vars_files` of hosts that have not had them all.
+        """Read `vars_files` for the hosts that have not loaded all of them yet.
 
-        Once there are ``facts``, a name that is still undefined is a mistake: `SourceError`.
+        If ``facts`` were gathered, an undefined variable in a file name raises `SourceError`.
         """
         if not self._play.vars_files:
             return
@@ -143,7 +143,7 @@ class PlayRun:
         unmatched = self._services.variables.live_inventory.inventory.unmatched(pattern)
         for number, batch in enumerate(self._divided(state.all_hosts) or [[]]):
             state.begin(batch)
-            if number:  # hosts may have been added in the batch before
+            if number:  # the previous batch could have added hosts
                 state.all_hosts = self._chosen(pattern)
             remaining = state.remaining(batch)
             check = self._services.options.check
@@ -166,7 +166,7 @@ class PlayRun:
         strategy = LinearStrategy(self._run, state)
         gathered = self._gather_facts(strategy, state)
         for number, section in enumerate(self._play.sections):
-            # Where the play gathers none itself, its pre_tasks may.
+            # Without `gather_facts`, the pre_tasks can still gather facts.
             self._read_vars_files(state, facts=gathered or number > 0)
             strategy.section(section)
         lost = self._lost(batch, state) - before
@@ -178,7 +178,7 @@ class PlayRun:
         )
 
     def _gather_facts(self, strategy: LinearStrategy, state: PlayState) -> bool:
-        """Run the module `setup` first, if there is one and the play does not decline."""
+        """Run `setup` if the play gathers facts. Return whether fact gathering applied."""
         wanted = self._play.gather_facts
         gathering = self._services.options.gathering
         if wanted is False or (wanted is None and gathering == "explicit"):
@@ -211,10 +211,10 @@ class PlayRun:
 
 
 def pattern_of(play: Play, header: Scope) -> str:
-    """Return the play's pattern, templated; the parts of a list are joined.
+    """Return the play's templated host pattern, joining a list with commas.
 
-    A template may give an empty list, which matches no host. Raises `SourceError` when it comes out
-    empty otherwise, or as something else than text.
+    An empty list matches no host. Raises `SourceError` for an empty string or a value that is not a
+    string.
     """
     value = header.template(play.hosts)
     if value == []:

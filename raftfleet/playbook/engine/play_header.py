@@ -1,4 +1,4 @@
-"""A play's own keywords (`hosts`, `serial`, `order` ...) evaluated, before any host is chosen."""
+"""Evaluate play keywords such as `hosts`, `serial` and `order`, before hosts are selected."""
 
 from __future__ import annotations
 
@@ -43,10 +43,10 @@ def header_of(
     loader: Loader,
     inherited: Inherited | None = None,
 ) -> Scope:
-    """Return the variables that a play has without any host: `-e`, its own, those of its roles.
+    """Return a play's host-independent variables: extra vars, play vars and role vars.
 
-    ``uses`` are the roles. Of `vars_files` those count that can be read without a host. ``inherited``
-    adds what holds at a place inside the play.
+    ``uses`` are the play's roles. `vars_files` are included if their names do not depend on a host.
+    ``inherited`` adds the variables of a position inside the play.
     """
     roles = [use.role for use in reversed(uses) if use.public]
     weaker = chain(
@@ -68,9 +68,10 @@ def header_of(
 
 
 def _files(play: Play, scope: Scope, loader: Loader) -> Iterator[Mapping[str, Any]]:
-    """Yield the variables of `vars_files`, the strongest first.
+    """Yield the variables of `vars_files`, highest precedence first.
 
-    A file whose name needs a host is skipped: tasks read all files again, and report errors.
+    Files that cannot be read without a host are skipped. They are read again for each host, and any
+    errors are reported then.
     """
     for entry in reversed(play.vars_files):
         with suppress(RaftfleetError):
@@ -84,9 +85,9 @@ def _of_run(variables: Variables) -> dict[str, Any]:
 
 
 def evaluated(play: Play, scope: Scope) -> Play:
-    """Return a play whose header holds values, where templates may have stood.
+    """Return the play with the templates in its own keywords evaluated.
 
-    Raises `SourceError` for one that cannot be evaluated, or comes out as something else.
+    Raises `SourceError` if a template fails or produces a value of the wrong type.
     """
     header = _Header(play, scope)
     return replace(
@@ -107,7 +108,7 @@ class _Header(Record, frozen=True):
     def value(
         self, key: str, convert: Callable[[Any], Any], wanted: str, *, hint: str | None = None
     ) -> Any:
-        """Return a keyword's value; None when it has none."""
+        """Template and convert a play keyword. Return None if it is not set."""
         original = getattr(self.play, key)
         value = self.scope.template(original)
         if value is None or isinstance(value, Omit):
@@ -119,7 +120,7 @@ class _Header(Record, frozen=True):
             raise SourceError(f"{key}: must be {wanted}, not {value!r}", mark, hint=hint) from None
 
     def several(self, original: Any) -> list[Any]:
-        """Return a value that may be a list as a list."""
+        """Template a value and return it as a list."""
         value = self.scope.template(original)
         return value if isinstance(value, list) else [value]
 

@@ -1,4 +1,4 @@
-"""The state of a running play: its hosts, its batch, which hosts failed, pending notifications."""
+"""The mutable state of a running play: hosts, current batch, failures and notifications."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ __all__ = ["HandlerEntry", "PlayState"]
 
 
 class HandlerEntry(Record, eq=False):
-    """A handler with what it inherits, and the hosts that have notified it since it last ran."""
+    """A handler with its inherited context, and the hosts that notified it since it last ran."""
 
     handler: Handler
     inherited: Inherited
@@ -32,61 +32,62 @@ class HandlerEntry(Record, eq=False):
 
     @property
     def names(self) -> set[str]:
-        """What it answers to, beside the topics it listens to."""
+        """The names that notify this handler, not counting its `listen` topics."""
         if self.name is None:
             return set()
         return {self.name, f"{self.role} : {self.name}"} if self.role else {self.name}
 
 
 class PlayState(Record):
-    """What changes while a play runs."""
+    """The mutable state of a running play."""
 
     play: Play
     name: str
     all_hosts: list[Host]
-    """In inventory order."""
+    """All hosts of the play, in inventory order."""
     inherited: Inherited
     roles: list[RoleUse]
     force_handlers: bool = False
-    """Handlers run on failed hosts too."""
+    """Whether handlers also run on failed hosts."""
     batch: list[Host] = field(default_factory=list)
-    """The current hosts, in the order of execution."""
+    """The hosts of the current `serial` batch, in execution order."""
     left_play: set[str] = field(default_factory=set)
-    """Hosts that are out: unreachable, ended, or failed for good."""
+    """Hosts that run no more tasks: they are unreachable, were ended, or failed earlier."""
     failed: set[str] = field(default_factory=set)
-    """Hosts that failed without rescue; they still run an `always`."""
+    """Hosts that failed and were not rescued. They still run `always` sections."""
     counted_failures: set[str] = field(default_factory=set)
-    """Those of them without an `always` or forced handlers ahead, for `max_fail_percentage`."""
+    """Failures that count for `max_fail_percentage`: no `always` or forced handler follows."""
     errors_cleared: set[str] = field(default_factory=set)
-    """Hosts that have not failed since `clear_host_errors`."""
+    """Hosts that have not failed since `meta: clear_host_errors`."""
     taken_back: set[str] = field(default_factory=set)
-    """Hosts that had failed before it; they stay out of `ansible_play_hosts`."""
+    """Hosts whose failure `clear_host_errors` cleared. They stay out of `ansible_play_hosts`."""
     ending_role: set[str] = field(default_factory=set)
-    """Hosts that skip the rest of their role."""
+    """Hosts that skip the rest of the current role because of `meta: end_role`."""
     failed_run_once: set[str] = field(default_factory=set)
-    """Hosts that failed because a `run_once` task failed on another: the enclosing block's rescue
-    skips them."""
+    """Hosts that failed because a `run_once` task failed elsewhere. They skip the `rescue`."""
     batch_ended: bool = False
     no_more_batches: bool = False
     ended_by_failure: bool = False
-    """A failure ended the play for every host."""
+    """Whether a failure ended the play for all hosts."""
     too_many_failed: bool = False
-    """It exceeded `max_fail_percentage`, and not even forced handlers run."""
+    """Whether `max_fail_percentage` was exceeded. Even forced handlers do not run then."""
     handlers: list[HandlerEntry] = field(default_factory=list)
     pending: dict[str, dict[str, None]] = field(default_factory=dict)
-    """Notifications by host, until handlers are flushed."""
+    """The notifications of each host that are waiting for handlers to be flushed."""
     done_roles: dict[str, set[str]] = field(default_factory=dict)
-    """The hosts that have had a use of a role, by its identity."""
+    """The hosts that have already run a role, by `RoleUse.identity`."""
     active: dict[Path, set[str]] = field(default_factory=dict)
-    """The hosts on which a task of a role was not skipped, by the role's path: others have not had
-    it."""
+    """The hosts on which at least one task of a role was not skipped, by the role's path.
+
+    A role only counts as having run on these hosts.
+    """
     vars_files: dict[str, tuple[Mapping[str, Any], ...]] = field(default_factory=dict)
-    """Read for each host."""
+    """The content of the play's `vars_files`, by host name."""
     waiting: set[str] = field(default_factory=set)
-    """Hosts whose files are not complete: some are named after facts that are not gathered yet."""
+    """Hosts with unread `vars_files`, whose names depend on facts that are not gathered yet."""
 
     def begin(self, batch: list[Host]) -> None:
-        """Start with the next batch of hosts."""
+        """Start the next batch of hosts and discard pending notifications."""
         self.batch = batch
         self.batch_ended = False
         self.pending.clear()
@@ -94,16 +95,16 @@ class PlayState(Record):
             entry.notified.clear()
 
     def add_host(self, name: str) -> None:
-        """Count a host that has just been added; it gets no tasks in this play."""
+        """Add a host from `add_host` to the play's host list. It runs no tasks in this play."""
         if all(host.name != name for host in self.all_hosts):
             self.all_hosts = [*self.all_hosts, Host(name)]
 
     def mark_active(self, role: Role, name: str) -> None:
-        """Note that a task of a role was not skipped on a host."""
+        """Record that a task of the role ran on a host instead of being skipped."""
         self.active.setdefault(role.path, set()).add(name)
 
     def leave_block(self, failed: set[str]) -> set[str]:
-        """Leave the innermost block; return its failed hosts that its rescue skips."""
+        """Leave the innermost block, and return the failed hosts that skip its `rescue`."""
         failed_run_once = self.failed_run_once & failed
         self.failed_run_once -= failed_run_once
         return failed_run_once
@@ -114,24 +115,24 @@ class PlayState(Record):
         return [host.name for host in self.all_hosts if host.name not in out]
 
     def hosts_in_batch(self) -> list[str]:
-        """Return the names of the batch's hosts that are still in the play, as they are run."""
+        """Return the names of the batch's hosts that are still in the play, in execution order."""
         left = set(self.hosts_in_play())
         return [host.name for host in self.batch if host.name in left]
 
     def remaining(self, hosts: Sequence[Host]) -> list[Host]:
-        """Return those hosts that still take part."""
+        """Return the given hosts that are still in the play."""
         return (
             [] if self.batch_ended else [host for host in hosts if host.name not in self.left_play]
         )
 
     def active_hosts(self) -> list[Host]:
-        """Return those hosts of the batch that take part and have not failed."""
+        """Return the hosts of the batch that are still in the play and have not failed."""
         return [host for host in self.remaining(self.batch) if host.name not in self.failed]
 
     def role_names(self) -> list[str]:
-        """Return the names of the play's roles, those that others need left out."""
+        """Return the names of the play's roles, without their dependencies."""
         return [use.role.name for use in self.roles]
 
     def public_roles(self) -> list[Role]:
-        """Return the roles whose defaults and variables the whole play sees, the strongest first."""
+        """Return the roles whose variables the whole play sees, highest precedence first."""
         return [use.role for use in reversed(self.roles) if use.public]

@@ -1,4 +1,4 @@
-"""`vars_files` and `vars_prompt`: variables of a play from files, and from the person running it."""
+"""Load play variables from `vars_files` and `vars_prompt`."""
 
 from __future__ import annotations
 
@@ -24,10 +24,10 @@ __all__ = ["Ask", "answered", "defaults_of", "read_known_vars_files", "read_vars
 
 
 def read_vars_files(play: Play, scope: Scope, loader: Loader) -> tuple[Mapping[str, Any], ...]:
-    """Return the variables of each file, the strongest (last) first.
+    """Return the variables of each `vars_files` entry, highest precedence (last entry) first.
 
-    Of a list inside the list the first file that exists is taken. One that does not exist is passed
-    over, as by Ansible. Raises `SourceError` when a file holds no mapping.
+    For a nested list, the first existing file is used. As in Ansible, missing files are skipped.
+    Raises `SourceError` if a file does not contain a mapping.
     """
     found = [_read_first(entry, play, scope, loader) for entry in play.vars_files]
     return tuple(reversed(found))
@@ -36,9 +36,9 @@ def read_vars_files(play: Play, scope: Scope, loader: Loader) -> tuple[Mapping[s
 def read_known_vars_files(
     play: Play, scope: Scope, loader: Loader
 ) -> tuple[tuple[Mapping[str, Any], ...], bool]:
-    """Return the variables of those files whose names can be evaluated, and whether those are all.
+    """Read the `vars_files` whose names can be evaluated. Also return whether all could.
 
-    The others are named after facts that are not gathered yet.
+    The remaining names depend on facts that are not gathered yet.
     """
     found: list[Mapping[str, Any]] = []
     for entry in play.vars_files:
@@ -68,18 +68,18 @@ def _read(path: Path, loader: Loader) -> Mapping[str, Any]:
 
 
 class Ask(Protocol):
-    """Puts a question to the person at the terminal."""
+    """Prompts the user on the terminal."""
 
     def __call__(self, question: str, *, echo: bool) -> str | None:
-        """Return what is typed; None without a terminal."""
+        """Return the user's input, or None if there is no terminal."""
         ...
 
 
 def answered(play: Play, scope: Scope, extra: Mapping[str, Any], ask: Ask) -> Play:
-    """Return the play with the answers among its variables; `-e` answers without a question.
+    """Ask the `vars_prompt` questions, and return the play with the answers as variables.
 
-    ``scope`` is what questions and defaults may refer to. Raises `SourceError` for a question that
-    gets no answer and has no default.
+    A variable that is passed with `-e` is not prompted for. ``scope`` is used to template prompts
+    and defaults. Raises `SourceError` if a prompt gets no answer and has no default.
     """
     answers = {
         prompt.name: _answer(prompt, scope, ask)
@@ -90,7 +90,7 @@ def answered(play: Play, scope: Scope, extra: Mapping[str, Any], ask: Ask) -> Pl
 
 
 def defaults_of(play: Play, extra: Mapping[str, Any]) -> Play:
-    """Return the play with the defaults as answers, for a listing."""
+    """Return the play with the `vars_prompt` defaults as variables, without prompting."""
     return _with(
         play,
         {
@@ -131,7 +131,7 @@ def _answer(prompt: Prompt, scope: Scope, ask: Ask) -> Any:
 
 
 def _typed(question: str, prompt: Prompt, ask: Ask) -> str | None:
-    """Return what is typed, the second time too where it is to be confirmed."""
+    """Read the user's input. With `confirm`, repeat until two entries match."""
     while True:
         first = ask(question, echo=not prompt.hidden)
         if first is None or not prompt.confirm:

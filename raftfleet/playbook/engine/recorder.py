@@ -1,4 +1,4 @@
-"""Records the events of a run, without secrets."""
+"""Record the journal events of a playbook run, censoring `no_log` data."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ __all__ = ["CENSORED", "Recorder"]
 
 CENSORED = "hidden by no_log"
 _KEPT = ("changed", "failed", "skipped", "unreachable", "attempts")
-_REPEATED = ("results", "stdout_lines", "stderr_lines")  # an item's own events, stdout, stderr
+_REPEATED = ("results", "stdout_lines", "stderr_lines")  # duplicate other events or keys
 _LABEL = 200
 
 
 class Recorder:
-    """Hands events on, one at a time, and keeps the recap."""
+    """Passes playbook events to the journal one at a time, and maintains the recap."""
 
     def __init__(self, record: Callable[[Event], object]) -> None:
         self._record = record
@@ -53,18 +53,18 @@ class Recorder:
         *,
         check: bool = False,
     ) -> None:
-        """Record that a play begins on these hosts; on none when its pattern matches none."""
+        """Record the start of a play. ``hosts`` is empty if its pattern matches no host."""
         names = tuple(host.name for host in hosts)
         self._write(PlayStarted(play=name, hosts=names, unmatched=tuple(unmatched), check=check))
 
     def play_ended(self, name: str, *, cut: bool = False) -> None:
-        """Record that a play ended; ``cut``: for all hosts, because of one failure."""
+        """Record the end of a play. ``cut`` means that a failure ended it for all hosts."""
         self._write(PlayEnded(play=name, cut=cut))
 
     def task_started(
         self, number: int, task: Task, title: str, *, handler: bool, check: bool = False
     ) -> None:
-        """Record that a task begins."""
+        """Record the start of a task."""
         mark = task.mark
         self._write(
             TaskStarted(
@@ -88,7 +88,7 @@ class Recorder:
         *,
         secret: bool,
     ) -> None:
-        """Record a command or transfer before it happens."""
+        """Record a remote command or file transfer before it runs."""
         shown = CENSORED if secret else line
         self._write(
             TaskCommand(task=number, host=host.name, what=what, line=shown, become=become or "")
@@ -144,7 +144,7 @@ def _shown(outcome: Outcome) -> dict[str, Any]:
     if outcome.secret:
         kept = {key: outcome.values[key] for key in _KEPT if key in outcome.values}
         return {**kept, "censored": CENSORED}
-    # What was gathered or read from files is large, and holds the environment, secrets and all.
+    # Gathered facts and included variables are large, and can contain secrets from the environment.
     left_out = {*_REPEATED, "ansible_facts"} if outcome.gathered or outcome.included else _REPEATED
     shown = {key: value for key, value in outcome.values.items() if key not in left_out}
     return {**shown, "diff": outcome.diff} if "diff" in shown else shown

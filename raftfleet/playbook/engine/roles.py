@@ -1,4 +1,4 @@
-"""The roles that a play uses, in Ansible's order, each with what its tasks inherit."""
+"""List the roles of a play in Ansible's order, each with the context that its tasks inherit."""
 
 from __future__ import annotations
 
@@ -17,17 +17,17 @@ __all__ = ["UsedRole", "imported_by", "needed_by", "roles_of", "used_roles"]
 
 
 class UsedRole(NamedTuple):
-    """A use of a role, and what its tasks inherit."""
+    """A use of a role, together with the keywords and variables that its tasks inherit."""
 
     use: RoleUse
     inherited: Inherited
 
 
 def used_roles(play: Play, inherited: Inherited) -> tuple[list[UsedRole], list[UsedRole]]:
-    """Return the entries of `roles:`, and the roles that tasks import.
+    """Return a play's `roles:` entries, and the roles that its tasks import.
 
-    Imports inside the entries come first, then those of pre_tasks, post_tasks and tasks; one inside
-    an imported role comes before it.
+    Imports inside the entries come first, followed by the imports in `pre_tasks`, `post_tasks` and
+    `tasks`. A nested import comes before the role that imports it.
     """
     entries = [UsedRole(use, inherited.enter_role(use)) for use in play.roles]
     imports = [found for entry in entries for found in _inside(entry.use.role, entry.inherited)]
@@ -37,13 +37,13 @@ def used_roles(play: Play, inherited: Inherited) -> tuple[list[UsedRole], list[U
 
 
 def roles_of(play: Play) -> list[RoleUse]:
-    """Return what `used_roles` does, entries first, without what they inherit."""
+    """Return all role uses of a play: the `roles:` entries first, then the imported roles."""
     entries, imports = used_roles(play, Inherited(play.settings))
     return [place.use for place in (*entries, *imports)]
 
 
 def imported_by(nodes: Iterable[Node], inherited: Inherited) -> Iterator[UsedRole]:
-    """Yield the roles that tasks import, without the dependencies of those."""
+    """Yield the roles that these tasks import, without those roles' dependencies."""
     for node in nodes:
         if isinstance(node, Block):
             parts = (*node.body, *node.rescue, *node.always)
@@ -61,7 +61,7 @@ def _inside(role: Role, inherited: Inherited) -> Iterator[UsedRole]:
 
 
 def needed_by(used: UsedRole) -> Iterator[UsedRole]:
-    """Yield a role's dependencies, each after its own."""
+    """Yield a role's dependencies recursively, each after its own dependencies."""
     for use in used.use.role.dependencies:
         need = UsedRole(use, used.inherited.enter_role(use))
         yield from needed_by(need)

@@ -1,4 +1,4 @@
-"""The state of a run: its services, the hosts it has lost, and the current task."""
+"""The state that all plays of a run share: services, failed hosts and task numbers."""
 
 from __future__ import annotations
 
@@ -37,19 +37,19 @@ __all__ = ["Job", "RunState", "Services", "Transports"]
 
 
 class Transports(Protocol):
-    """Gives a host's transport, connected."""
+    """A function that returns a connected transport for a host."""
 
     def __call__(self, host: Host, *, timeout: float = math.inf) -> Transport:
-        """Return it; raise `UnreachableError` when that fails, or takes longer than ``timeout``.
+        """Return the host's transport. Raise `UnreachableError` if connecting fails or times out.
 
-        The timeout, in seconds, is what a task has for all it does; a host's connection
-        timeout may be shorter.
+        ``timeout`` is the task's total time limit in seconds. The host's own connection timeout can
+        be shorter.
         """
         ...
 
 
 class Services(Record, frozen=True, kw_only=True):
-    """What every part of a run uses."""
+    """The dependencies that all parts of the engine share during a run."""
 
     options: Options
     clock: Clock
@@ -62,13 +62,16 @@ class Services(Record, frozen=True, kw_only=True):
 
 
 class RunState(Record):
-    """``failed`` and ``unreachable`` are hosts that later plays leave out.
+    """The mutable state of a playbook run.
 
-    ``failed_with_others`` are those that are in ``failed`` and have failed nothing themselves:
-    the loss of another host ended the play for them.
-    ``rescued_from_others`` were rescued from another host's fatal error, and later plays count them as failed.
-    ``stopped``: no further play. ``start_at`` is the task that `--start-at-task` still waits for.
-    ``defects`` are exceptions that are bugs.
+    * ``failed`` and ``unreachable`` hosts are excluded from later plays.
+    * ``failed_with_others`` are hosts that are only in ``failed`` because another host became
+    unreachable and that ended the play.
+    * ``rescued_from_others`` are hosts that were rescued from another host's fatal error. Later
+    plays treat them as failed.
+    * ``stopped`` means that no further play runs.
+    * ``start_at`` is the name from `--start-at-task`, until that task is reached.
+    * ``defects`` are unexpected exceptions, which indicate bugs.
     """
 
     services: Services
@@ -83,12 +86,12 @@ class RunState(Record):
     numbers: Iterator[int] = field(default_factory=lambda: itertools.count(1))
 
     def next_task(self) -> int:
-        """Return the number of the next task."""
+        """Return the sequence number for the next task."""
         return next(self.numbers)
 
     @property
     def exit_code(self) -> ExitCode:
-        """The exit code so far."""
+        """The exit code for the results so far."""
         if self.defects:
             return ExitCode.DEFECT
         if self.failed - self.failed_with_others:
@@ -97,7 +100,10 @@ class RunState(Record):
 
 
 class Job(Record, frozen=True, kw_only=True):
-    """A task with what it inherits, the same for all hosts; ``shared_call`` is for modules that run once for all."""
+    """A task that is ready to run, with the context that is the same for all its hosts.
+
+    ``shared_call`` coordinates modules that handle all hosts in a single call.
+    """
 
     number: int
     task: Task

@@ -1,4 +1,4 @@
-"""Where a task's files and templates are searched: its role, beside its tasks, beside the playbook."""
+"""Ansible's search path for a task's files: role, task directory, playbook directory."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ __all__ = ["SearchPath"]
 
 
 class SearchPath(Record, frozen=True):
-    """Looks up files in folders, nearest first."""
+    """The directories in which a task looks for files and templates, in search order."""
 
     folders: tuple[Path, ...]
 
@@ -29,9 +29,9 @@ class SearchPath(Record, frozen=True):
         return cls(tuple(dict.fromkeys([*roles, *beside, playbook_dir])))
 
     def find(self, kind: str, name: str) -> Path:
-        """Return a file or folder by name, first in each folder's ``kind`` (files, templates, vars).
+        """Find a file or directory by name. Raise `TaskError` listing the places searched.
 
-        Raises `TaskError` naming the places where it was looked for.
+        In each directory, the ``kind`` subdirectory (files, templates or vars) is tried first.
         """
         if not name:
             raise TaskError(f"the name of a file is empty, where one in {kind} is meant")

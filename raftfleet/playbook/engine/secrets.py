@@ -1,7 +1,7 @@
-"""Masks secrets in diffs: values of variables whose names say that they are secret.
+"""Mask secrets in `--diff` output, based on the names of variables.
 
-The result of a task with `no_log` is not shown at all (see `recorder`). A diff is different: it
-shows a file, and a task without `no_log` may have templated a secret into that.
+The result of a `no_log` task is censored entirely (see `recorder`). A diff needs separate handling,
+because a task without `no_log` can template a secret into a file.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ _NAME: Final = re.compile(rf"(?:^|[_\-.]|(?<=[a-z])(?=[A-Z]))(?i:{_WORDS})(?:[_\
 _NO_SECRET: Final = re.compile(
     r"(?:file|path|dir|folder|name|length|size|ttl|id|url|type)s?$", re.IGNORECASE
 )
-# name = value, name: value, "name": "value", --name=value: the value is taken away.
+# Matches name = value, name: value, "name": "value" and --name=value.
 _WRITTEN: Final = re.compile(
     r"""(?P<name>[\w.\-]+)(?P<between>["']?[ \t]*[:=][ \t]*)(?P<value>"[^"\n]*"|'[^'\n]*'|[^\s,;}"']+)"""
 )
@@ -37,7 +37,7 @@ _KEY: Final = re.compile(
     r"(?s)(-----BEGIN [A-Z ]*PRIVATE KEY-----\n).*?(-----END [A-Z ]*PRIVATE KEY-----|\Z)"
 )
 _SHORTEST: Final = 3
-# What a registered result holds beside what the task found out.
+# Standard keys of a registered result. They are not secret even if the result is.
 _OF_RESULTS: Final = frozenset(
     {"msg", "start", "end", "delta", "skip_reason", "ansible_loop_var", "state", "mode", "owner", "group"}
 )  # fmt: skip
@@ -45,15 +45,15 @@ _NO_VALUES: Final = frozenset({"true", "false", "none", "null", "yes", "no"})
 
 
 def is_secret_name(name: str) -> bool:
-    """Whether what has this name is taken for a secret: `db_password`, `api_key`, `private_key`."""
+    """Return whether a name suggests a secret, such as `db_password` or `api_key`."""
     return _NAME.search(name) is not None and _NO_SECRET.search(name) is None
 
 
 def secret_values(scope: Scope, hidden: Collection[str] = ()) -> tuple[str, ...]:
-    """Return every secret among a task's variables, the longest first.
+    """Return the values of all secrets among a task's variables, longest first.
 
-    Secret is what has the name of a secret, in mappings too, and what the variables named in
-    ``hidden`` hold. Very short values are left out: masking them would damage other text.
+    A value is secret if its variable name or dict key suggests so, or if its variable is listed in
+    ``hidden``. Very short values are omitted, because masking them would corrupt unrelated text.
     """
     found: set[str] = set()
     for name in scope:
@@ -81,7 +81,7 @@ def _inside(value: Any, *, secret: bool) -> Iterator[str]:
 
 
 def masked(value: Any, secrets: Collection[str]) -> Any:
-    """Return a text, or all texts inside a value, without secrets; ``secrets`` the longest first."""
+    """Mask secrets in a string or in all strings of a value. Pass ``secrets`` longest first."""
     if isinstance(value, Mapping):
         return {key: masked(part, secrets) for key, part in value.items()}
     if isinstance(value, list | tuple):
@@ -94,7 +94,7 @@ def masked(value: Any, secrets: Collection[str]) -> Any:
 
 
 def masked_diff(diff: Any, secrets: Collection[str]) -> Any:
-    """Return a diff, or several, without secrets; lines with a new secret are marked."""
+    """Mask the secrets in one or more diffs, and label lines whose secret changed."""
     if isinstance(diff, list | tuple):
         return [masked_diff(one, secrets) for one in diff]
     shown = masked(diff, secrets)
@@ -107,10 +107,10 @@ def masked_diff(diff: Any, secrets: Collection[str]) -> Any:
 
 
 def _mark_new_lines(before: str, after: str, shown: str) -> str:
-    """Mark the masked lines of ``shown`` that were not there before: else they look unchanged."""
+    """Label masked lines whose real content is new, because they would look unchanged."""
     real, lines = after.splitlines(keepends=True), shown.splitlines(keepends=True)
     if len(real) != len(lines):
-        return shown  # a secret of several lines was masked as one
+        return shown  # a multi-line secret was collapsed into one line
     known = set(before.splitlines(keepends=True))
     return "".join(
         line if line == was or was in known else line.replace(HIDDEN, f"{HIDDEN} (new)", 1)

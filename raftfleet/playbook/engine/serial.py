@@ -1,4 +1,4 @@
-"""How `serial` and `order` divide a play's hosts."""
+"""Order a play's hosts by `order`, and split them into batches by `serial`."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ __all__ = ["batches", "ordered"]
 
 
 def ordered(hosts: Sequence[Host], order: str) -> list[Host]:
-    """Return hosts in the order in which tasks start on them."""
+    """Sort hosts according to the play keyword `order`."""
     if order == "shuffle":
         return random.sample(hosts, len(hosts))
     if order == "inventory":
@@ -27,9 +27,10 @@ def ordered(hosts: Sequence[Host], order: str) -> list[Host]:
 
 
 def batches(hosts: Sequence[Host], serial: Sequence[Any]) -> list[list[Host]]:
-    """Divide hosts into batches; the last size repeats, a percentage is of all hosts.
+    """Split hosts into `serial` batches. The last batch size repeats.
 
-    A percentage is rounded down but gives at least one host; a size of 0 means all that are left.
+    A percentage refers to all hosts, and is rounded down to at least one host. A size of 0 means
+    all remaining hosts.
     """
     if not serial or not hosts:
         return [list(hosts)] if hosts else []

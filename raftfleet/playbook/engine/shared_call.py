@@ -1,4 +1,4 @@
-"""One call of a module for all hosts of a task, for modules that have `run_all`."""
+"""Batch the per-host calls of a task into one `run_all` call, for modules that support it."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ if TYPE_CHECKING:
 
 __all__ = ["SharedCall"]
 
-_POLL: Final = 0.2  # seconds between two looks at whether the run was interrupted
+_POLL: Final = 0.2  # seconds between checks for an interruption
 
 
 class _Call(Record, eq=False):
-    """One host's call and its result."""
+    """The module call of one host, and its result."""
 
     module: RunsForAllHosts
     arguments: Mapping[str, Any]
@@ -30,10 +30,11 @@ class _Call(Record, eq=False):
 
 
 class SharedCall:
-    """Collects the calls of one task's hosts; at most ``max_parallel`` of their threads run at a time.
+    """Collects the module calls of a task's hosts and runs them as one batch.
 
-    A call waits for every other host that may still call: one whose condition does not hold, or
-    whose loop has ended, leaves. The last one to come or go lets them all begin.
+    At most ``max_parallel`` host threads run concurrently. A call waits until every other running
+    host has either called too or finished, for example because its `when` is false or its loop has
+    ended. The batch then starts.
     """
 
     def __init__(self, hosts: int, max_parallel: int) -> None:
@@ -46,7 +47,7 @@ class SharedCall:
 
     @contextmanager
     def host(self) -> Iterator[None]:
-        """Count a host as running while inside."""
+        """Count the calling host as running for the duration of the `with` block."""
         with self._changed:
             self._expected -= 1
             self._present += 1
@@ -60,7 +61,7 @@ class SharedCall:
     def run(
         self, module: RunsForAllHosts, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Run the module for this host in one call with the others."""
+        """Add this host's call to the batch, and wait for its result."""
         call = _Call(module, arguments, context)
         with self._changed:
             self._waiting.append(call)
@@ -72,7 +73,8 @@ class SharedCall:
             if call in self._waiting:
                 calls_ready, self._waiting = self._waiting, []
                 for calls in _by_module(calls_ready):
-                    # In another thread, so that every host continues as soon as it has its result.
+                    # Use another thread, so that each host can continue as soon as its result
+                    # arrives.
                     work = threading.Thread(target=self._run, args=(calls,), daemon=True)
                     self._work.append(work)
                     work.start()
@@ -83,13 +85,13 @@ class SharedCall:
         return call.result
 
     def finish(self) -> None:
-        """Wait until the module has cleaned up, which is after the last result."""
+        """Wait for the module to finish the cleanup that follows its last result."""
         for work in self._work:
             work.join()
 
     @property
     def _complete(self) -> bool:
-        """Whether no further host can call before the waiting ones are done."""
+        """Whether the batch is complete: no other host can call until it has run."""
         full = not self._expected or self._present >= self._at_once
         return full and len(self._waiting) == self._present
 
@@ -101,7 +103,7 @@ class SharedCall:
                 with self._changed:
                     calls[number].result = result
                     self._changed.notify_all()
-        except BaseException as error:  # noqa: BLE001 - raised again where a result is awaited
+        except BaseException as error:  # noqa: BLE001 - re-raised in the threads that wait for a result
             problem = error
         with self._changed:
             for call in calls:
@@ -110,7 +112,7 @@ class SharedCall:
 
 
 def _by_module(calls: list[_Call]) -> list[list[_Call]]:
-    """Divide calls by their module: `action` may name another one on each host."""
+    """Group calls by module, because a templated `action` can differ between hosts."""
     found: dict[str, list[_Call]] = {}
     for call in calls:
         found.setdefault(getattr(call.module, "name", ""), []).append(call)

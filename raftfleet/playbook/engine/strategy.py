@@ -1,8 +1,8 @@
-"""The linear strategy: each task runs on all hosts before the next one begins.
+"""Ansible's linear strategy: each task finishes on all hosts before the next task starts.
 
-Each method runs something on hosts and returns the names of those that failed in it and were not
-rescued; the caller decides what happens to them. A block's rescue runs on the hosts that failed
-in its body while the others wait, its always on all.
+The methods that run tasks return the names of the hosts that failed and were not rescued. The
+caller decides what happens to those hosts. A block's `rescue` runs on the hosts that failed while
+the other hosts wait. Its `always` runs on all hosts.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ _ALWAYS: Final = frozenset({"always"})
 
 
 class LinearStrategy:
-    """Runs the nodes of one play on one batch of its hosts."""
+    """Runs the tasks, blocks and roles of one play on one batch of hosts."""
 
     def __init__(self, run: RunState, state: PlayState) -> None:
         self.run = run
@@ -44,12 +44,12 @@ class LinearStrategy:
         self._meta = Meta(run, state, self.flush)
 
     def section(self, nodes: Sequence[Node]) -> None:
-        """Run a section of the play and then its handlers; failed hosts leave the play."""
+        """Run a section of the play, then flush its handlers. Failed hosts leave the play."""
         state = self.state
         before = set(state.failed)
         failed = self.body(nodes, state.active_hosts(), state.inherited)
         state.failed |= failed - state.errors_cleared
-        if not state.force_handlers:  # even with cleared errors they do not come back into the play
+        if not state.force_handlers:  # they do not rejoin the play even after `clear_host_errors`
             state.left_play |= failed & state.errors_cleared
         state.leave_block(state.failed)
         if self._always_runs(state.inherited):
@@ -57,7 +57,7 @@ class LinearStrategy:
             state.failed |= self.flush(hosts)
 
     def body(self, nodes: Iterable[Node], hosts: Sequence[Host], inherited: Inherited) -> set[str]:
-        """Run nodes one after the other."""
+        """Run tasks, blocks and roles in sequence. Return the names of the hosts that failed."""
         failed: set[str] = set()
         ended_before = self.state.ended_by_failure
         for node in nodes:
@@ -71,7 +71,7 @@ class LinearStrategy:
         return failed
 
     def node(self, node: Node, hosts: Sequence[Host], inherited: Inherited) -> set[str]:
-        """Run one block, role or task."""
+        """Run one task, block or role. Return the names of the hosts that failed."""
         refuse_when_stopped(self.run.services.stop)
         if isinstance(node, Block):
             return self.block(node, hosts, inherited)
@@ -82,7 +82,7 @@ class LinearStrategy:
         return self.task(node, hosts, inherited)
 
     def _is_selected(self, task: Task, inherited: Inherited) -> bool:
-        """Whether tags and `--start-at-task` let the task run; what a handler includes does."""
+        """Return whether tags and `--start-at-task` select the task. Handlers always run."""
         if inherited.in_handler:
             return True
         if self.run.start_at is not None:
@@ -93,11 +93,11 @@ class LinearStrategy:
         return self._any_selected((task,), inherited.settings.tags)
 
     def _always_runs(self, inherited: Inherited) -> bool:
-        """Whether tasks tagged `always` run here: `--skip-tags` may exclude them."""
+        """Return whether tasks tagged `always` run here, or `--skip-tags` excludes them."""
         return self.run.services.options.selection.takes(inherited.settings.tags | _ALWAYS)
 
     def _any_selected(self, nodes: Sequence[Node], tags: frozenset[str]) -> bool:
-        """Whether tags let any task of these nodes run; ``tags`` are those that it inherits."""
+        """Return whether the tag options select any of these tasks, given the inherited ``tags``."""
         for node in nodes:
             tags_here = tags | node.settings.tags
             if isinstance(node, Block):
@@ -111,7 +111,7 @@ class LinearStrategy:
         return False
 
     def task(self, task: Task, hosts: Sequence[Host], inherited: Inherited) -> set[str]:
-        """Run one task, whatever its tags are."""
+        """Run one task regardless of its tags. Return the names of the hosts that failed."""
         if task.action == "meta":
             return self._meta.run(task, hosts, inherited)
         job = make_job(self.run, self.state, task, inherited.enter(task.settings))
@@ -122,7 +122,7 @@ class LinearStrategy:
         return TaskRun(self.run, job, hosts).run()
 
     def block(self, block: Block, hosts: Sequence[Host], inherited: Inherited) -> set[str]:
-        """Run a block: its body, rescue on the hosts that failed, always on all."""
+        """Run a block, then its `rescue` on the hosts that failed, then its `always` on all hosts."""
         inner = inherited.enter(block.settings)
         rescuing, always = (
             self._any_selected(part, inner.settings.tags) for part in (block.rescue, block.always)
@@ -148,7 +148,7 @@ class LinearStrategy:
         return failed
 
     def role(self, use: RoleUse, hosts: Sequence[Host], inherited: Inherited) -> set[str]:
-        """Run a role after those it depends on, on the hosts that have not run it with these parameters."""
+        """Run a role and its dependencies, skipping hosts that already ran it with these parameters."""
         done = self.state.done_roles.setdefault(use.identity, set())
         running = [host for host in hosts if not (use.once and host.name in done)]
         if not running:
@@ -166,10 +166,10 @@ class LinearStrategy:
         return failed
 
     def flush(self, among: Sequence[Host], *, has_rescue: bool = False) -> set[str]:
-        """Run notified handlers in the order of their definition.
+        """Run the notified handlers in the order of their definition.
 
-        One that is notified by a later one waits for the next flush. ``has_rescue``: the flush is
-        in a block with a rescue for failing handlers.
+        A handler that is notified by a later handler waits for the next flush. ``has_rescue`` means
+        that the flush is inside a block whose `rescue` catches handler failures.
         """
         failed: set[str] = set()
         if self.state.too_many_failed:
@@ -187,6 +187,6 @@ class LinearStrategy:
         return failed
 
     def _eligible(self, among: Sequence[Host], failed: set[str]) -> list[Host]:
-        """Return the hosts that run handlers: failed ones only with `force_handlers`."""
+        """Return the hosts that can run handlers. Failed hosts need `force_handlers`."""
         out = failed if self.state.force_handlers else failed | self.state.failed
         return [host for host in self.state.remaining(among) if host.name not in out]

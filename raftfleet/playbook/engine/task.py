@@ -1,4 +1,4 @@
-"""Runs a task on all hosts: records the results, keeps facts, decides which hosts continue."""
+"""Run a task on all its hosts, record the results and facts, and track which hosts failed."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ __all__ = ["TaskRun", "in_check_mode", "make_job", "record_start", "remembering"
 
 
 def make_job(run: RunState, state: PlayState, task: Task, inherited: Inherited) -> Job:
-    """Return a task ready to run; ``inherited`` includes the task's own keywords."""
+    """Create the `Job` for a task. ``inherited`` has to include the task's own keywords."""
     return Job(
         number=run.next_task(),
         task=task,
@@ -48,9 +48,9 @@ def make_job(run: RunState, state: PlayState, task: Task, inherited: Inherited) 
 
 
 def title_of(job: Job, host: Host, *, with_role: bool = True) -> str:
-    """Return the task's name, templated if that is possible, after its role's."""
+    """Return the task's display name: templated if possible, and prefixed with its role."""
     title = job.task.title
-    if not job.inherited.value("no_log"):  # otherwise the name might hold a secret
+    if not job.inherited.value("no_log"):  # a templated name could contain a secret
         with suppress(RaftfleetError):
             title = job.scope(host).template(title)
     role = job.inherited.role if with_role and job.task.action != "include_role" else None
@@ -58,7 +58,7 @@ def title_of(job: Job, host: Host, *, with_role: bool = True) -> str:
 
 
 def record_start(job: Job, host: Host, *, check: bool = False) -> None:
-    """Record that a task begins, with the name that it has on this host."""
+    """Record the start of a task, with its name templated for this host."""
     handler = job.inherited.in_handler
     job.services.recorder.task_started(
         job.number, job.task, title_of(job, host), handler=handler, check=check
@@ -66,7 +66,7 @@ def record_start(job: Job, host: Host, *, check: bool = False) -> None:
 
 
 def in_check_mode(job: Job, host: Host) -> bool:
-    """Whether the task runs in check mode; false when that cannot be evaluated."""
+    """Return whether the task runs in check mode, or False if `check_mode` fails to evaluate."""
     value = job.inherited.value("check_mode")
     if value is None:
         return job.services.options.check
@@ -76,16 +76,17 @@ def in_check_mode(job: Job, host: Host) -> bool:
 
 
 def remembering(run: RunState, state: PlayState, host: Host, *, once: bool) -> list[str]:
-    """Return the hosts that keep a task's result: all of the batch when it ran once for all.
+    """Return the names of the hosts on which a task's result is stored.
 
-    That includes failed ones, but not unreachable ones.
+    The result of a task that ran ``once`` is stored on the whole batch, including failed hosts but
+    not unreachable hosts.
     """
     all_hosts = (one.name for one in state.batch if one.name not in run.unreachable)
     return list(all_hosts) if once else [host.name]
 
 
 class TaskRun:
-    """One task on some hosts."""
+    """Runs one task on a set of hosts in parallel."""
 
     def __init__(self, run: RunState, job: Job, hosts: Sequence[Host]) -> None:
         self._run = run
@@ -103,7 +104,7 @@ class TaskRun:
             self._wrong = error
 
     def _evaluate_keywords(self, first: Scope) -> None:
-        """Evaluate the keywords that concern all hosts."""
+        """Evaluate the keywords that apply to all hosts, using the first host's variables."""
         inherited = self._job.inherited
         self._fatal = self._once or self._flag("any_errors_fatal", first)
         if self._fatal and inherited.value("ignore_errors") is not None:
@@ -116,7 +117,7 @@ class TaskRun:
         return connection.flag(self._job.inherited.value(key), scope, key=key)
 
     def run(self) -> set[str]:
-        """Run the task; return the names of the hosts that failed or go down with one that did."""
+        """Run the task. Return the hosts that failed, including through another host's failure."""
         if self._wrong is not None:
             return self.fail(self._wrong)
         hosts = self._hosts[:1] if self._once else self._hosts
@@ -144,7 +145,7 @@ class TaskRun:
         return self._mark_failed([results[host.name] for host in hosts])
 
     def fail(self, error: RaftfleetError) -> set[str]:
-        """Record on all hosts that the task cannot even be tried; return who failed."""
+        """Record that the task could not be started on any host. Return the failed hosts."""
         results = [HostResult(host, Outcome.failed(str(error))) for host in self._hosts]
         for result in results:
             result.outcome.secret = bool(self._job.inherited.value("no_log"))
@@ -169,11 +170,11 @@ class TaskRun:
         )
 
     def _remember(self, result: HostResult) -> None:
-        """Keep facts and registered results, for all hosts when the task ran once for all."""
+        """Store the facts and the registered result, on all hosts if the task ran only once."""
         fact_cache = self._run.services.variables.fact_cache
         outcome = result.outcome
         hosts = remembering(self._run, self._state, result.host, once=self._once)
-        if outcome.status in {Status.OK, Status.CHANGED}:  # a task that failed sets nothing
+        if outcome.status in {Status.OK, Status.CHANGED}:  # a failed task sets no facts
             self._keep_facts(outcome, hosts)
         for name in hosts if self._job.task.register else ():
             fact_cache[name].facts[str(self._job.task.register)] = outcome.values
@@ -187,7 +188,7 @@ class TaskRun:
             self._run.defects.append(outcome.defect)
 
     def _keep_facts(self, outcome: Outcome, hosts: Sequence[str]) -> None:
-        """Keep the facts that a task set, in all turns of its loop, and the hosts that it added."""
+        """Store the facts from all loop items of a task, and apply its inventory changes."""
         fact_cache = self._run.services.variables.fact_cache
         for placement in outcome.placements:
             self._run.services.variables.live_inventory.add(placement)
@@ -200,7 +201,7 @@ class TaskRun:
                 fact_cache[name].gathered |= part.gathered
 
     def _mark_failed(self, results: Sequence[HostResult]) -> set[str]:
-        """Mark the hosts that leave the play, and return those that failed."""
+        """Mark failed and unreachable hosts in the play's state, and return the failed hosts."""
         failed = {d.host.name for d in results if _has_status(d, Status.FAILED)}
         lost = {d.host.name for d in results if _has_status(d, Status.UNREACHABLE)}
         self._run.unreachable |= lost
@@ -229,7 +230,7 @@ class TaskRun:
         facts["ansible_failed_result"] = result.outcome.values
 
     def _failed_together(self, failed: set[str], lost: set[str]) -> set[str]:
-        """Return the failed hosts with those that fail because of them."""
+        """Return the failed hosts, plus the hosts that fail with them (`any_errors_fatal`)."""
         all_hosts = {host.name for host in self._hosts}
         has_rescue = self._job.inherited.has_rescue
         fatal = self._fatal and bool(failed or lost)
@@ -263,5 +264,5 @@ def _has_status(result: HostResult, status: Status) -> bool:
 
 
 def _set_by(outcome: Outcome) -> set[str]:
-    """Return the names of the variables that a task set, in all turns of its loop."""
+    """Return the names of the variables that a task set, across all its loop items."""
     return {name for part in (outcome, *outcome.parts) for name in (*part.facts, *part.included)}

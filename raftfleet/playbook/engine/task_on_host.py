@@ -1,4 +1,4 @@
-"""Runs a task on one host, with its loop; errors become results."""
+"""Run a task and its loop on one host, converting errors into failed results."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ class HostResult(Record):
 
 
 class HostTask:
-    """One task on one host; lives in one thread."""
+    """Runs one task on one host. An instance is used by a single thread."""
 
     def __init__(self, job: Job, host: Host) -> None:
         self._job = job
@@ -48,7 +48,7 @@ class HostTask:
         self._clock = job.services.clock
 
     def run(self) -> HostResult:
-        """Run it; raises only `InterruptedRun`."""
+        """Run the task and return its result. Only `InterruptedRun` is raised."""
         began = self._clock.monotonic()
         scope = self._job.scope(self._host)
         loop = self._job.task.loop
@@ -61,11 +61,11 @@ class HostTask:
         return HostResult(self._host, outcome, self._clock.monotonic() - began)
 
     def _run_and_finish(self, work: Callable[[], Outcome], scope: Scope) -> Outcome:
-        """Do the work, turn errors into results, and apply keywords that depend on the result."""
+        """Run ``work``, convert errors into results, and apply result-dependent keywords."""
         return self._apply_keywords(self._errors_as_results(work, scope), scope)
 
     def _apply_keywords(self, outcome: Outcome, scope: Scope) -> Outcome:
-        """Evaluate what depends on the result; a failure there is the task's."""
+        """Apply `ignore_errors`, `notify` and similar keywords. An error in them fails the task."""
         register = self._job.task.register
         after = scope.over({register: outcome.values}) if register else scope
         inherited, status = self._job.inherited, outcome.status
@@ -91,7 +91,7 @@ class HostTask:
         return outcome
 
     def _notified(self, scope: Scope) -> tuple[str, ...]:
-        """Return the names of handlers; a template may give a list of names."""
+        """Return the handler names in `notify`. A template can expand to a list of names."""
         found: list[str] = []
         for name in self._job.inherited.settings.notify:
             value = scope.template(name)
@@ -102,7 +102,7 @@ class HostTask:
         return ModuleCall(self._job, self._host, scope, self._secret(scope)).run()
 
     def _secret(self, scope: Scope) -> bool:
-        """Whether `no_log` is set; true when it cannot be evaluated."""
+        """Return whether `no_log` is set. If it cannot be evaluated, assume that it is."""
         value = self._job.inherited.value("no_log")
         try:
             return value is not None and connection.flag(value, scope, key="no_log")
@@ -120,14 +120,14 @@ class HostTask:
             outcome.fatal = error if isinstance(error, HostKeyError) else None
         except RaftfleetError as error:
             outcome = Outcome.failed(str(error))
-        except Exception as error:  # noqa: BLE001 - one host's defect must not hide the others' results
+        except Exception as error:  # noqa: BLE001 - a bug on one host must not hide other results
             outcome = _defect(error, self._job.task.action, secret=secret)
         outcome.secret = outcome.secret or secret
         self._add_display_values(outcome, scope)
         return outcome
 
     def _add_display_values(self, outcome: Outcome, scope: Scope) -> None:
-        """Add what is needed to show the result: the host acted on, and the diff without secrets."""
+        """Add the values for display: the delegated host, and the diff with secrets masked."""
         inherited, variables = self._job.inherited, self._job.services.variables
         if outcome.delegated == self._host.name:
             outcome.delegated = ""
@@ -176,7 +176,7 @@ class HostTask:
         return outcome
 
     def _label(self, loop: Loop, item: Any, scope: Scope, outcome: Outcome) -> Any:
-        """Return what the item is called; when that cannot be evaluated, the item failed."""
+        """Return the label of a loop item. If the label's template fails, the item fails."""
         if loop.label is None:
             return item
         register = self._job.task.register
@@ -194,7 +194,7 @@ class HostTask:
 
 
 def _defect(error: Exception, action: str, *, secret: bool) -> Outcome:
-    """Return the failure for an exception that is a bug; it is reported once more at the end."""
+    """Convert an unexpected exception into a failure. It is reported again when the run ends."""
     frames = traceback.extract_tb(error.__traceback__)
     where = f"{frames[-1].filename}:{frames[-1].lineno}" if frames else "?"
     what = CENSORED if secret else str(error)

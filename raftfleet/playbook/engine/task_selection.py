@@ -1,4 +1,4 @@
-"""Which tasks run: `--tags`, `--skip-tags` and `--start-at-task`."""
+"""Select the tasks to run with `--tags`, `--skip-tags` and `--start-at-task`."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class Selection(Record, frozen=True):
     skip: frozenset[str] = frozenset()
 
     def takes(self, tags: frozenset[str]) -> bool:
-        """Whether a task with these tags runs, inherited ones included."""
+        """Return whether a task with these tags, including inherited tags, is selected."""
         tags = tags or _UNTAGGED
         return self._wanted(tags) and not self._skipped(tags)
 
@@ -60,9 +60,10 @@ class Selection(Record, frozen=True):
 
 
 def evaluate_play_tags(play: Play, scope: Scope) -> Play:
-    """Return a play with no template left in any tag, except for handlers, whose tags do not count.
+    """Return the play with all templated tags evaluated, except the ignored tags of handlers.
 
-    ``scope`` knows no host: a task has the same tags for all. Raises `SourceError`.
+    ``scope`` has no host variables, because a task's tags are the same on all hosts. Raises
+    `SourceError`.
     """
     return replace(
         play,
@@ -75,9 +76,9 @@ def evaluate_play_tags(play: Play, scope: Scope) -> Play:
 
 
 def evaluate_tags(nodes: tuple[_NodeT, ...], scope: Callable[[], Scope]) -> tuple[_NodeT, ...]:
-    """Return blocks, roles and tasks with no template left in their tags; raises `SourceError`.
+    """Return tasks, blocks and roles with their templated tags evaluated.
 
-    ``scope`` is called only when there is a template, which is rare.
+    ``scope`` is only called if a tag is a template, which is rare. Raises `SourceError`.
     """
     return tuple(_node(node, scope) for node in nodes)
 
@@ -102,7 +103,7 @@ def _node(node: _NodeT, scope: Callable[[], Scope]) -> _NodeT:
 def _changed(
     parts: dict[str, tuple[Node, ...]], scope: Callable[[], Scope]
 ) -> dict[str, tuple[Node, ...]]:
-    """Return those lists of nodes in which a template stood; the others stay the very same."""
+    """Evaluate the tags in each list of tasks, and return only the lists that changed."""
     done = {name: evaluate_tags(nodes, scope) for name, nodes in parts.items()}
     return {
         name: nodes
@@ -112,7 +113,7 @@ def _changed(
 
 
 def evaluate_own_tags(settings: Settings, scope: Scope) -> Settings:
-    """Return settings with no template left in their tags; raises `SourceError`."""
+    """Return the settings with their templated tags evaluated. Raises `SourceError`."""
     found = {tag for original in sorted(settings.tags) for tag in _evaluated(original, scope)}
     return replace(settings, tags=frozenset(found))
 
@@ -132,25 +133,26 @@ def _evaluated(original: str, scope: Scope) -> Iterator[str]:
 
 
 def _flat(value: Any) -> Iterable[Any]:
-    """Return a value that may be a list of lists as one list."""
+    """Flatten nested lists. Any other value becomes a list with one item."""
     return [one for part in value for one in _flat(part)] if isinstance(value, list) else [value]
 
 
 def starts_at(wanted: str, title: str, role: str | None) -> bool:
-    """Whether this is the task to start at: by name or glob, with its role's name before it or not."""
+    """Return whether a task matches `--start-at-task` by name or glob, with or without its role."""
     names = (title, f"{role} : {title}") if role else (title,)
     return any(wanted == name or fnmatchcase(name, wanted) for name in names)
 
 
 def has_task(play: Play, wanted: str) -> bool:
-    """Whether a play has the task to start at."""
+    """Return whether the play contains the task that `--start-at-task` names."""
     return any(starts_at(wanted, title, role) for role, title in _titles(play))
 
 
 def which_starts(playbooks: Sequence[Playbook], title: str | None) -> int:
-    """Return which of the playbooks has the task to start at; the first for no task.
+    """Return the index of the playbook with the `--start-at-task` task, or 0 without the option.
 
-    Refuses, as `UsageError`, a task that is not there: nothing would run and look like success.
+    Raises `UsageError` if no playbook has the task. Otherwise nothing would run, and the run would
+    look successful.
     """
     if title is None:
         return 0
@@ -164,7 +166,7 @@ def which_starts(playbooks: Sequence[Playbook], title: str | None) -> int:
 
 
 def _titles(play: Play) -> Iterator[tuple[str | None, str]]:
-    """Yield every task's title with the name of the role that it is part of."""
+    """Yield the role name and the title of every task in the play."""
     for section in play.sections:
         for role, task in _tasks(section, None):
             yield role, task.title

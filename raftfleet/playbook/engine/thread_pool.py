@@ -1,6 +1,6 @@
-"""Threads that run a task on several hosts at once.
+"""A thread pool that runs a task on several hosts in parallel.
 
-They are daemons: an interrupted run does not wait for a command that cannot be ended.
+The threads are daemons, so an interrupted run does not wait for a command that cannot be stopped.
 """
 
 from __future__ import annotations
@@ -21,12 +21,12 @@ __all__ = ["Pool"]
 T = TypeVar("T")
 R = TypeVar("R")
 
-_POLL = 0.1  # seconds between two looks at whether the run was interrupted
-_POLLS_AFTER_INTERRUPT = 100  # polls before running threads are given up after an interruption
+_POLL = 0.1  # seconds between checks for an interruption
+_POLLS_AFTER_INTERRUPT = 100  # polls until busy threads are abandoned
 
 
 class Pool:
-    """At most ``size`` threads, started when they are needed."""
+    """A pool of up to ``size`` worker threads, which are started on demand."""
 
     def __init__(self, size: int, stop: Stop) -> None:
         self._size = size
@@ -35,10 +35,10 @@ class Pool:
         self._threads: list[threading.Thread] = []
 
     def each(self, work: Callable[[T], R], items: Sequence[T]) -> Iterator[R]:
-        """Work on every item, several at once; yield what comes out as it comes.
+        """Apply ``work`` to all items in parallel, and yield the results as they complete.
 
-        What a worker raises is raised here. After an interruption the workers are given a moment,
-        then `InterruptedRun` is raised and whatever still runs is left behind.
+        A worker's exception is re-raised here. After an interruption, the workers get a grace
+        period. Then `InterruptedRun` is raised, and workers that are still busy are abandoned.
         """
         self._grow(min(self._size, len(items)))
         answers: queue.SimpleQueue[tuple[list[R], BaseException | None]] = queue.SimpleQueue()
@@ -79,7 +79,7 @@ class Pool:
             job()
 
     def close(self) -> None:
-        """Let idle threads end; busy ones end after their job."""
+        """Stop the threads. A busy thread stops after its current job."""
         for _ in self._threads:
             self._jobs.put(None)
 
@@ -87,5 +87,5 @@ class Pool:
 def _attempt(work: Callable[[T], R], item: T) -> tuple[list[R], BaseException | None]:
     try:
         return [work(item)], None
-    except BaseException as error:  # noqa: BLE001 - raised again where the answer is awaited
+    except BaseException as error:  # noqa: BLE001 - re-raised in the thread that collects the results
         return [], error

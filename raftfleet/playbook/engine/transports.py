@@ -1,4 +1,4 @@
-"""Transports of the engine: one that logs commands (`-vvv`), and one for modules that need none."""
+"""Two special transports: one logs commands for `-vvv`, and one serves local modules."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ __all__ = ["LoggedTransport", "NoTransport"]
 
 
 class NoTransport:
-    """No host is touched, and none need be reachable; asking for more is the module's mistake."""
+    """The transport of modules that need no connection. Any use of it raises `TaskError`."""
 
     def __init__(self, host: str) -> None:
         self.host = host
@@ -44,7 +44,7 @@ _LOGGED: Final = frozenset({"run", "open", "put", "get"})
 
 
 class LoggedTransport(WrappedTransport):
-    """Calls ``log(what, line, become)`` before each command and transfer."""
+    """A transport wrapper that calls ``log(what, line, become)`` before commands and transfers."""
 
     def __init__(self, within: Transport, log: Callable[[str, str, str | None], None]) -> None:
         super().__init__(within)

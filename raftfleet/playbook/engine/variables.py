@@ -1,9 +1,23 @@
-"""Variable precedence: what a task sees on a host, from the weakest to the strongest.
+"""Build the variables of a task on a host according to Ansible's variable precedence.
 
-address, `remote_user`, `port` and `connection` < role defaults < inventory < gathered facts < play vars < vars_files <
-role vars and the entry's vars < block and task vars < include_vars < set_fact and register <
-role parameters < include vars < -e < magic < loop variables; providers are the weakest of all, and
-in a play with an extension stronger than -e
+From lowest to highest:
+
+1. the host's address and the keywords `remote_user`, `port` and `connection`
+2. role defaults
+3. inventory variables
+4. gathered facts
+5. play vars, then `vars_files`
+6. role vars and the `vars` of the role entry
+7. block and task vars
+8. `include_vars`
+9. `set_fact` and `register`
+10. role parameters, then include parameters
+11. extra vars (`-e`)
+12. magic variables
+13. loop variables
+
+Variables from `Options.providers` rank lowest. In a play with an extension such as `drill:`, they
+rank above extra vars.
 """
 
 from __future__ import annotations
@@ -33,12 +47,12 @@ if TYPE_CHECKING:
 __all__ = ["Lazy", "Provided", "Variables", "magic_of_host", "magic_of_play"]
 
 
-# Playbooks compare it before they use features of newer versions.
+# The Ansible version to report. Playbooks check it before they use newer features.
 _VERSION: Final = {"full": "2.19.14", "major": 2, "minor": 19, "revision": 14, "string": "2.19.14"}
 
 
 class Lazy(Mapping[str, Any]):
-    """Variables that are computed on first use."""
+    """A mapping of variables that are computed on first access."""
 
     def __init__(self, functions: Mapping[str, Callable[[], Any]]) -> None:
         self._makers = functions
@@ -60,7 +74,7 @@ class Lazy(Mapping[str, Any]):
 
 
 def magic_of_host(host: Host, variables: Variables) -> dict[str, Callable[[], Any]]:
-    """Return what is known of a host outside of any play."""
+    """Return functions for the magic variables of a host that do not depend on a play."""
     options = variables.options
     found: dict[str, Callable[[], Any]] = {
         "inventory_hostname": lambda: host.name,
@@ -90,13 +104,13 @@ def magic_of_host(host: Host, variables: Variables) -> dict[str, Callable[[], An
 
 
 def _folder(host: Host) -> str | None:
-    """Return the folder of the file that named a host; a list of names has none."""
+    """Return a host's `inventory_dir`, or None if the host is not from an inventory file."""
     source = host.source
     return str(source.parent) if source is not None and source.is_absolute() else None
 
 
 def _needed_roles(state: PlayState) -> list[str]:
-    """Return the roles that the play's roles need."""
+    """Return the names of all direct and indirect dependencies of the play's roles."""
     found: dict[str, None] = {}
     uses = [need for use in state.roles for need in use.role.dependencies]
     while uses:
@@ -107,7 +121,7 @@ def _needed_roles(state: PlayState) -> list[str]:
 
 
 def _without_prefix(gathered: Mapping[str, Any]) -> dict[str, Any]:
-    """Return facts as `ansible_facts` holds them; local facts keep their name there."""
+    """Strip the `ansible_` prefix for `ansible_facts`. `ansible_local` keeps its name."""
     return {
         name if name == "ansible_local" else name.removeprefix("ansible_"): value
         for name, value in gathered.items()
@@ -115,7 +129,7 @@ def _without_prefix(gathered: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def magic_of_play(state: PlayState, inherited: Inherited) -> dict[str, Callable[[], Any]]:
-    """Return what is known of the play, and of the role that a task is part of."""
+    """Return functions for the magic variables of the play and of the task's role."""
     found: dict[str, Callable[[], Any]] = {
         "play_hosts": state.hosts_in_batch,
         "ansible_play_hosts": state.hosts_in_play,
@@ -146,7 +160,7 @@ def magic_of_play(state: PlayState, inherited: Inherited) -> dict[str, Callable[
 
 
 class Provided(Lazy):
-    """Variables from functions, each called at most once a task and then the same for all hosts."""
+    """Thread-safe lazy variables that are computed at most once per task, for all its hosts."""
 
     def __init__(self, providers: Mapping[str, Callable[[], object]]) -> None:
         super().__init__(providers)
@@ -158,7 +172,7 @@ class Provided(Lazy):
 
 
 class Variables:
-    """All variables of a run."""
+    """Builds the variable scopes of tasks, hosts and plays during a run."""
 
     def __init__(
         self, options: Options, live_inventory: LiveInventory, fact_cache: FactCache | None = None
@@ -177,12 +191,13 @@ class Variables:
         provided: Mapping[str, Any],
         fresh: Mapping[str, Any] | None = None,
     ) -> Scope:
-        """Return a task's variables on a host; ``fresh`` are facts that its own loop has set so far."""
-        host = self.live_inventory.inventory.host(host.name) or host  # it may have joined groups
+        """Return a task's variables on a host. ``fresh`` holds facts from earlier loop items."""
+        host = self.live_inventory.inventory.host(host.name) or host  # picks up groups added since
         known = self.fact_cache[host.name]
         functions = {**magic_of_host(host, self), **magic_of_play(state, inherited)}
         public_roles = state.public_roles()
-        # In a drill `raft` is the picture of the cluster; elsewhere a variable of the user's may be called so.
+        # In a drill, `raft` is always the cluster state. Elsewhere, a user's variable with that
+        # name takes precedence.
         ours, otherwise = (provided, {}) if state.play.extensions else ({}, provided)
         layers = (
             self.extra,
@@ -210,23 +225,23 @@ class Variables:
         return Scope(everything, find=search_path.find)
 
     def of_host(self, host: Host) -> Scope:
-        """Return what other hosts see of a host: its inventory variables and its facts."""
+        """Return a host's entry in `hostvars`: its inventory variables, facts and extra vars."""
         known = self.fact_cache[host.name]
         layers = (self.extra, known.facts, known.included, known.gathered, host.variables)
         return Scope((Lazy(magic_of_host(host, self)), *self._combined(layers)))
 
     def _combined(self, layers: Sequence[Mapping[str, Any]]) -> Sequence[Mapping[str, Any]]:
-        """Return the layers, or one in which mappings of the same name are merged."""
+        """Return the layers unchanged or, with `hash_behaviour=merge`, as one merged layer."""
         return (_Merged(layers),) if self.options.merge else layers
 
     def include(self, host: str, variables: Mapping[str, Any]) -> None:
-        """Remember what `include_vars` has read for a host."""
+        """Store the variables that `include_vars` loaded for a host."""
         combine = merged if self.options.merge else replaced
         known = self.fact_cache[host]
         known.included = combine(known.included, variables)
 
     def of_play(self, variables: Mapping[str, Any]) -> Scope:
-        """Return the variables for a play's own keywords: `-e` and the play's, none of a host."""
+        """Return the scope for play keywords: extra vars and play vars, without host variables."""
         without_host: dict[str, Any] = {
             "groups": self.live_inventory.groups,
             "hostvars": self.hostvars(),
@@ -241,7 +256,7 @@ class Variables:
 
 
 class _Merged(Mapping[str, Any]):
-    """Several layers, the strongest first, as one: mappings are merged when they are read."""
+    """A view of several variable layers, highest precedence first, that merges dicts on access."""
 
     def __init__(self, layers: Sequence[Mapping[str, Any]]) -> None:
         self._layers = tuple(layer for layer in layers if layer)
@@ -266,7 +281,7 @@ class _Merged(Mapping[str, Any]):
 
 
 class HostVars(Mapping[str, Scope]):
-    """`hostvars`: each host's variables, templated when read."""
+    """Ansible's `hostvars`: the variables of each host, templated on access."""
 
     def __init__(self, variables: Variables) -> None:
         self._variables = variables
