@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from raftfleet.record import Record
 
 from .facts import FactCache
-from .interrupt import refuse_when_stopped
+from .interrupt import raise_if_interrupted
 from .live_inventory import LiveInventory
 from .options import Options
 from .play import PlayRun
@@ -117,7 +117,7 @@ class Engine:
         run = RunState(self._services, pool, options.start_at_task)
         try:
             for play in self.playbook.plays:
-                refuse_when_stopped(self._stop)
+                raise_if_interrupted(self._stop)
                 PlayRun(run, play, self._extensions).run()
                 if run.stopped:
                     break

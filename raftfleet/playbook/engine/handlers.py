@@ -10,7 +10,7 @@ from raftfleet.errors import RaftfleetError
 from raftfleet.playbook.syntax.handlers import unknown_handler
 
 from .play_state import HandlerEntry
-from .roles import needed_by
+from .roles import dependencies_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -45,7 +45,7 @@ def add_handlers(
 def add_role_handlers(state: PlayState, roles: Iterable[UsedRole], scope: Scope) -> None:
     """Append the handlers of each role use, after the handlers of the role's dependencies."""
     for role in roles:
-        for use, inherited in (*needed_by(role), role):
+        for use, inherited in (*dependencies_of(role), role):
             add_handlers(state, use.role.handlers, inherited, scope, role=use.role.name)
 
 

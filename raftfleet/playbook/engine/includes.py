@@ -19,11 +19,11 @@ from raftfleet.record import Record
 
 from . import connection
 from .handlers import add_role_handlers
-from .loops import ends, items_of, turns
+from .loops import ends, items_of, iterations
 from .outcome import Outcome, plain_data
 from .play_header import header_of
 from .roles import imported_by
-from .task import TaskRun, remembering
+from .task import TaskRun, result_hosts
 from .task_selection import evaluate_own_tags, evaluate_tags
 
 if TYPE_CHECKING:
@@ -90,33 +90,33 @@ class Includes:
             for host in inclusion.hosts:
                 self._record(job, host, Outcome(dict(values)))
         for inclusion, nodes, inner in ready:
-            failed |= self._carry_out(inclusion, nodes, inner, failed)
+            failed |= self._run_inclusion(inclusion, nodes, inner, failed)
         return failed
 
     @staticmethod
     def _once(job: Job, host: Host) -> bool:
         return connection.flag(job.inherited.value("run_once"), job.scope(host), key="run_once")
 
-    def _collect(self, job: Job, host: Host, found: list[_Inclusion]) -> None:
+    def _collect(self, job: Job, host: Host, inclusions: list[_Inclusion]) -> None:
         """Add a host's inclusions, one per loop item, and register the task's result."""
         scope, loop = job.scope(host), job.task.loop
         if loop is None:
-            outcome = _turn(job, host, scope, {}, found)
+            outcome = _include_item(job, host, scope, {}, inclusions)
         elif (
             items := items_of(loop, scope, job.inherited.settings.conditions, job.task.action)
         ) is None:
             outcome = Outcome.skipped()
         else:
             parts: list[Outcome] = []
-            for item, variables in turns(loop, items):
-                part = _turn(job, host, scope.over(variables), variables, found)
+            for item, variables in iterations(loop, items):
+                part = _include_item(job, host, scope.over(variables), variables, inclusions)
                 parts.append(part)
                 after = scope.over({**variables, job.task.register or "": part.values})
                 label = str(item if loop.label is None else after.template(loop.label))
                 if part.status is Status.SKIPPED:
                     self._record(job, host, part, item=label)
                 else:
-                    next(one for one in found if one.passed == variables).label = label
+                    next(entry for entry in inclusions if entry.passed == variables).label = label
                 if ends(loop, after):
                     break
             outcome = Outcome.of_loop(parts)
@@ -126,10 +126,10 @@ class Includes:
             job.state.mark_active(job.inherited.role, host.name)
         if job.task.register:
             once = self._once(job, host)
-            for name in remembering(self._run, job.state, host, once=once):
+            for name in result_hosts(self._run, job.state, host, once=once):
                 job.services.variables.fact_cache[name].facts[job.task.register] = outcome.values
 
-    def _carry_out(
+    def _run_inclusion(
         self, inclusion: _Inclusion, nodes: Sequence[Node], inner: Inherited, failed: set[str]
     ) -> set[str]:
         remaining = self._state.remaining(inclusion.hosts)
@@ -163,15 +163,15 @@ class Includes:
             public = bool(inclusion.arguments["public"])
             nodes = (replace(use, variables=passed, public=public),)
         nodes = evaluate_tags(nodes, header)
-        self._adopt(nodes, inner)
+        self._add_roles(nodes, inner)
         return nodes, inner
 
-    def _adopt(self, nodes: Iterable[Node], inherited: Inherited) -> None:
+    def _add_roles(self, nodes: Iterable[Node], inherited: Inherited) -> None:
         """Add included roles to the play: their handlers and, if public, their variables."""
-        places = list(imported_by(nodes, inherited))
+        used_roles = list(imported_by(nodes, inherited))
         scope = self._run.services.variables.of_play(self._state.play.settings.variables)
-        add_role_handlers(self._state, places, scope)
-        self._state.roles += [use for use, _ in places]
+        add_role_handlers(self._state, used_roles, scope)
+        self._state.roles += [use for use, _ in used_roles]
 
     def _fail(self, job: Job, hosts: Sequence[Host], error: RaftfleetError) -> set[str]:
         """Record that the include task failed on these hosts, and return the failed hosts."""
@@ -185,8 +185,8 @@ class Includes:
         job.services.recorder.result(job.number, host, outcome, seconds=0.0, item=item)
 
 
-def _turn(
-    job: Job, host: Host, scope: Scope, passed: dict[str, Any], found: list[_Inclusion]
+def _include_item(
+    job: Job, host: Host, scope: Scope, passed: dict[str, Any], inclusions: list[_Inclusion]
 ) -> Outcome:
     """Add a host's inclusion for one loop item, and return the result for `register`."""
     failing = first_false(job.inherited.settings.conditions, scope)
@@ -196,19 +196,19 @@ def _turn(
         return outcome
     arguments = _arguments(job, scope)
     # An item that occurs twice in one host's loop is included twice.
-    known = next(
+    inclusion = next(
         (
-            one
-            for one in found
-            if (one.arguments, one.passed) == (arguments, passed) and host not in one.hosts
+            entry
+            for entry in inclusions
+            if (entry.arguments, entry.passed) == (arguments, passed) and host not in entry.hosts
         ),
         None,
     )
-    if known is None:
-        known = _Inclusion(arguments, passed)
-        found.append(known)
-    known.hosts.append(host)
-    return Outcome({"changed": False, **_registered(job, known), **plain_data(passed)})
+    if inclusion is None:
+        inclusion = _Inclusion(arguments, passed)
+        inclusions.append(inclusion)
+    inclusion.hosts.append(host)
+    return Outcome({"changed": False, **_registered(job, inclusion), **plain_data(passed)})
 
 
 def _registered(job: Job, inclusion: _Inclusion) -> dict[str, Any]:

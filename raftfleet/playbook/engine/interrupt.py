@@ -11,7 +11,7 @@ from raftfleet.errors import InterruptedRun
 if TYPE_CHECKING:
     from raftfleet.clock import Clock
 
-__all__ = ["Stop", "pause", "refuse_when_stopped"]
+__all__ = ["Stop", "pause", "raise_if_interrupted"]
 
 _POLL: Final = 0.2  # seconds between checks for an interruption
 
@@ -24,7 +24,7 @@ class Stop(Protocol):
         ...
 
 
-def refuse_when_stopped(stop: Stop) -> None:
+def raise_if_interrupted(stop: Stop) -> None:
     """Raise `InterruptedRun` if the run was interrupted."""
     if stop.is_set():
         raise InterruptedRun("the run was interrupted")
@@ -35,7 +35,7 @@ def pause(seconds: float, clock: Clock, stop: Stop) -> None:
     deadline = Deadline.after(seconds, clock)
     condition = threading.Condition()
     while not deadline.passed:
-        refuse_when_stopped(stop)
+        raise_if_interrupted(stop)
         with condition:
             clock.wait(condition, min(_POLL, deadline.left))
-    refuse_when_stopped(stop)
+    raise_if_interrupted(stop)

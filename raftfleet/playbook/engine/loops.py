@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from raftfleet.playbook.syntax.model import Loop
     from raftfleet.playbook.templating import Scope
 
-__all__ = ["ends", "items_of", "turns"]
+__all__ = ["ends", "items_of", "iterations"]
 
 
 def items_of(loop: Loop, scope: Scope, conditions: Iterable[Any], action: str) -> list[Any] | None:
@@ -40,7 +40,11 @@ def _items(loop: Loop, scope: Scope, action: str) -> list[Any]:
         return run_lookup(loop.form.removeprefix("with_"), _terms(loop, scope), scope, loop.mark)
     value = scope.template(loop.items)
     if not isinstance(value, list):
-        hint = 'a mapping: loop: "{{ x | dict2items }}"' if isinstance(value, Mapping) else None
+        hint = (
+            'to loop over a mapping, write loop: "{{ x | dict2items }}"'
+            if isinstance(value, Mapping)
+            else None
+        )
         raise TemplatingError(f"loop: must be a list, not {_kind(value)}", loop.mark, hint=hint)
     return value
 
@@ -61,10 +65,10 @@ def _terms(loop: Loop, scope: Scope) -> list[Any]:
 
 
 def _kind(value: Any) -> str:
-    return "nothing" if value is None else f"a value of type {type(value).__name__}"
+    return "null" if value is None else f"a value of type {type(value).__name__}"
 
 
-def turns(loop: Loop, items: Sequence[Any]) -> Iterator[tuple[Any, dict[str, Any]]]:
+def iterations(loop: Loop, items: Sequence[Any]) -> Iterator[tuple[Any, dict[str, Any]]]:
     """Yield each item with its loop variables."""
     for index, item in enumerate(items):
         variables = {loop.variable: item, "ansible_loop_var": loop.variable}

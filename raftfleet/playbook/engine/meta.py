@@ -26,9 +26,8 @@ __all__ = ["Meta"]
 
 # These actions apply to each host separately, if its `when` is true.
 _EACH: Final = frozenset({"noop", "flush_handlers", "reset_connection", "end_host", "end_role"})
-_UNCONDITIONAL: Final = frozenset(
-    {"noop", "reset_connection", "refresh_inventory"}
-)  # as Ansible has it
+# As in Ansible, these actions ignore `when`.
+_UNCONDITIONAL: Final = frozenset({"noop", "reset_connection", "refresh_inventory"})
 
 
 class Meta:
@@ -56,7 +55,7 @@ class Meta:
         action = str(task.arguments["action"])
         job = make_job(self._run, self._state, task, inherited.enter(task.settings))
         flushing: list[Host] = []
-        wrong: dict[str, RaftfleetError] = {}
+        errors: dict[str, RaftfleetError] = {}
         for host in hosts if action in _EACH else hosts[:1]:  # the first host decides for all
             try:
                 conditions = job.inherited.settings.conditions
@@ -67,17 +66,17 @@ class Meta:
                 else:  # immediately, because the next host's `when` can depend on it
                     self._act(action, host, job)
             except RaftfleetError as error:
-                wrong[host.name] = error
-        failed = self._fail(job, [host for host in hosts if host.name in wrong], wrong)
+                errors[host.name] = error
+        failed = self._fail(job, [host for host in hosts if host.name in errors], errors)
         return failed | self._run_handlers(flushing, has_rescue=inherited.has_rescue)
 
-    def _fail(self, job: Job, hosts: list[Host], wrong: Mapping[str, RaftfleetError]) -> set[str]:
+    def _fail(self, job: Job, hosts: list[Host], errors: Mapping[str, RaftfleetError]) -> set[str]:
         """Record a failed task for each host whose `when` could not be evaluated."""
         failed: set[str] = set()
         if hosts:
             record_start(job, hosts[0])
         for host in hosts:
-            failed |= TaskRun(self._run, job, [host]).fail(wrong[host.name])
+            failed |= TaskRun(self._run, job, [host]).fail(errors[host.name])
         return failed
 
     def _act(self, action: str, host: Host, job: Job) -> None:
@@ -109,11 +108,10 @@ class Meta:
         state, run = self._state, self._run
         all_hosts = {host.name for host in state.all_hosts}
         state.errors_cleared |= all_hosts
-        state.taken_back |= all_hosts & (state.failed | run.failed | run.unreachable)
+        state.previously_failed |= all_hosts & (state.failed | run.failed | run.unreachable)
         state.ended_by_failure = state.too_many_failed
-        state.left_play -= (
-            state.failed | run.unreachable
-        )  # who failed in earlier plays is back in the next
+        # Hosts that failed in earlier plays only return in the next play.
+        state.left_play -= state.failed | run.unreachable
         state.failed.clear()
         state.counted_failures.clear()
         run.failed -= all_hosts

@@ -23,7 +23,7 @@ from raftfleet.playbook.templating import OMIT, Omit, first_false, holds
 from raftfleet.record import Record
 
 from . import connection
-from .interrupt import pause, refuse_when_stopped
+from .interrupt import pause, raise_if_interrupted
 from .outcome import Outcome
 from .transports import LoggedTransport, NoTransport
 
@@ -41,10 +41,10 @@ if TYPE_CHECKING:
 __all__ = ["ModuleCall"]
 
 _RETRIES = 3
-_AFTERWARDS = ("delegate_facts", "ignore_unreachable", "no_log")
+_RESULT_KEYWORDS = ("delegate_facts", "ignore_unreachable", "no_log")
 _DELAY = 5.0  # default seconds between retries
 _POLL = 15.0  # default seconds between polls of an `async` task
-_COMMANDS = 3  # the verbosity at which remote commands are shown
+_COMMAND_VERBOSITY = 3  # the verbosity at which remote commands are shown
 
 
 class ModuleCall(Record, frozen=True):
@@ -61,7 +61,7 @@ class ModuleCall(Record, frozen=True):
 
     def run(self) -> Outcome:
         """Run the task, or skip it if its `when` is false."""
-        refuse_when_stopped(self.job.services.stop)
+        raise_if_interrupted(self.job.services.stop)
         variables = self.job.services.variables
         acting = connection.acting_host(self.host, self.job.inherited, self.scope, variables)
         failing = first_false(self.job.inherited.settings.conditions, self.scope)
@@ -97,7 +97,7 @@ class ModuleCall(Record, frozen=True):
         module = self.job.task.module
         if module is None:  # the strategy handles includes and meta
             raise TypeError(f"{self.job.task.action} is not a module")
-        for key in _AFTERWARDS:  # validate these keywords before the module changes anything
+        for key in _RESULT_KEYWORDS:  # validate these keywords before the module changes anything
             connection.flag(self.job.inherited.value(key), self.scope, key=key)
         if self._leave_after() is not None and not getattr(module, "can_run_in_background", False):
             raise TaskError(f"{module.name} {NOT_IN_BACKGROUND}", hint=WAIT_INSTEAD)
@@ -167,7 +167,7 @@ class ModuleCall(Record, frozen=True):
     def _transport(self, target: Host) -> Transport:
         services = self.job.services
         transport = services.transports(target, timeout=self._deadline() or math.inf)
-        if services.options.verbosity < _COMMANDS:
+        if services.options.verbosity < _COMMAND_VERBOSITY:
             return transport
 
         def log(what: str, line: str, become: str | None) -> None:
@@ -221,7 +221,9 @@ class ModuleCall(Record, frozen=True):
         left: int | None = None,
     ) -> None:
         self.job.services.recorder.progress(
-            *(self.job.number, self.host, text),
+            self.job.number,
+            self.host,
+            text,
             done=done,
             total=total,
             left=left,
@@ -277,7 +279,7 @@ class ModuleCall(Record, frozen=True):
         if not limit or self.job.services.clock.monotonic() - began < limit:
             return False
         period = int(limit) if limit.is_integer() else limit
-        msg = f"not done within its timeout of {limit:g} s"
+        msg = f"the task did not finish within its timeout of {limit:g} s"
         outcome.values |= {"failed": True, "msg": msg, "timedout": {"period": period}}
         return True
 

@@ -50,9 +50,13 @@ class Options(Record, frozen=True, kw_only=True):
     @classmethod
     def named(cls, given: Mapping[str, Any]) -> Options:
         """Build options from a mapping. Keys that are not options become keyword defaults."""
-        own = {name: value for name, value in given.items() if name in cls.__struct_fields__}
-        others = {name: value for name, value in given.items() if name not in own}
-        return cls(**own, defaults={name: one for name, one in others.items() if one is not None})
+        options = {name: value for name, value in given.items() if name in cls.__struct_fields__}
+        keywords = {
+            name: value
+            for name, value in given.items()
+            if name not in options and value is not None
+        }
+        return cls(**options, defaults=keywords)
 
     @property
     def selection(self) -> Selection:

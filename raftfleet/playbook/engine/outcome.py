@@ -69,8 +69,8 @@ class Outcome(Record):
     @property
     def _failed(self) -> bool:
         """Whether the task failed. If it has `failed_when`, only that result counts."""
-        found = [self.values, *(part.values for part in self.parts)]
-        judged = [values for values in found if "failed_when_result" in values]
+        results = [self.values, *(part.values for part in self.parts)]
+        judged = [values for values in results if "failed_when_result" in values]
         if judged:
             return any(values["failed_when_result"] for values in judged)
         return bool(self.values.get("failed"))

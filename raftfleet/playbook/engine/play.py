@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 __all__ = ["PlayRun", "pattern_of"]
 
-_NOBODY: Final = "!all"
+_NO_HOSTS: Final = "!all"
 
 
 class PlayRun:
@@ -90,7 +90,7 @@ class PlayRun:
         defaults = Settings(self._services.options.defaults)
         state.inherited = Inherited(replace(defaults.with_inner(self._play.settings), variables={}))
         entries, imports = used_roles(self._play, state.inherited)
-        state.roles = [place.use for place in (*entries, *imports)]
+        state.roles = [used.use for used in (*entries, *imports)]
         add_role_handlers(state, entries, self._header)
         add_handlers(state, self._play.handlers, state.inherited, self._header)
         add_role_handlers(state, imports, self._header)
@@ -114,8 +114,8 @@ class PlayRun:
         scope = self._services.variables.of_task(host, state, state.inherited, search_path, {})
         if not self._play.vars_files or (name in state.vars_files and name not in state.waiting):
             return scope
-        found, complete = read_known_vars_files(self._play, scope, self._services.loader)
-        state.vars_files[name] = found
+        variables, complete = read_known_vars_files(self._play, scope, self._services.loader)
+        state.vars_files[name] = variables
         if complete:
             state.waiting.discard(name)
         else:
@@ -186,8 +186,8 @@ class PlayRun:
         setup = self._services.loader.modules.get("setup")
         if setup is None:
             return False
-        always_follows = self._run.start_at
-        if always_follows is not None and not has_task(self._play, always_follows):
+        start_at = self._run.start_at
+        if start_at is not None and not has_task(self._play, start_at):
             return False
         tags = state.inherited.settings.tags or frozenset({"always"})
         if not self._services.options.selection.takes(tags):
@@ -218,7 +218,7 @@ def pattern_of(play: Play, header: Scope) -> str:
     """
     value = header.template(play.hosts)
     if value == []:
-        return _NOBODY
+        return _NO_HOSTS
     parts = value if isinstance(value, list) else [value]
     if not parts or not all(isinstance(part, str) and part.strip() for part in parts):
         raise SourceError(f"hosts: must be a pattern, not {value!r}", play.mark)

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 __all__ = ["evaluated", "header_of"]
 
-_OF_ONE_HOST: Final = frozenset(
+_HOST_SPECIFIC: Final = frozenset(
     {"inventory_hostname", "inventory_hostname_short", "group_names", "ansible_facts"}
 )
 
@@ -81,7 +81,7 @@ def _files(play: Play, scope: Scope, loader: Loader) -> Iterator[Mapping[str, An
 def _of_run(variables: Variables) -> dict[str, Any]:
     """Return the magic variables that are the same for all hosts."""
     known = magic_of_host(Host(""), variables)
-    return {name: make for name, make in known.items() if name not in _OF_ONE_HOST}
+    return {name: make for name, make in known.items() if name not in _HOST_SPECIFIC}
 
 
 def evaluated(play: Play, scope: Scope) -> Play:

@@ -59,7 +59,7 @@ class PlayState(Record):
     """Failures that count for `max_fail_percentage`: no `always` or forced handler follows."""
     errors_cleared: set[str] = field(default_factory=set)
     """Hosts that have not failed since `meta: clear_host_errors`."""
-    taken_back: set[str] = field(default_factory=set)
+    previously_failed: set[str] = field(default_factory=set)
     """Hosts whose failure `clear_host_errors` cleared. They stay out of `ansible_play_hosts`."""
     ending_role: set[str] = field(default_factory=set)
     """Hosts that skip the rest of the current role because of `meta: end_role`."""
@@ -111,7 +111,7 @@ class PlayState(Record):
 
     def hosts_in_play(self) -> list[str]:
         """Return the names of all hosts that are still in the play."""
-        out = self.left_play | self.failed | self.taken_back
+        out = self.left_play | self.failed | self.previously_failed
         return [host.name for host in self.all_hosts if host.name not in out]
 
     def hosts_in_batch(self) -> list[str]:

@@ -29,8 +29,8 @@ def read_vars_files(play: Play, scope: Scope, loader: Loader) -> tuple[Mapping[s
     For a nested list, the first existing file is used. As in Ansible, missing files are skipped.
     Raises `SourceError` if a file does not contain a mapping.
     """
-    found = [_read_first(entry, play, scope, loader) for entry in play.vars_files]
-    return tuple(reversed(found))
+    layers = [_read_first(entry, play, scope, loader) for entry in play.vars_files]
+    return tuple(reversed(layers))
 
 
 def read_known_vars_files(
@@ -40,14 +40,14 @@ def read_known_vars_files(
 
     The remaining names depend on facts that are not gathered yet.
     """
-    found: list[Mapping[str, Any]] = []
+    layers: list[Mapping[str, Any]] = []
     for entry in play.vars_files:
         try:
-            found.insert(0, _read_first(entry, play, scope, loader))
+            layers.insert(0, _read_first(entry, play, scope, loader))
         except TemplatingError as error:
             if not error.undefined:
                 raise
-    return tuple(found), len(found) == len(play.vars_files)
+    return tuple(layers), len(layers) == len(play.vars_files)
 
 
 def _read_first(entry: Any, play: Play, scope: Scope, loader: Loader) -> Mapping[str, Any]:
@@ -62,7 +62,7 @@ def _read(path: Path, loader: Loader) -> Mapping[str, Any]:
     value = loader.document(path)
     if value is not None and not isinstance(value, MarkedDict):
         raise SourceError(
-            "a file of variables is a mapping", find_mark(value, Mark(str(path), 1, 1))
+            "a variables file must contain a mapping", find_mark(value, Mark(str(path), 1, 1))
         )
     return value or {}
 
@@ -111,7 +111,7 @@ def _with(play: Play, answers: dict[str, Any]) -> Play:
 def _answer(prompt: Prompt, scope: Scope, ask: Ask) -> Any:
     if prompt.hashed:
         raise SourceError(
-            f"vars_prompt: the answer for {prompt.name} is to be hashed, which is not supported",
+            f"vars_prompt: hashing the answer for {prompt.name} (`encrypt`) is not supported",
             prompt.mark,
             hint=f"hash it beforehand, and pass the hash: -e {prompt.name}=...",
         )
@@ -122,9 +122,9 @@ def _answer(prompt: Prompt, scope: Scope, ask: Ask) -> Any:
     typed = _typed(question, prompt, ask)
     if typed is None and default is None:
         raise SourceError(
-            f"vars_prompt: {prompt.name} is not defined, and there is no terminal to ask on",
+            f"vars_prompt: {prompt.name} is not defined, and there is no terminal to prompt for it",
             prompt.mark,
-            hint=f"pass it with -e {prompt.name}=..., or add a default:",
+            hint=f"pass it with -e {prompt.name}=..., or give the prompt a `default`",
         )
     answer = str(typed or ("" if default is None else default))
     return answer if prompt.plain else trust_as_template(answer)

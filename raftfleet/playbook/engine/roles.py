@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
     from raftfleet.playbook.syntax.model import Node, Play, Role
 
-__all__ = ["UsedRole", "imported_by", "needed_by", "roles_of", "used_roles"]
+__all__ = ["UsedRole", "dependencies_of", "imported_by", "roles_of", "used_roles"]
 
 
 class UsedRole(NamedTuple):
@@ -30,7 +30,7 @@ def used_roles(play: Play, inherited: Inherited) -> tuple[list[UsedRole], list[U
     `tasks`. A nested import comes before the role that imports it.
     """
     entries = [UsedRole(use, inherited.enter_role(use)) for use in play.roles]
-    imports = [found for entry in entries for found in _inside(entry.use.role, entry.inherited)]
+    imports = [used for entry in entries for used in _inside(entry.use.role, entry.inherited)]
     for section in (play.pre_tasks, play.post_tasks, play.tasks):
         imports += imported_by(section, inherited)
     return entries, imports
@@ -39,7 +39,7 @@ def used_roles(play: Play, inherited: Inherited) -> tuple[list[UsedRole], list[U
 def roles_of(play: Play) -> list[RoleUse]:
     """Return all role uses of a play: the `roles:` entries first, then the imported roles."""
     entries, imports = used_roles(play, Inherited(play.settings))
-    return [place.use for place in (*entries, *imports)]
+    return [used.use for used in (*entries, *imports)]
 
 
 def imported_by(nodes: Iterable[Node], inherited: Inherited) -> Iterator[UsedRole]:
@@ -60,9 +60,9 @@ def _inside(role: Role, inherited: Inherited) -> Iterator[UsedRole]:
     yield from imported_by(role.tasks, inherited)
 
 
-def needed_by(used: UsedRole) -> Iterator[UsedRole]:
+def dependencies_of(used: UsedRole) -> Iterator[UsedRole]:
     """Yield a role's dependencies recursively, each after its own dependencies."""
     for use in used.use.role.dependencies:
-        need = UsedRole(use, used.inherited.enter_role(use))
-        yield from needed_by(need)
-        yield need
+        dependency = UsedRole(use, used.inherited.enter_role(use))
+        yield from dependencies_of(dependency)
+        yield dependency

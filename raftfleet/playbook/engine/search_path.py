@@ -34,7 +34,7 @@ class SearchPath(Record, frozen=True):
         In each directory, the ``kind`` subdirectory (files, templates or vars) is tried first.
         """
         if not name:
-            raise TaskError(f"the name of a file is empty, where one in {kind} is meant")
+            raise TaskError(f"the file name is empty (expected the name of a file in {kind}/)")
         path = Path(name).expanduser()
         if path.is_absolute():
             searched = [path]

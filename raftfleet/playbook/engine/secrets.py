@@ -30,7 +30,7 @@ _NO_SECRET: Final = re.compile(
     r"(?:file|path|dir|folder|name|length|size|ttl|id|url|type)s?$", re.IGNORECASE
 )
 # Matches name = value, name: value, "name": "value" and --name=value.
-_WRITTEN: Final = re.compile(
+_ASSIGNMENT: Final = re.compile(
     r"""(?P<name>[\w.\-]+)(?P<between>["']?[ \t]*[:=][ \t]*)(?P<value>"[^"\n]*"|'[^'\n]*'|[^\s,;}"']+)"""
 )
 _KEY: Final = re.compile(
@@ -38,7 +38,7 @@ _KEY: Final = re.compile(
 )
 _SHORTEST: Final = 3
 # Standard keys of a registered result. They are not secret even if the result is.
-_OF_RESULTS: Final = frozenset(
+_RESULT_KEYS: Final = frozenset(
     {"msg", "start", "end", "delta", "skip_reason", "ansible_loop_var", "state", "mode", "owner", "group"}
 )  # fmt: skip
 _NO_VALUES: Final = frozenset({"true", "false", "none", "null", "yes", "no"})
@@ -55,19 +55,19 @@ def secret_values(scope: Scope, hidden: Collection[str] = ()) -> tuple[str, ...]
     A value is secret if its variable name or dict key suggests so, or if its variable is listed in
     ``hidden``. Very short values are omitted, because masking them would corrupt unrelated text.
     """
-    found: set[str] = set()
+    secrets: set[str] = set()
     for name in scope:
         if name.startswith("ansible_loop") or name in {"hostvars", "groups", "vars"}:
             continue
         with suppress(RaftfleetError, KeyError, TypeError, ValueError):
-            found.update(_inside(scope[name], secret=name in hidden or is_secret_name(name)))
-    return tuple(sorted(found, key=lambda value: (-len(value), value)))
+            secrets.update(_inside(scope[name], secret=name in hidden or is_secret_name(name)))
+    return tuple(sorted(secrets, key=lambda value: (-len(value), value)))
 
 
 def _inside(value: Any, *, secret: bool) -> Iterator[str]:
     if isinstance(value, Mapping):
         for key, part in value.items():
-            plain = str(key) in _OF_RESULTS
+            plain = str(key) in _RESULT_KEYS
             yield from _inside(part, secret=(secret and not plain) or is_secret_name(str(key)))
     elif isinstance(value, list | tuple):
         for part in value:
@@ -90,13 +90,13 @@ def masked(value: Any, secrets: Collection[str]) -> Any:
         return value
     for secret in secrets:
         value = value.replace(secret, HIDDEN)
-    return _WRITTEN.sub(_without, _KEY.sub(rf"\g<1>{HIDDEN}\n\g<2>", value))
+    return _ASSIGNMENT.sub(_mask_assignment, _KEY.sub(rf"\g<1>{HIDDEN}\n\g<2>", value))
 
 
 def masked_diff(diff: Any, secrets: Collection[str]) -> Any:
     """Mask the secrets in one or more diffs, and label lines whose secret changed."""
     if isinstance(diff, list | tuple):
-        return [masked_diff(one, secrets) for one in diff]
+        return [masked_diff(entry, secrets) for entry in diff]
     shown = masked(diff, secrets)
     if not isinstance(diff, Mapping):
         return shown
@@ -118,8 +118,8 @@ def _mark_new_lines(before: str, after: str, shown: str) -> str:
     )
 
 
-def _without(found: re.Match[str]) -> str:
-    if not is_secret_name(found["name"].lstrip("-")):
-        return found[0]
-    quote = found["value"][0] if found["value"][0] in "\"'" else ""
-    return f"{found['name']}{found['between']}{quote}{HIDDEN}{quote}"
+def _mask_assignment(match: re.Match[str]) -> str:
+    if not is_secret_name(match["name"].lstrip("-")):
+        return match[0]
+    quote = match["value"][0] if match["value"][0] in "\"'" else ""
+    return f"{match['name']}{match['between']}{quote}{HIDDEN}{quote}"

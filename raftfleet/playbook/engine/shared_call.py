@@ -39,7 +39,7 @@ class SharedCall:
 
     def __init__(self, hosts: int, max_parallel: int) -> None:
         self._expected = hosts
-        self._at_once = max_parallel
+        self._max_parallel = max_parallel
         self._present = 0
         self._waiting: list[_Call] = []
         self._work: list[threading.Thread] = []
@@ -92,13 +92,13 @@ class SharedCall:
     @property
     def _complete(self) -> bool:
         """Whether the batch is complete: no other host can call until it has run."""
-        full = not self._expected or self._present >= self._at_once
+        full = not self._expected or self._present >= self._max_parallel
         return full and len(self._waiting) == self._present
 
     def _run(self, calls: list[_Call]) -> None:
         problem: BaseException = RuntimeError("the module gave no result")
         try:
-            given = [(one.arguments, one.context) for one in calls]
+            given = [(call.arguments, call.context) for call in calls]
             for number, result in calls[0].module.run_all(given):
                 with self._changed:
                     calls[number].result = result
@@ -113,7 +113,7 @@ class SharedCall:
 
 def _by_module(calls: list[_Call]) -> list[list[_Call]]:
     """Group calls by module, because a templated `action` can differ between hosts."""
-    found: dict[str, list[_Call]] = {}
+    by_name: dict[str, list[_Call]] = {}
     for call in calls:
-        found.setdefault(getattr(call.module, "name", ""), []).append(call)
-    return [*found.values()]
+        by_name.setdefault(getattr(call.module, "name", ""), []).append(call)
+    return [*by_name.values()]

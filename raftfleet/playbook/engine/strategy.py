@@ -14,7 +14,7 @@ from raftfleet.playbook.syntax.model import Block, RoleUse
 
 from .handlers import assign_notifications
 from .includes import Includes
-from .interrupt import refuse_when_stopped
+from .interrupt import raise_if_interrupted
 from .meta import Meta
 from .task import TaskRun, in_check_mode, make_job, record_start
 from .task_selection import starts_at
@@ -72,7 +72,7 @@ class LinearStrategy:
 
     def node(self, node: Node, hosts: Sequence[Host], inherited: Inherited) -> set[str]:
         """Run one task, block or role. Return the names of the hosts that failed."""
-        refuse_when_stopped(self.run.services.stop)
+        raise_if_interrupted(self.run.services.stop)
         if isinstance(node, Block):
             return self.block(node, hosts, inherited)
         if isinstance(node, RoleUse):
@@ -181,7 +181,7 @@ class LinearStrategy:
                 continue
             for host in hosts:
                 del entry.notified[host.name]
-            refuse_when_stopped(self.run.services.stop)
+            raise_if_interrupted(self.run.services.stop)
             inherited = entry.inherited.in_block(rescue=has_rescue, always=False)
             failed |= self.task(entry.handler.task, hosts, inherited)
         return failed

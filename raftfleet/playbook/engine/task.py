@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from .play_state import PlayState
     from .run_state import RunState
 
-__all__ = ["TaskRun", "in_check_mode", "make_job", "record_start", "remembering"]
+__all__ = ["TaskRun", "in_check_mode", "make_job", "record_start", "result_hosts"]
 
 
 def make_job(run: RunState, state: PlayState, task: Task, inherited: Inherited) -> Job:
@@ -75,13 +75,13 @@ def in_check_mode(job: Job, host: Host) -> bool:
     return False
 
 
-def remembering(run: RunState, state: PlayState, host: Host, *, once: bool) -> list[str]:
+def result_hosts(run: RunState, state: PlayState, host: Host, *, once: bool) -> list[str]:
     """Return the names of the hosts on which a task's result is stored.
 
     The result of a task that ran ``once`` is stored on the whole batch, including failed hosts but
     not unreachable hosts.
     """
-    all_hosts = (one.name for one in state.batch if one.name not in run.unreachable)
+    all_hosts = (member.name for member in state.batch if member.name not in run.unreachable)
     return list(all_hosts) if once else [host.name]
 
 
@@ -94,14 +94,14 @@ class TaskRun:
         self._hosts = hosts
         self._state = job.state
         module = job.task.module
-        self._wrong: RaftfleetError | None = None
+        self._keyword_error: RaftfleetError | None = None
         first = job.scope(hosts[0])
         self._once = (module is not None and module.once) or self._flag("run_once", first)
         self._fatal, self._throttle = self._once, 0
         try:
             self._evaluate_keywords(first)
         except RaftfleetError as error:
-            self._wrong = error
+            self._keyword_error = error
 
     def _evaluate_keywords(self, first: Scope) -> None:
         """Evaluate the keywords that apply to all hosts, using the first host's variables."""
@@ -118,8 +118,8 @@ class TaskRun:
 
     def run(self) -> set[str]:
         """Run the task. Return the hosts that failed, including through another host's failure."""
-        if self._wrong is not None:
-            return self.fail(self._wrong)
+        if self._keyword_error is not None:
+            return self.fail(self._keyword_error)
         hosts = self._hosts[:1] if self._once else self._hosts
         gate = self._gate()
         forks = self._run.services.options.forks
@@ -141,7 +141,7 @@ class TaskRun:
             shared_call.finish()
             for host in hosts:
                 if host.name in results:
-                    self._remember(results[host.name])
+                    self._store_result(results[host.name])
         return self._mark_failed([results[host.name] for host in hosts])
 
     def fail(self, error: RaftfleetError) -> set[str]:
@@ -169,11 +169,11 @@ class TaskRun:
             rescued=failed and self._job.inherited.has_rescue,
         )
 
-    def _remember(self, result: HostResult) -> None:
+    def _store_result(self, result: HostResult) -> None:
         """Store the facts and the registered result, on all hosts if the task ran only once."""
         fact_cache = self._run.services.variables.fact_cache
         outcome = result.outcome
-        hosts = remembering(self._run, self._state, result.host, once=self._once)
+        hosts = result_hosts(self._run, self._state, result.host, once=self._once)
         if outcome.status in {Status.OK, Status.CHANGED}:  # a failed task sets no facts
             self._keep_facts(outcome, hosts)
         for name in hosts if self._job.task.register else ():
@@ -202,8 +202,8 @@ class TaskRun:
 
     def _mark_failed(self, results: Sequence[HostResult]) -> set[str]:
         """Mark failed and unreachable hosts in the play's state, and return the failed hosts."""
-        failed = {d.host.name for d in results if _has_status(d, Status.FAILED)}
-        lost = {d.host.name for d in results if _has_status(d, Status.UNREACHABLE)}
+        failed = {result.host.name for result in results if _has_status(result, Status.FAILED)}
+        lost = {result.host.name for result in results if _has_status(result, Status.UNREACHABLE)}
         self._run.unreachable |= lost
         self._state.left_play |= lost
         for result in results:

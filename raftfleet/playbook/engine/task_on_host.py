@@ -12,8 +12,8 @@ from raftfleet.playbook.templating import TemplatingError
 from raftfleet.record import Record
 
 from . import connection
-from .interrupt import pause, refuse_when_stopped
-from .loops import ends, items_of, turns
+from .interrupt import pause, raise_if_interrupted
+from .loops import ends, items_of, iterations
 from .module_call import ModuleCall
 from .outcome import Outcome, plain_data
 from .recorder import CENSORED
@@ -92,11 +92,11 @@ class HostTask:
 
     def _notified(self, scope: Scope) -> tuple[str, ...]:
         """Return the handler names in `notify`. A template can expand to a list of names."""
-        found: list[str] = []
+        names: list[str] = []
         for name in self._job.inherited.settings.notify:
             value = scope.template(name)
-            found += map(str, value if isinstance(value, list) else [value])
-        return tuple(found)
+            names += map(str, value if isinstance(value, list) else [value])
+        return tuple(names)
 
     def _call_module(self, scope: Scope) -> Outcome:
         return ModuleCall(self._job, self._host, scope, self._secret(scope)).run()
@@ -147,7 +147,7 @@ class HostTask:
             return Outcome.skipped()
         parts: list[Outcome] = []
         facts: dict[str, Any] = {}
-        for item, variables in turns(loop, items):
+        for item, variables in iterations(loop, items):
             if parts:
                 self._pause(loop, scope)
             part = self._run_item(loop, item, variables, facts)
@@ -164,7 +164,7 @@ class HostTask:
     def _run_item(
         self, loop: Loop, item: Any, variables: dict[str, Any], facts: dict[str, Any]
     ) -> Outcome:
-        refuse_when_stopped(self._job.services.stop)
+        raise_if_interrupted(self._job.services.stop)
         began = self._clock.monotonic()
         scope = self._job.scope(self._host, facts).over(variables)
         outcome = self._run_and_finish(lambda: self._call_module(scope), scope)
@@ -197,7 +197,7 @@ def _defect(error: Exception, action: str, *, secret: bool) -> Outcome:
     """Convert an unexpected exception into a failure. It is reported again when the run ends."""
     frames = traceback.extract_tb(error.__traceback__)
     where = f"{frames[-1].filename}:{frames[-1].lineno}" if frames else "?"
-    what = CENSORED if secret else str(error)
-    outcome = Outcome.failed(f"defect in {action}: {type(error).__name__}: {what} ({where})")
+    detail = CENSORED if secret else str(error)
+    outcome = Outcome.failed(f"defect in {action}: {type(error).__name__}: {detail} ({where})")
     outcome.defect = RuntimeError(outcome.values["msg"]) if secret else error
     return outcome

@@ -108,14 +108,14 @@ def _changed(
     return {
         name: nodes
         for name, nodes in done.items()
-        if any(one is not other for one, other in zip(nodes, parts[name], strict=True))
+        if any(new is not old for new, old in zip(nodes, parts[name], strict=True))
     }
 
 
 def evaluate_own_tags(settings: Settings, scope: Scope) -> Settings:
     """Return the settings with their templated tags evaluated. Raises `SourceError`."""
-    found = {tag for original in sorted(settings.tags) for tag in _evaluated(original, scope)}
-    return replace(settings, tags=frozenset(found))
+    tags = {tag for original in sorted(settings.tags) for tag in _evaluated(original, scope)}
+    return replace(settings, tags=frozenset(tags))
 
 
 def _evaluated(original: str, scope: Scope) -> Iterator[str]:
@@ -126,7 +126,7 @@ def _evaluated(original: str, scope: Scope) -> Iterator[str]:
         if value is None or isinstance(value, Omit):
             continue
         if isinstance(value, dict):
-            message = f"tags: must be a text or a list of texts, not {value!r}"
+            message = f"tags: must be a string or a list of strings, not {value!r}"
             raise SourceError(message, mark_of(original))
         if text := str(value).strip():
             yield text
@@ -134,7 +134,7 @@ def _evaluated(original: str, scope: Scope) -> Iterator[str]:
 
 def _flat(value: Any) -> Iterable[Any]:
     """Flatten nested lists. Any other value becomes a list with one item."""
-    return [one for part in value for one in _flat(part)] if isinstance(value, list) else [value]
+    return [item for part in value for item in _flat(part)] if isinstance(value, list) else [value]
 
 
 def starts_at(wanted: str, title: str, role: str | None) -> bool:
@@ -160,8 +160,8 @@ def which_starts(playbooks: Sequence[Playbook], title: str | None) -> int:
         if any(has_task(play, title) for play in playbook.plays):
             return number
     plays = (play for playbook in playbooks for play in playbook.plays)
-    close = nearest(title, [one for play in plays for _, one in _titles(play)])
-    hint = f"did you mean {close!r}?" if close else "tasks of included files cannot be started at"
+    close = nearest(title, [name for play in plays for _, name in _titles(play)])
+    hint = f"did you mean {close!r}?" if close else "tasks in included files cannot be used here"
     raise UsageError(f"--start-at-task: there is no task {title!r}", hint=hint)
 
 

@@ -41,12 +41,12 @@ class Pool:
         period. Then `InterruptedRun` is raised, and workers that are still busy are abandoned.
         """
         self._grow(min(self._size, len(items)))
-        answers: queue.SimpleQueue[tuple[list[R], BaseException | None]] = queue.SimpleQueue()
+        results: queue.SimpleQueue[tuple[list[R], BaseException | None]] = queue.SimpleQueue()
         for item in items:
-            self._jobs.put(lambda item=item: answers.put(_attempt(work, item)))  # type: ignore[misc]
+            self._jobs.put(lambda item=item: results.put(_attempt(work, item)))  # type: ignore[misc]
         interrupted: InterruptedRun | None = None
         for _ in items:
-            values, error = self._next(answers)
+            values, error = self._next(results)
             if isinstance(error, InterruptedRun):
                 interrupted = error
             elif error is not None:
@@ -56,12 +56,12 @@ class Pool:
             raise interrupted
 
     def _next(
-        self, answers: queue.SimpleQueue[tuple[list[R], BaseException | None]]
+        self, results: queue.SimpleQueue[tuple[list[R], BaseException | None]]
     ) -> tuple[list[R], BaseException | None]:
         polls = 0
         while True:
             try:
-                return answers.get(timeout=_POLL)
+                return results.get(timeout=_POLL)
             except queue.Empty:
                 polls += self._stop.is_set()
                 if polls > _POLLS_AFTER_INTERRUPT:

@@ -55,28 +55,28 @@ class Lazy(Mapping[str, Any]):
     """A mapping of variables that are computed on first access."""
 
     def __init__(self, functions: Mapping[str, Callable[[], Any]]) -> None:
-        self._makers = functions
-        self._made: dict[str, Any] = {}
+        self._functions = functions
+        self._values: dict[str, Any] = {}
 
     def __getitem__(self, name: str) -> Any:
-        if name not in self._made:
-            self._made[name] = self._makers[name]()
-        return self._made[name]
+        if name not in self._values:
+            self._values[name] = self._functions[name]()
+        return self._values[name]
 
     def __contains__(self, name: object) -> bool:
-        return name in self._makers
+        return name in self._functions
 
     def __iter__(self) -> Iterator[str]:
-        return iter(self._makers)
+        return iter(self._functions)
 
     def __len__(self) -> int:
-        return len(self._makers)
+        return len(self._functions)
 
 
 def magic_of_host(host: Host, variables: Variables) -> dict[str, Callable[[], Any]]:
     """Return functions for the magic variables of a host that do not depend on a play."""
     options = variables.options
-    found: dict[str, Callable[[], Any]] = {
+    magic: dict[str, Callable[[], Any]] = {
         "inventory_hostname": lambda: host.name,
         "inventory_hostname_short": lambda: host.name.split(".")[0],
         "group_names": lambda: list(host.groups),
@@ -97,10 +97,10 @@ def magic_of_host(host: Host, variables: Variables) -> dict[str, Callable[[], An
         "ansible_facts": lambda: _without_prefix(variables.fact_cache[host.name].gathered),
     }
     if options.limit is not None:
-        found["ansible_limit"] = lambda: options.limit
+        magic["ansible_limit"] = lambda: options.limit
     if options.inventory_file is not None:
-        found["ansible_inventory_sources"] = lambda: [str(options.inventory_file)]
-    return found
+        magic["ansible_inventory_sources"] = lambda: [str(options.inventory_file)]
+    return magic
 
 
 def _folder(host: Host) -> str | None:
@@ -109,15 +109,15 @@ def _folder(host: Host) -> str | None:
     return str(source.parent) if source is not None and source.is_absolute() else None
 
 
-def _needed_roles(state: PlayState) -> list[str]:
+def _dependency_names(state: PlayState) -> list[str]:
     """Return the names of all direct and indirect dependencies of the play's roles."""
-    found: dict[str, None] = {}
-    uses = [need for use in state.roles for need in use.role.dependencies]
+    names: dict[str, None] = {}
+    uses = [dependency for use in state.roles for dependency in use.role.dependencies]
     while uses:
         use = uses.pop(0)
-        found[use.role.name] = None
+        names[use.role.name] = None
         uses += use.role.dependencies
-    return list(found)
+    return list(names)
 
 
 def _without_prefix(gathered: Mapping[str, Any]) -> dict[str, Any]:
@@ -130,7 +130,7 @@ def _without_prefix(gathered: Mapping[str, Any]) -> dict[str, Any]:
 
 def magic_of_play(state: PlayState, inherited: Inherited) -> dict[str, Callable[[], Any]]:
     """Return functions for the magic variables of the play and of the task's role."""
-    found: dict[str, Callable[[], Any]] = {
+    magic: dict[str, Callable[[], Any]] = {
         "play_hosts": state.hosts_in_batch,
         "ansible_play_hosts": state.hosts_in_play,
         "ansible_play_batch": state.hosts_in_batch,
@@ -138,25 +138,25 @@ def magic_of_play(state: PlayState, inherited: Inherited) -> dict[str, Callable[
         "ansible_play_name": lambda: state.name,
         "playbook_dir": lambda: str(state.play.file.parent),
         "ansible_play_role_names": state.role_names,
-        "ansible_dependent_role_names": lambda: _needed_roles(state),
+        "ansible_dependent_role_names": lambda: _dependency_names(state),
         "role_names": state.role_names,
         "ansible_role_names": lambda: list(
-            dict.fromkeys((*state.role_names(), *_needed_roles(state)))
+            dict.fromkeys((*state.role_names(), *_dependency_names(state)))
         ),
     }
     role = inherited.role
     if role is not None:
-        found["role_name"] = found["ansible_role_name"] = lambda: role.name
-        found["role_path"] = lambda: str(role.path)
+        magic["role_name"] = magic["ansible_role_name"] = lambda: role.name
+        magic["role_path"] = lambda: str(role.path)
     parents = [
         parent.role
         for parent, use in zip(inherited.uses, inherited.uses[1:], strict=False)
         if use.imported
     ]
     if parents:
-        found["ansible_parent_role_names"] = lambda: [role.name for role in reversed(parents)]
-        found["ansible_parent_role_paths"] = lambda: [str(role.path) for role in reversed(parents)]
-    return found
+        magic["ansible_parent_role_names"] = lambda: [role.name for role in reversed(parents)]
+        magic["ansible_parent_role_paths"] = lambda: [str(role.path) for role in reversed(parents)]
+    return magic
 
 
 class Provided(Lazy):
@@ -193,18 +193,18 @@ class Variables:
     ) -> Scope:
         """Return a task's variables on a host. ``fresh`` holds facts from earlier loop items."""
         host = self.live_inventory.inventory.host(host.name) or host  # picks up groups added since
-        known = self.fact_cache[host.name]
+        host_facts = self.fact_cache[host.name]
         functions = {**magic_of_host(host, self), **magic_of_play(state, inherited)}
         public_roles = state.public_roles()
         # In a drill, `raft` is always the cluster state. Elsewhere, a user's variable with that
         # name takes precedence.
-        ours, otherwise = (provided, {}) if state.play.extensions else ({}, provided)
+        overriding, fallback = (provided, {}) if state.play.extensions else ({}, provided)
         layers = (
             self.extra,
             *inherited.parameters,
             fresh or {},
-            known.facts,
-            known.included,
+            host_facts.facts,
+            host_facts.included,
             *inherited.layers,
             *inherited.role_variables,
             *(
@@ -214,20 +214,26 @@ class Variables:
             ),
             *state.vars_files.get(host.name, ()),
             state.play.settings.variables,
-            known.gathered,
+            host_facts.gathered,
             host.variables,
             *inherited.role_defaults,
             *(part for role in public_roles for part in (role.defaults, role.dependency_defaults)),
             {"ansible_host": host.name, **inherited.connection_variables},
             self.options.variables,
         )
-        everything = (Lazy(functions), ours, *self._combined(layers), otherwise)
+        everything = (Lazy(functions), overriding, *self._combined(layers), fallback)
         return Scope(everything, find=search_path.find)
 
     def of_host(self, host: Host) -> Scope:
         """Return a host's entry in `hostvars`: its inventory variables, facts and extra vars."""
-        known = self.fact_cache[host.name]
-        layers = (self.extra, known.facts, known.included, known.gathered, host.variables)
+        host_facts = self.fact_cache[host.name]
+        layers = (
+            self.extra,
+            host_facts.facts,
+            host_facts.included,
+            host_facts.gathered,
+            host.variables,
+        )
         return Scope((Lazy(magic_of_host(host, self)), *self._combined(layers)))
 
     def _combined(self, layers: Sequence[Mapping[str, Any]]) -> Sequence[Mapping[str, Any]]:
@@ -237,8 +243,8 @@ class Variables:
     def include(self, host: str, variables: Mapping[str, Any]) -> None:
         """Store the variables that `include_vars` loaded for a host."""
         combine = merged if self.options.merge else replaced
-        known = self.fact_cache[host]
-        known.included = combine(known.included, variables)
+        host_facts = self.fact_cache[host]
+        host_facts.included = combine(host_facts.included, variables)
 
     def of_play(self, variables: Mapping[str, Any]) -> Scope:
         """Return the scope for play keywords: extra vars and play vars, without host variables."""
@@ -262,13 +268,15 @@ class _Merged(Mapping[str, Any]):
         self._layers = tuple(layer for layer in layers if layer)
 
     def __getitem__(self, name: str) -> Any:
-        found = [layer[name] for layer in self._layers if name in layer]
-        if not found:
+        values = [layer[name] for layer in self._layers if name in layer]
+        if not values:
             raise KeyError(name)
-        ends = next((at for at, one in enumerate(found) if not isinstance(one, dict)), len(found))
+        ends = next(
+            (at for at, value in enumerate(values) if not isinstance(value, dict)), len(values)
+        )
         if ends < 2:
-            return found[0]
-        return functools.reduce(merged, ({name: one} for one in reversed(found[:ends])))[name]
+            return values[0]
+        return functools.reduce(merged, ({name: value} for value in reversed(values[:ends])))[name]
 
     def __contains__(self, name: object) -> bool:
         return any(name in layer for layer in self._layers)
