@@ -1,4 +1,4 @@
-"""Reads playbooks: from YAML files to plays, blocks, tasks, handlers and roles, with errors that name the place."""
+"""Parse and validate playbooks into plays, blocks, tasks, handlers and roles."""
 
 from __future__ import annotations
 

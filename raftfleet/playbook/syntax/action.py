@@ -1,4 +1,4 @@
-"""What a task calls: its module and arguments, those of `module_defaults` and templated names included."""
+"""Resolve a task's module and arguments, including `module_defaults` and templated names."""
 
 from __future__ import annotations
 
@@ -36,12 +36,12 @@ __all__ = ["NOT_IN_BACKGROUND", "WAIT_INSTEAD", "Action", "ActionReader", "Templ
 NOT_IN_BACKGROUND: Final = "cannot run in the background with `poll: 0`"
 WAIT_INSTEAD: Final = "remove poll: the task then runs to its end"
 _OF_THE_CALL: Final = (ArgumentsError, TemplatingError)
-_TEXT: Final = "_raw_params"  # holds what the task gives its module as one text
-_MORE: Final = "_variable_params"  # holds the keyword `args` when that is one template
+_TEXT: Final = "_raw_params"  # the key for a task's free-form argument string
+_MORE: Final = "_variable_params"  # the key for an `args` keyword that is a single template
 
 
 class TemplatedAction:
-    """Stands for a module whose name, or all of whose `args`, are a template until there is a host."""
+    """A placeholder for a module whose name or `args` is a template, resolved on each host."""
 
     arguments: Mapping[str, Argument] = MappingProxyType({ANY: Argument("raw")})
     free_form: str | None = _TEXT
@@ -54,12 +54,12 @@ class TemplatedAction:
         self.once = once
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Fail: by then `ActionReader.complete` has found the module."""
+        """Never called: `ActionReader.complete` replaces this placeholder before the task runs."""
         raise NotImplementedError
 
 
 class Action(NamedTuple):
-    """What a task calls; ``module`` is None for what the engine does itself."""
+    """A task's module and arguments. ``module`` is None for includes, imports and `meta`."""
 
     declared: Declares
     module: Module | None
@@ -67,7 +67,7 @@ class Action(NamedTuple):
 
 
 class ActionReader:
-    """Reads what tasks call against the modules that exist."""
+    """Resolves the module of a task and validates its arguments."""
 
     def __init__(
         self, available: AvailableModules, actions: Mapping[str, Declares], names: ModuleNames
@@ -78,13 +78,16 @@ class ActionReader:
         self._defaults: tuple[MarkedDict, ...] = ()
 
     def note_defaults(self, settings: Settings) -> None:
-        """Check the names in `module_defaults`; tasks read from now on may lack what these give."""
+        """Validate `module_defaults`, and allow later tasks to omit the arguments that it sets."""
         if settings.module_defaults:
             check_names(settings.module_defaults, self._available.all)
             self._defaults += settings.module_defaults
 
     def read(self, reader: Reader, key: str, background: Background | None) -> Action:
-        """Return what a task calls; ``key`` names it. Wrong arguments of a module make a `WrongCall`."""
+        """Return the module that ``key`` names in a task, with its arguments.
+
+        If the arguments are invalid, the module is an `InvalidCall` that fails when the task runs.
+        """
         try:
             return self._read(reader, key, background)
         except SourceError as error:
@@ -120,9 +123,9 @@ class ActionReader:
     def complete(
         self, task: Task, layers: Iterable[MarkedDict], template: Callable[[Any], Any]
     ) -> Task:
-        """Return a task with the module that its `action` means by now, and its `module_defaults`.
+        """Return the task with its templated module resolved and `module_defaults` applied.
 
-        ``template`` evaluates what has to be known for that. Raises `SourceError`.
+        ``template`` evaluates templates with the host's variables. Raises `SourceError`.
         """
         module, arguments = task.module, MarkedDict(task.arguments, task.mark)
         if isinstance(module, TemplatedAction):
@@ -159,7 +162,7 @@ class ActionReader:
     def _with_arguments(
         self, module: Module, value: Any, more: MarkedDict, mark: Mark | None
     ) -> tuple[Module, MarkedDict]:
-        """Return a module with arguments, or Ansible's of the same name where ours lacks one of them."""
+        """Parse a module's arguments. Fall back to Ansible's module for an unsupported argument."""
         try:
             return module, read_arguments(module, value, more, mark)
         except SourceError as error:
@@ -171,7 +174,7 @@ class ActionReader:
     def _left_running(
         self, module: Module, background: Background | None, mark: Mark | None
     ) -> Module:
-        """Return a module that can be left running if the task is to be: ours, or else Ansible's."""
+        """Return a module that supports the task's `poll: 0`, falling back to Ansible's module."""
         if not _may_be_left(background) or getattr(module, "can_run_in_background", False):
             return module
         on_host = not (module.local or module.once)
@@ -179,14 +182,14 @@ class ActionReader:
         if instead is not None:
             return instead
         if background and is_text_template(background.poll):
-            return module  # it may come out as another number
+            return module  # `poll` could still evaluate to a non-zero value
         message = f"{module.name} {NOT_IN_BACKGROUND}"
         hint = f"{WAIT_INSTEAD}; or install Ansible, which can do it" if on_host else WAIT_INSTEAD
         raise SourceError(message, mark, hint=hint, unsupported=True)
 
 
 def _may_be_left(background: Background | None) -> bool:
-    """Whether `async` and `poll: 0` leave the task running, as far as is known before it runs."""
+    """Return whether the task could be fire-and-forget: `async` with a zero or templated `poll`."""
     if background is None or background.seconds == 0 or background.poll is None:
         return False
     return is_text_template(background.poll) or float(background.poll) == 0

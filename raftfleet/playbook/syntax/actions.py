@@ -1,4 +1,4 @@
-"""The actions that are not modules: includes, imports and `meta`."""
+"""Declare the actions that the engine implements itself: includes, imports and `meta`."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ META: Final = (
     "refresh_inventory",
 )
 
-# Carried out while the playbook runs.
+# Actions that are executed while the playbook runs.
 DYNAMIC: Final = {
     "meta": Signature("meta", {"action": Argument(required=True)}, "action"),
     "include_tasks": Signature(
@@ -54,7 +54,7 @@ DYNAMIC: Final = {
     ),
 }
 
-# Carried out while the playbook is read.
+# Actions that are expanded while the playbook is parsed.
 STATIC: Final = {
     "import_tasks": Signature("import_tasks", {"file": Argument(required=True)}, "file"),
     "import_role": Signature("import_role", _ROLE),
@@ -62,7 +62,7 @@ STATIC: Final = {
 
 
 def check_meta(arguments: MarkedDict) -> None:
-    """Refuse an unknown action of `meta`, and a template."""
+    """Raise `SourceError` if a `meta` action is unknown or is a template."""
     action = arguments["action"]
     mark = arguments.value_mark("action")
     if is_text_template(action):

@@ -1,4 +1,4 @@
-"""The kinds of module arguments, and converting values to them."""
+"""Convert the values of module arguments to their declared types."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _SYMBOLIC = re.compile(rf"{_CLAUSE}(,{_CLAUSE})*")
 
 
 class WrongKindError(ValueError):
-    """A value is not of the declared kind; ``hint`` says what to write."""
+    """A value does not have the declared type. ``wanted`` describes the expected type."""
 
     def __init__(self, wanted: str, *, hint: str | None = None) -> None:
         super().__init__(wanted)
@@ -35,11 +35,11 @@ _FLAGS = {
     "False": ("no", "off", "false", "n", "f", "0"),
     "True": ("yes", "on", "true", "y", "t", "1"),
 }
-"""What an unquoted no or yes may have been meant as: YAML reads it as a flag."""
+"""The choices that YAML parses as a boolean if they are not quoted."""
 
 
 def convert(value: Any, argument: Argument) -> Any:
-    """Return the value as the argument's kind; raises `WrongKindError`."""
+    """Convert a value to the argument's declared type. Raise `WrongKindError` on failure."""
     converted = KINDS[argument.kind](value)
     if argument.choices and converted not in argument.choices:
         meant = [one for one in argument.choices if one in _FLAGS.get(str(converted), ())]
@@ -74,7 +74,7 @@ def _number(value: Any) -> float:
 
 
 def to_flag(value: Any) -> bool:
-    """Return a boolean, also for the words YAML 1.1 knows; raises `WrongKindError`."""
+    """Convert a value to a boolean, accepting YAML 1.1 spellings. Raises `WrongKindError`."""
     if isinstance(value, bool):
         return value
     word = str(value).strip().lower() if isinstance(value, str | int) else ""
@@ -103,12 +103,12 @@ def _mapping(value: Any) -> dict[Any, Any]:
 
 
 def is_number(value: Any) -> bool:
-    """Whether a value is a whole number, and not true or false."""
+    """Return whether a value is an integer and not a boolean."""
     return isinstance(value, int) and not isinstance(value, bool)
 
 
 def _mode(value: Any) -> str:
-    if is_number(value) and 0 <= value <= _HIGHEST_MODE:  # 0644 is octal, as it is meant
+    if is_number(value) and 0 <= value <= _HIGHEST_MODE:  # YAML has already parsed 0644 as octal
         return f"{int(value):04o}"
     if not isinstance(value, str):
         raise WrongKindError("a file mode")

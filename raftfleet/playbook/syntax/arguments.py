@@ -1,4 +1,4 @@
-"""A task's arguments: read in every form that Ansible takes, and checked against the module's declaration."""
+"""Parse a task's arguments in all of Ansible's forms, and validate them against the module."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ ANY = "*"
 
 
 class Declares(Protocol):
-    """What arguments are checked against: a module, or an action of the engine."""
+    """The argument specification of a module, or of an action such as `include_tasks`."""
 
     @property
     def name(self) -> str: ...  # noqa: D102
@@ -53,13 +53,13 @@ class Declares(Protocol):
 
 
 def _names_of(module: Declares) -> set[str]:
-    """Return every name an argument may be given by."""
+    """Return all argument names and aliases of a module."""
     declared = module.arguments.items()
     return {word for name, argument in declared for word in (name, *argument.aliases)} - {ANY}
 
 
 def read_text(module: Declares, text: str, mark: Mark | None) -> MarkedDict:
-    """Return the arguments that a task gives as one text; raises `SourceError`."""
+    """Parse arguments that a task gives as a single string. Raises `SourceError`."""
     key = module.free_form
     if key is not None and "creates" in module.arguments:
         return _command_line(module, key, text, mark)
@@ -74,7 +74,7 @@ def read_text(module: Declares, text: str, mark: Mark | None) -> MarkedDict:
 
 
 def _pairs(module: Declares, words: list[Word], mark: Mark | None) -> MarkedDict:
-    """Return the pairs of a line; words without a key go to the free-form argument."""
+    """Convert `key=value` words to arguments. A word without a key is the free-form argument."""
     found: dict[Any, Any] = {}
     marks: dict[Any, Mark] = {}
     for word in words:
@@ -101,7 +101,7 @@ def _no_text(module: Declares, text: str, at: Mark | None) -> SourceError:
 
 
 def _command_line(module: Declares, key: str, text: str, mark: Mark | None) -> MarkedDict:
-    """Take `chdir=`, `creates=` and the like out of a command's text, as Ansible does."""
+    """Extract options such as `chdir=` and `creates=` from a command line, as Ansible does."""
     names = "|".join(name for name in module.arguments if name not in {key, "argv", ANY})
     option = re.compile(
         rf"(?:(?<=\s)|^)({names})=(\"[^\"]*\"|'[^']*'|(?:(?>\{{\{{.*?\}}\}})|[^\s\"'{{])+)(?:\s+|$)"
@@ -123,9 +123,10 @@ def _command_line(module: Declares, key: str, text: str, mark: Mark | None) -> M
 
 
 def read_arguments(module: Declares, value: Any, more: MarkedDict, mark: Mark | None) -> MarkedDict:
-    """Return what a task gives its module, under declared names; ``more`` is the keyword `args`.
+    """Return a task's arguments under their canonical names. Raises `SourceError`.
 
-    A plain text goes to the module's free-form argument. Raises `SourceError`.
+    ``more`` is the value of the `args` keyword. A plain string becomes the module's free-form
+    argument.
     """
     if value is None:
         given = MarkedDict({}, mark)
@@ -145,7 +146,7 @@ def _at(key: str, mark: Mark | None) -> dict[str, Mark]:
 
 
 def join_arguments(given: MarkedDict, more: MarkedDict) -> MarkedDict:
-    """Return both; what is given wins over more."""
+    """Merge two sets of arguments. ``given`` takes precedence over ``more``."""
     if not more:
         return given
     merged = {**more, **given}
@@ -155,7 +156,7 @@ def join_arguments(given: MarkedDict, more: MarkedDict) -> MarkedDict:
 
 
 def _named(module: Declares, given: MarkedDict) -> MarkedDict:
-    """Put arguments under their declared names; refuse undeclared ones."""
+    """Replace aliases with canonical argument names, and reject undeclared arguments."""
     aliases = {alias: name for name, a in module.arguments.items() for alias in a.aliases}
     named: dict[Any, Any] = {}
     keys: dict[Any, Mark] = {}
@@ -193,9 +194,10 @@ def _unknown(module: Declares, key: str, mark: Mark | None) -> SourceError:
 def check_arguments(
     module: Declares, given: MarkedDict, mark: Mark | None, *, complete: bool = True
 ) -> None:
-    """Check arguments before anything runs, as far as they hold no templates.
+    """Validate a task's arguments before the run, except for the values of templates.
 
-    ``mark`` is where the module is named. Without ``complete`` others may be added.
+    ``mark`` is the position of the module name. If ``complete`` is false, `module_defaults` can add
+    arguments later, so required arguments are not checked.
     """
     if complete:
         _require(module, given, mark)
@@ -210,7 +212,7 @@ def check_arguments(
 
 
 def odd_modes(module: Declares, given: MarkedDict) -> Iterator[tuple[str, Mark | None]]:
-    """Yield a warning for each file mode like 644, a decimal number that Ansible takes as it is."""
+    """Yield a warning for each file mode such as 644, which Ansible treats as decimal."""
     for name, value in given.items():
         argument = module.arguments.get(name)
         if argument is None or argument.kind != "mode" or isinstance(value, Octal):
@@ -224,9 +226,10 @@ def odd_modes(module: Declares, given: MarkedDict) -> Iterator[tuple[str, Mark |
 
 
 def finish_arguments(module: Declares, given: Mapping[str, Any], original: Any) -> dict[str, Any]:
-    """Return templated arguments converted, with defaults; ``original`` has their places.
+    """Convert templated arguments to their declared types, and fill in defaults.
 
-    An argument whose template gives `omit` counts as not given. Raises `SourceError`.
+    An argument whose value is `omit` counts as not given. ``original`` supplies the source
+    positions for errors. Raises `SourceError`.
     """
     kept = {name: value for name, value in given.items() if value is not OMIT}
     mark = find_mark(original)
@@ -252,7 +255,7 @@ def _require(module: Declares, given: Mapping[str, Any], mark: Mark | None) -> N
     for names in getattr(module, "one_of", ()):
         if not present.intersection(names):
             raise ArgumentsError(f"{module.name} needs {' or '.join(names)}", mark)
-    # A template may still come out as `omit`.
+    # A template can still evaluate to `omit`.
     fixed = [name for name in given if name in present and not has_template(given[name])]
     for names in getattr(module, "exclusive", ()):
         if len(both := [name for name in fixed if name in names]) > 1:

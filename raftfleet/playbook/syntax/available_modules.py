@@ -1,4 +1,4 @@
-"""The modules that a playbook may use: those passed in, and those in folders of the project."""
+"""The modules that a playbook can use: built-in modules and those in `library` directories."""
 
 from __future__ import annotations
 
@@ -29,12 +29,14 @@ _FOLDERS: Final = ("action_plugins", "library")
 
 
 class AvailableModules:
-    """Modules by their short names; each `library` folder adds some.
+    """Looks up modules by short name, in the same order as ansible-core.
 
-    The order is ansible-core's: the folder that was added first wins, ``folders`` (of ansible.cfg)
-    come after all others, and ``passed_in`` modules are used when no folder has the name, or when the
-    task names `ansible.builtin.NAME`. ``load_library`` makes modules of a folder's files; without it
-    there are none. ``others`` are used for names that nothing else has.
+    1. `library` and `action_plugins` directories of playbooks and roles, in the order added
+    2. ``folders``, the module directories from ansible.cfg
+    3. ``passed_in``, the built-in modules, which `ansible.builtin.NAME` selects directly
+    4. ``others``, the modules of the installed Ansible
+
+    ``load_library`` loads the modules in a directory. Without it, directories are ignored.
     """
 
     def __init__(
@@ -56,7 +58,7 @@ class AvailableModules:
             self._add(folder, self._of_settings)
 
     def add_folder(self, folder: Path, *, of_role: bool = False) -> None:
-        """Add the modules and plugins in the folder of a playbook or role."""
+        """Add the modules and plugins in the directory of a playbook or role."""
         add_plugins(folder)
         for name in _FOLDERS:
             self._add(folder / name, self._found, of_role=of_role)
@@ -70,7 +72,7 @@ class AvailableModules:
                 found.setdefault(name, module)
 
     def find(self, key: str, mark: Mark | None) -> Module | None:
-        """Return the module that a task means, or None when it means none."""
+        """Return the module that a task's key names, or None if there is no such module."""
         name = short_name(key)
         module = self.all.get(name)
         if module is not None and key.startswith(_BUILTIN):
@@ -81,12 +83,12 @@ class AvailableModules:
         return module
 
     def of_ansible(self, name: str) -> Module | None:
-        """Return Ansible's module of this name, for what ours cannot do; None without Ansible."""
+        """Return Ansible's own module with this name as a fallback, or None without Ansible."""
         module = self._others.get(_BUILTIN + name)
         return None if module is None or missing_requirement(module) else module
 
 
 def missing_requirement(module: Module) -> tuple[str, str] | None:
-    """Return what this machine is missing to run a module, and what to do about it."""
+    """Return a message and a hint if the controller is missing a dependency of the module."""
     ask: Callable[[], tuple[str, str] | None] | None = getattr(module, "missing_requirement", None)
     return ask() if ask else None

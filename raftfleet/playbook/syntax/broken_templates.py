@@ -1,4 +1,4 @@
-"""Reads a task without the templates in its keywords that can never be evaluated."""
+"""Remove keywords with invalid templates from a task, so that the rest can be parsed."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ __all__ = ["without_broken_templates"]
 
 
 def without_broken_templates(reader: Reader, *, but: Collection[str]) -> Reader:
-    """Return a task without the keywords that cannot be evaluated.
+    """Return the task without the keywords that contain invalid templates.
 
-    Of `when` the conditions before the broken one stay: where they do not hold, Ansible never
-    comes to that one.
+    The `when` conditions before the first invalid condition are kept. If one of them is false,
+    Ansible never evaluates the invalid condition.
     """
     data = reader.data
     kept = {}

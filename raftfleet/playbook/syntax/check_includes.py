@@ -1,4 +1,4 @@
-"""Checks included files, roles and `vars_files` before the run, where their names are not templates."""
+"""Validate included files, roles and `vars_files` before the run, unless names are templated."""
 
 from __future__ import annotations
 
@@ -40,16 +40,16 @@ _INCLUDES: Final = ("include_tasks", "include_role")
 
 
 class Reached(enum.IntEnum):
-    """Whether a run comes to a task."""
+    """How certain it is that a run reaches a task, from most to least certain."""
 
     SURELY = 0
-    AFTER_AN_EVENT = 1  # a handler, or a task of `rescue`
+    AFTER_AN_EVENT = 1  # a handler, or a task in `rescue`
     IF_A_CONDITION_HOLDS = 2
-    MAY_FAIL = 3  # it has `ignore_errors`
+    MAY_FAIL = 3  # an invalid task that has `ignore_errors`
 
 
 class ModuleUse(NamedTuple):
-    """A task that uses a module."""
+    """A task's use of a module, with its position and how certainly the task is reached."""
 
     module: Module
     mark: Mark
@@ -57,7 +57,10 @@ class ModuleUse(NamedTuple):
 
     @property
     def lacking(self) -> SourceError | None:
-        """Why it cannot run: its arguments are wrong, or this machine lacks something."""
+        """The error that would prevent the task from running, or None.
+
+        The cause is either invalid arguments or a dependency that is missing on the controller.
+        """
         if isinstance(self.module, WrongCall):
             return self.module.error
         if not (lacking := missing_requirement(self.module)):
@@ -69,11 +72,11 @@ class ModuleUse(NamedTuple):
 def check_includes(
     plays: Iterable[Play], loader: Loader, playbook_dir: Path
 ) -> tuple[ModuleUse, ...]:
-    """Read every file of tasks and every role that is included by a name without a template.
+    """Validate every included task file and role whose name is not a template.
 
-    So a wrong argument in them is found before the first host is touched. What does not exist is
-    left to the run, and so is what is not supported, with a warning, where a condition comes
-    before it: it may never hold. Raises `SourceError`, and returns the modules of all tasks.
+    This finds invalid arguments before any host is touched. A missing file is only reported at run
+    time. An unsupported feature behind a condition only causes a warning, because the condition
+    might never be true. Returns the module uses of all tasks. Raises `SourceError`.
     """
     check = _Check(loader, playbook_dir)
     for play in plays:
@@ -88,12 +91,12 @@ def check_includes(
 
 
 def _refuse_wrong_calls(uses: Iterable[ModuleUse]) -> None:
-    """Raise what is wrong with the arguments of tasks, unless a condition comes before them.
+    """Raise the argument errors of all tasks that are not behind a condition.
 
-    Ansible does not look at arguments before a task is reached, so roles keep outdated ones in
-    branches for other systems.
+    Ansible only checks arguments when it reaches a task. Roles therefore often have outdated
+    arguments in branches for other operating systems.
     """
-    errors: dict[str, SourceError] = {}  # a file may be looked into twice
+    errors: dict[str, SourceError] = {}  # a file can be checked twice
     for use in uses:
         if isinstance(use.module, WrongCall):
             error = use.module.error
@@ -104,7 +107,7 @@ def _refuse_wrong_calls(uses: Iterable[ModuleUse]) -> None:
 
 
 def _behind(settings: Settings, outer: Reached) -> Reached:
-    """Return whether a run comes to what has these settings; ``outer`` holds for what is around it."""
+    """Return how certainly a node with these settings is reached, given its parent's value."""
     return Reached.IF_A_CONDITION_HOLDS if settings.conditions else outer
 
 
@@ -113,10 +116,10 @@ def _ignores_errors(task: Task) -> bool:
 
 
 def check_vars_files(play: Play, warnings: PlaybookWarnings) -> None:
-    """Read the files of variables that exist and have a name without a template.
+    """Validate the `vars_files` whose names are not templates, and warn about missing files.
 
-    What is in them counts when the play begins: an earlier play may still change them. Raises
-    `SourceError` for one that cannot be read.
+    The content is read again when the play starts, because an earlier play can change it. Raises
+    `SourceError` for an invalid file.
     """
     for name in play.vars_files:
         if not isinstance(name, str) or has_template(name):
@@ -135,7 +138,7 @@ def check_vars_files(play: Play, warnings: PlaybookWarnings) -> None:
 
 
 class _Place(NamedTuple):
-    """A node, the folder of its role, and whether a run comes to it."""
+    """A task, block or role to check, with its role's directory and how certainly it is reached."""
 
     node: Node
     role_path: Path | None
@@ -143,7 +146,7 @@ class _Place(NamedTuple):
 
 
 class _Check:
-    """Goes through nodes and what they include; each file and each role once."""
+    """Walks tasks and their includes, visiting each file and each role once."""
 
     def __init__(self, loader: Loader, playbook_dir: Path) -> None:
         self._library = loader
@@ -152,7 +155,7 @@ class _Check:
         self.uses: list[ModuleUse] = []
 
     def all(self, places: Iterable[_Place]) -> None:
-        """Look into all nodes, in the order they would run."""
+        """Check all nodes in execution order."""
         waiting = [*places][::-1]
         while waiting:
             waiting += [*self._inside(waiting.pop())][::-1]
@@ -198,7 +201,7 @@ class _Check:
             yield _Place(needed, None, reached)
 
     def _included(self, task: Task, location: Location, reached: Reached) -> tuple[Node, ...]:
-        """Return what is included; nothing when it does not exist or was looked into before."""
+        """Return the included tasks or role, or nothing if it is missing or was already checked."""
         if task.action == "include_tasks":
             path = location.existing_tasks_file(str(task.arguments["file"]))
             if path is None or (path, location, reached) in self._seen:
@@ -212,7 +215,7 @@ class _Check:
 
 
 def _warn_of_broken_templates(variables: Mapping[Any, Any], warnings: PlaybookWarnings) -> None:
-    """Warn of filters, tests and templates in variables that cannot work, each once with its place."""
+    """Warn about variables with invalid templates or with unknown filters or tests."""
     for value in variables.values():
         try:
             check_value(value)

@@ -1,7 +1,7 @@
-"""Finds templates and conditions that cannot work while a playbook is read.
+"""Detect invalid templates and conditionals while a playbook is parsed.
 
-Only templates that are certainly evaluated are checked for the filters and tests that
-exist; an unused variable may hold any valid template.
+Filter and test names are only checked in templates that are certain to be evaluated. An unused
+variable can hold any syntactically valid template.
 """
 
 from __future__ import annotations
@@ -21,14 +21,17 @@ _VARIABLES: Final = "vars"
 
 
 def check_keywords(data: MarkedDict, *, but: Collection[str] = ()) -> None:
-    """Refuse templates in the values of a play, block or task that can never be evaluated."""
+    """Raise `TemplatingError` for an invalid template in the keywords of a play, block or task."""
     for key, value in data.items():
         if key not in but and key not in CONDITIONS:
             check_value(value, names=key != _VARIABLES)
 
 
 def check_value(value: Any, *, names: bool = True) -> None:
-    """Refuse a broken template anywhere in a value; with ``names`` also unknown filters and tests."""
+    """Raise `TemplatingError` for an invalid template anywhere in a value.
+
+    With ``names``, unknown filters and tests are errors too.
+    """
     if isinstance(value, MarkedDict):
         for key, item in value.items():
             check_value(key, names=names)
@@ -43,9 +46,9 @@ def check_value(value: Any, *, names: bool = True) -> None:
 
 
 def check_raw(value: Any) -> None:
-    """Refuse what can never be evaluated in an argument that is not templated.
+    """Validate a module argument that is passed on without templating.
 
-    That is a condition, several of them, or a mapping of a task's keywords.
+    Such an argument is a conditional, a list of conditionals, or a mapping of task keywords.
     """
     if isinstance(value, MarkedDict):
         check_keywords(value)
@@ -54,7 +57,7 @@ def check_raw(value: Any) -> None:
 
 
 def check_condition(value: Any) -> None:
-    """Refuse a condition that can never be evaluated."""
+    """Raise `TemplatingError` for a conditional with invalid syntax or an unknown filter or test."""
     if isinstance(value, MarkedStr):
         from raftfleet.playbook.templating.check_syntax import check_expression, check_template  # noqa: PLC0415 - Jinja on first use
 

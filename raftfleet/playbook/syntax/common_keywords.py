@@ -1,4 +1,4 @@
-"""The keywords that plays, blocks, role entries and tasks have in common."""
+"""Parse the keywords that plays, blocks, role entries and tasks have in common."""
 
 from __future__ import annotations
 
@@ -78,7 +78,7 @@ def _variables(reader: Reader) -> MarkedDict:
 
 
 def _tags(reader: Reader) -> frozenset[str]:
-    """Return tags, perhaps templates; a text may hold several, with commas between them."""
+    """Return the `tags`, which can be templates. A string can hold several, separated by commas."""
     if isinstance(
         reader.data.get("tags"), int
     ):  # in a list Ansible takes numbers, alone it does not
@@ -95,7 +95,7 @@ def _tags(reader: Reader) -> frozenset[str]:
 
 
 def _divided(text: MarkedStr) -> Iterator[MarkedStr]:
-    """Yield the parts of a text between commas; those inside a template divide nothing."""
+    """Split a string of tags at the commas that are outside templates."""
     for part in _PART.finditer(text):
         if tag := part[0].strip():
             yield MarkedStr(tag, mark_at_offset(text, part.start() + part[0].index(tag)))

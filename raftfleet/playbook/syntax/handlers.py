@@ -1,4 +1,4 @@
-"""Reads handlers, and checks that the handlers of all notifications exist."""
+"""Parse handlers, and check that every `notify` names an existing handler."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ __all__ = ["HandlerReader", "check_notifications", "unknown_handler", "walk"]
 
 _ROLES: Final = ("include_role", "import_role")
 _NO_ROLE: Final = "notify a handler of the role, or include_tasks here"
-# What `meta` cannot do once handlers run.
+# The `meta` actions that are not allowed as handlers.
 _NOT_HERE: Final = ("flush_handlers", "end_role")
 
 
 class HandlerReader:
-    """Reads lists of handlers."""
+    """Parses lists of handlers."""
 
     def __init__(self, tasks: TaskReader, importer: Importer, errors: ErrorCollector) -> None:
         self._tasks = tasks
@@ -41,9 +41,9 @@ class HandlerReader:
         self._errors = errors
 
     def handlers(self, value: Any, location: Location, mark: Mark | None = None) -> HandlerList:
-        """Read a list of handlers; imported ones take the place of their import.
+        """Parse a list of handlers, flattening imports and blocks.
 
-        So do those of a block: its keywords hold for each of them.
+        The keywords of an import or a block apply to each handler in it.
         """
         found: list[Handler] = []
         for item, at in items(value, "handlers", mark):
@@ -63,7 +63,7 @@ class HandlerReader:
         return _within(file.settings, inner)
 
     def _of_block(self, reader: Reader, location: Location) -> list[Handler]:
-        """Read the handlers of a block, which is one level deep and has no other parts."""
+        """Parse the handlers in a block. Nested blocks, `rescue` and `always` are not allowed."""
         only_block(reader)
         settings = self._tasks.settings(reader)
         value = reader.data["block"]
@@ -83,7 +83,7 @@ class HandlerReader:
 
 
 def _handler(node: object, reader: Reader) -> Handler:
-    """Return a handler; refuse a role, and `meta` actions that cannot run as handlers."""
+    """Return the task as a handler. Reject roles and the `meta` actions that cannot be handlers."""
     if not isinstance(node, Task) or node.action == "include_role":
         key = next(word for word in reader.data if short_name(word) in _ROLES)
         raise SourceError("a role cannot be a handler", reader.key_at(key), hint=_NO_ROLE)
@@ -96,7 +96,7 @@ def _handler(node: object, reader: Reader) -> Handler:
 
 
 def _within(settings: Settings, handlers: Iterable[Handler]) -> list[Handler]:
-    """Return handlers for which these settings hold too."""
+    """Return the handlers with the settings of their enclosing block or import applied."""
     return [
         replace(
             handler,
@@ -110,12 +110,12 @@ _DYNAMIC = frozenset({"include_tasks", "include_role"})
 
 
 def walk(nodes: Iterable[Node]) -> Iterator[Node]:
-    """Yield all nodes, those inside blocks and roles too, in the order they would run."""
+    """Yield all tasks, blocks and roles recursively, in execution order."""
     return (node for node, _ in _walk(nodes))
 
 
 def _walk(nodes: Iterable[Node], *, skipped: bool = False) -> Iterator[tuple[Node, bool]]:
-    """Yield each node with whether a condition may skip it."""
+    """Yield each node recursively, together with whether a `when` could skip it."""
     for node in nodes:
         may_be = skipped or bool(node.settings.conditions)
         yield node, may_be
@@ -126,15 +126,15 @@ def _walk(nodes: Iterable[Node], *, skipped: bool = False) -> Iterator[tuple[Nod
 
 
 def _static_roles(play: Play) -> list[RoleUse]:
-    """Return every use of a role that the play names, in the order they would run."""
+    """Return every statically known role use of the play, in execution order."""
     nodes = (node for section in play.sections for node in walk(section))
     return [node for node in nodes if isinstance(node, RoleUse)]
 
 
 def check_notifications(play: Play, warnings: PlaybookWarnings) -> None:
-    """Refuse a notification without a handler; warn of one that a condition may skip.
+    """Raise `SourceError` for a `notify` without a handler, or only warn if it is conditional.
 
-    Names that are templates, and handlers that an included role may bring, are left to the run.
+    Templated names, and plays whose includes could add handlers, are checked at run time instead.
     """
     roles = [use.role for use in _static_roles(play)]
     known = _names(play, roles)
@@ -165,7 +165,7 @@ def unknown_handler(name: str, known: Iterable[str], mark: Mark | None) -> Sourc
 
 
 def _names(play: Play, roles: list[Role]) -> set[str] | None:
-    """Return all names and topics that may be notified; None when one of them is a template."""
+    """Return all handler names and `listen` topics, or None if any of them is a template."""
     found: set[Any] = set()
     for handler in play.handlers:
         found |= {handler.task.name, *handler.listen}

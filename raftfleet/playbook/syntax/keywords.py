@@ -1,4 +1,4 @@
-"""The keywords of plays, blocks, tasks, handlers and roles, and those that are not supported."""
+"""The supported and unsupported keywords of plays, blocks, tasks, handlers and roles."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ __all__ = [
     "why_not_supported",
 ]
 
-# What tasks inherit from their block, role and play; the innermost wins.
+# Keywords that tasks inherit from their block, role and play. The innermost value wins.
 INHERITED: Final = frozenset({
     "any_errors_fatal", "become", "become_method", "become_user", "check_mode", "connection",
     "diff", "environment", "ignore_errors", "ignore_unreachable", "no_log", "port", "remote_user",
     "run_once", "throttle", "timeout",
 })  # fmt: skip
-# Keywords that are accepted and change nothing, each with the reason.
+# Keywords that are accepted but have no effect, each with the reason.
 WITHOUT_EFFECT: Final[dict[str, str]] = {
     "become_exe": "it is sudo that is called",
     "become_flags": "sudo is called as `sudo -n`",
@@ -48,7 +48,7 @@ PLAY: Final = _ALL | {
     "serial", "max_fail_percentage", "force_handlers", "order", "strategy",
 }  # fmt: skip
 BLOCK: Final = _INSIDE | {"block", "rescue", "always", "notify"}
-# Each lookup is a loop too: `with_fileglob` goes over what the lookup `fileglob` finds.
+# Every lookup is also a loop: `with_fileglob` iterates over the results of `fileglob`.
 LOOPS: Final = frozenset({"loop", *(f"with_{name}" for name in (
     "cartesian", "csvfile", "dict", "env", "file", "fileglob", "first_found", "flattened",
     "indexed_items", "ini", "inventory_hostnames", "items", "lines", "list", "nested", "password",
@@ -71,7 +71,7 @@ LOOP_CONTROL: Final = frozenset(
     {"loop_var", "index_var", "label", "pause", "extended", "extended_allitems", "break_when"}
 )
 
-# Ansible's keywords that are not supported, each with what to write instead.
+# Ansible keywords that are not supported, each with a hint about the alternative.
 NOT_SUPPORTED: Final[dict[str, str]] = {
     "accelerate": "leave it out: the connection is kept open anyway",
     "argument_specs": "leave it out",
@@ -90,7 +90,7 @@ _MOVED: Final = {"ansible.posix.sysctl": "sysctl"}
 
 
 def is_loop(word: object) -> bool:
-    """Whether a keyword is `loop`, or `with_` and a lookup, be it one that somebody else computes."""
+    """Return whether a keyword is `loop`, or `with_` plus a built-in or Ansible lookup."""
     if word in LOOPS or not isinstance(word, str) or not word.startswith("with_"):
         return word in LOOPS
     name = word.removeprefix("with_")
@@ -98,14 +98,14 @@ def is_loop(word: object) -> bool:
 
 
 def short_loop(word: str) -> str:
-    """Return `with_items` for `with_ansible.builtin.items`, and other loops as they are."""
+    """Strip the collection from a built-in loop: `with_ansible.builtin.items` to `with_items`."""
     short = f"with_{word.rpartition('.')[2]}"
     ours = word.startswith(("with_ansible.builtin.", "with_community.general."))
     return short if ours and short in LOOPS else word
 
 
 def short_name(name: str) -> str:
-    """Return the name of a module without the prefix of Ansible's own collection."""
+    """Return a module name without the prefix `ansible.builtin.` or `ansible.legacy.`."""
     if name in _MOVED:
         return _MOVED[name]
     for prefix in _PREFIXES:
@@ -115,7 +115,7 @@ def short_name(name: str) -> str:
 
 
 def why_not_supported(word: str) -> str | None:
-    """Return what to write instead of a keyword that is not supported, or None."""
+    """Return the hint for an unsupported Ansible keyword, or None for any other word."""
     if word in NOT_SUPPORTED:
         return NOT_SUPPORTED[word]
     if word.startswith("with_") and not nearest_spelling(word, LOOPS):

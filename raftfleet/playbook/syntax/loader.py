@@ -1,4 +1,4 @@
-"""Reads the files of a playbook, each once: also while it runs, for what it includes."""
+"""Load and cache the files of a playbook, including those that it includes at run time."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ __all__ = ["Loader"]
 
 
 class Loader:
-    """Everything that is read from files, each file once; also while a playbook runs (includes)."""
+    """Parses and caches the task files, roles and variables files of a playbook."""
 
     def __init__(
         self,
@@ -59,13 +59,13 @@ class Loader:
         self._tasks: dict[tuple[Path, Location], tuple[Node, ...]] = {}
 
     def document(self, path: Path) -> Any:
-        """Return what a YAML file holds."""
+        """Return the parsed content of a YAML file."""
         if path not in self._documents:
             self._documents[path] = load_yaml(path, file=short_path(path))
         return self._documents[path]
 
     def tasks(self, path: Path, location: Location) -> tuple[Node, ...]:
-        """Return the tasks of a file that is included from a site."""
+        """Return the tasks in a file that is included from ``location``."""
         key = (path, location)
         if key not in self._tasks:
             self._tasks[key] = self.task_reader.file(path, location, None)

@@ -1,6 +1,6 @@
-"""Plays, blocks, tasks and roles, as a playbook defines them.
+"""The parsed form of a playbook: plays, blocks, tasks and roles.
 
-Values stay as they were written, templates included; nothing here changes after loading.
+Values are kept as written, including templates. All classes are immutable.
 """
 
 from __future__ import annotations
@@ -37,11 +37,11 @@ __all__ = [
 
 
 class Settings(Record, frozen=True):
-    """The common keywords of a play, block, role entry or task.
+    """The keywords that plays, blocks, role entries and tasks have in common.
 
-    ``values`` holds plain keywords (become, no_log, ...), where the nearer place wins, as it does
-    for ``notify``; the other fields add up on the way from the play to the task. Tags may be
-    templates until their play or include begins.
+    ``values`` holds simple keywords such as `become` and `no_log`. For those and for ``notify``,
+    the innermost definition wins. The other fields accumulate from the play down to the task. Tags
+    can be templates until their play or include starts.
     """
 
     values: Mapping[str, Any] = field(default_factory=dict)
@@ -53,7 +53,7 @@ class Settings(Record, frozen=True):
     module_defaults: tuple[MarkedDict, ...] = ()
 
     def with_inner(self, inner: Settings) -> Settings:
-        """Return these settings and the inner ones in one; of variables the inner win."""
+        """Combine these settings with those of a nested block or task, which win conflicts."""
         return Settings(
             {**self.values, **inner.values},
             {**self.variables, **inner.variables},
@@ -66,7 +66,7 @@ class Settings(Record, frozen=True):
 
 
 class Signature(Record, frozen=True):
-    """The declaration of an action of the engine (`meta`, `include_tasks`), like that of a module."""
+    """The argument specification of a built-in action such as `meta` or `include_tasks`."""
 
     name: str
     arguments: Mapping[str, Argument]
@@ -75,7 +75,7 @@ class Signature(Record, frozen=True):
 
 
 class Loop(Record, frozen=True):
-    """A task's loop: ``items`` as written; ``form`` is `loop`, or `with_` and a lookup."""
+    """A task's loop. ``items`` is not yet templated, and ``form`` is `loop` or `with_<lookup>`."""
 
     items: Any
     form: str = "loop"
@@ -98,17 +98,17 @@ class Retry(Record, frozen=True):
 
 
 class Background(Record, frozen=True):
-    """`async`: how many seconds a task may take; with ``poll`` 0 it is left running."""
+    """A task's `async` time limit in seconds and its `poll` interval. `poll: 0` does not wait."""
 
     seconds: Any
     poll: Any = None
 
 
 class Task(Record, frozen=True):
-    """One action. ``module`` is None for what the engine does itself (`meta`, `include_tasks`).
+    """A parsed task. ``module`` is None for built-in actions such as `meta` and `include_tasks`.
 
-    ``action_key`` is the action's name as the task has it, maybe with `ansible.builtin.` before it.
-    ``arguments`` have their declared names; ``directory`` is the folder of its file.
+    ``action_key`` is the action as written, for example with the prefix `ansible.builtin.`.
+    ``arguments`` uses canonical names. ``directory`` contains the task's file.
     """
 
     name: str | None
@@ -129,7 +129,7 @@ class Task(Record, frozen=True):
 
     @property
     def title(self) -> str:
-        """The name, or the action's, both as written; with it which role is included."""
+        """The untemplated task name. It defaults to the action, plus the role for `include_role`."""
         action = self.action_key or self.action
         if self.name is None and self.action == "include_role":
             return f"{action} : {self.arguments.get('name')}"
@@ -137,7 +137,7 @@ class Task(Record, frozen=True):
 
 
 class Block(Record, frozen=True):
-    """Tasks with common settings; ``rescue`` runs where one failed, ``always`` everywhere."""
+    """A `block` of tasks with shared keywords, and its `rescue` and `always` sections."""
 
     settings: Settings
     body: tuple[Node, ...]
@@ -148,7 +148,7 @@ class Block(Record, frozen=True):
 
 
 class Handler(Record, frozen=True):
-    """A task that runs when it was notified, by its name or by a topic it listens to."""
+    """A task that runs when it is notified by its name or by a `listen` topic."""
 
     task: Task
     listen: tuple[str, ...] = ()
@@ -158,10 +158,11 @@ HandlerList: TypeAlias = tuple[Handler, ...]
 
 
 class Role(Record, frozen=True):
-    """A role as its folder holds it; ``dependencies`` run before it.
+    """A role as loaded from its directory. Its ``dependencies`` run before it.
 
-    ``checks_arguments``: the first task is not its own, but checks what its specification says.
-    ``dependency_defaults`` and ``dependency_variables`` are those of the roles it depends on.
+    ``checks_arguments`` means that the first task was generated to validate the role's
+    `argument_specs`. ``dependency_defaults`` and ``dependency_variables`` come from the role's
+    dependencies.
     """
 
     name: str
@@ -178,11 +179,12 @@ class Role(Record, frozen=True):
 
 
 class RoleUse(Record, frozen=True):
-    """A role at one place. ``parameters`` win over facts, an entry's ``variables`` do not.
+    """One use of a role: an entry in `roles:`, a dependency, an import or an include.
 
-    ``imported`` by a task (or included), not named in a list of roles. ``once`` roles run a second
-    time only when something differs; ``public`` ones show their defaults and variables to the whole
-    play.
+    * ``parameters`` take precedence over facts. The entry's ``variables`` do not.
+    * ``imported`` means that a task imports or includes the role.
+    * ``once`` means that a repeated use with the same `identity` is skipped.
+    * ``public`` exposes the role's defaults and variables to the whole play.
     """
 
     role: Role
@@ -196,7 +198,7 @@ class RoleUse(Record, frozen=True):
 
     @property
     def identity(self) -> str:
-        """What makes two uses of a role the same use; of an import only its variables count."""
+        """The key for deduplicating role uses. For an import, `when` and tags do not count."""
         differences: tuple[object, ...] = (self.parameters, self.variables, self.imported)
         if not self.imported:
             differences = (*differences, self.settings.conditions, sorted(self.settings.tags))
@@ -207,10 +209,10 @@ Node: TypeAlias = Task | Block | RoleUse
 
 
 class Prompt(Record, frozen=True):
-    """An entry of `vars_prompt`; `-e` answers it without a question.
+    """An entry of `vars_prompt`. It is skipped if the variable is passed with `-e`.
 
-    ``hidden``: typing is not shown. ``confirm``: it is typed twice. ``plain``: the answer is never
-    templated. ``hashed``: the method for hashing the answer.
+    ``hidden`` is `private`: the input is not echoed. ``confirm`` asks twice. ``plain`` is `unsafe`:
+    the answer is never templated. ``hashed`` is the `encrypt` method.
     """
 
     name: str
@@ -224,9 +226,10 @@ class Prompt(Record, frozen=True):
 
 
 class Play(Record, frozen=True):
-    """Tasks for the hosts of a pattern. ``file`` is the playbook, ``extensions`` holds `drill:` and the like.
+    """A parsed play. Its own keywords can be templates until it starts.
 
-    Its own keywords may be templates until the play begins.
+    ``file`` is the playbook that defines it. ``extensions`` holds the parsed values of additional
+    keywords such as `drill:`.
     """
 
     name: str | None
@@ -252,5 +255,5 @@ class Play(Record, frozen=True):
 
     @property
     def sections(self) -> tuple[tuple[Node, ...], ...]:
-        """The three sections after each of which handlers run."""
+        """`pre_tasks`, roles plus `tasks`, and `post_tasks`. Handlers are flushed after each."""
         return (self.pre_tasks, (*self.roles, *self.tasks), self.post_tasks)

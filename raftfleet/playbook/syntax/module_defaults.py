@@ -1,4 +1,4 @@
-"""`module_defaults`: arguments for all tasks of a module, or of a group of modules."""
+"""Parse and apply `module_defaults`: default arguments for a module or an action group."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _GROUP: Final = "group/"
 
 
 def read_module_defaults(reader: Reader) -> tuple[MarkedDict, ...]:
-    """Return the mappings of module names to arguments; later ones win."""
+    """Return the `module_defaults` mappings from module names to arguments. Later ones win."""
     found = []
     for layer, mark in reader.items("module_defaults"):
         if not isinstance(layer, MarkedDict):
@@ -39,7 +39,7 @@ def read_module_defaults(reader: Reader) -> tuple[MarkedDict, ...]:
 
 
 def check_names(layers: Iterable[MarkedDict], modules: Mapping[str, Module]) -> None:
-    """Refuse names that no module has."""
+    """Raise `SourceError` if `module_defaults` names an unknown module."""
     for layer in layers:
         for name in layer:
             if str(name).startswith(_GROUP) or short_name(str(name)) in modules:
@@ -53,9 +53,9 @@ def check_names(layers: Iterable[MarkedDict], modules: Mapping[str, Module]) -> 
 def defaults_for(
     module: Module, layers: Iterable[MarkedDict], modules: Mapping[str, Module]
 ) -> list[Any]:
-    """Return the arguments that concern a module: those of its groups, then its own.
+    """Return the default arguments for a module: those of its action groups, then its own.
 
-    What an inner layer says of a name replaces all that an outer one says of it.
+    An inner definition for a name replaces an outer definition completely.
     """
     known: dict[str, Any] = {}
     for layer in layers:
@@ -72,6 +72,6 @@ def defaults_for(
 
 
 def _full_name(modules: Mapping[str, Module], name: str) -> str:
-    """Return the name that a module has in its collection, without that of Ansible's own."""
+    """Return a module's fully qualified name, or its short name if it is in `ansible.builtin`."""
     module = modules.get(short_name(name))
     return str(getattr(module, "full_name", short_name(name)))

@@ -1,4 +1,4 @@
-"""Finds the module of a task: its key, or the value of `action` and `local_action`."""
+"""Determine the module of a task from its keys, or from `action` or `local_action`."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ __all__ = ["ModuleNames", "TemplatedName", "with_module_as_key"]
 
 
 class TemplatedName(MarkedStr):
-    """The name of a module as `action` may have it: a template, which every host evaluates."""
+    """A module name in `action` that is a template, and is evaluated for each host."""
 
 
 _NO_MODULE: Final = "use command or shell, or add a module of your own"
 
 
 class ModuleNames:
-    """The names of all modules and actions, and what to write instead of others."""
+    """Identifies a task's module key, and suggests alternatives for unknown modules."""
 
     def __init__(self, actions: Mapping[str, Declares], alternatives: Mapping[str, str]) -> None:
         self._actions = actions
@@ -41,11 +41,11 @@ class ModuleNames:
         self._short = {name.rpartition(".")[2]: way for name, way in alternatives.items()}
 
     def module_key(self, reader: Reader, keywords: frozenset[str]) -> str:
-        """Return the one key that names a module."""
+        """Return the task's key that names a module. Raise `SourceError` unless there is just one."""
         found, unknown = [], []
         for key in reader.data:
             if key in keywords or is_loop(key):
-                continue  # first: whether Ansible has a module of that name takes longer
+                continue  # checked first, because querying Ansible for a module is slow
             if isinstance(key, TemplatedName) or (
                 isinstance(key, str) and short_name(key) in self._actions
             ):
@@ -80,7 +80,7 @@ class ModuleNames:
         return self.no_module(word, mark, keywords)
 
     def _misplaced(self, word: str, key: str, reader: Reader) -> str | None:
-        """Return a hint for an argument of the module that is not indented below it."""
+        """Return a hint if the word is a module argument that is not indented below the module."""
         declared = self._actions[short_name(key)].arguments
         if word not in declared and not any(word in a.aliases for a in declared.values()):
             return None
@@ -91,7 +91,7 @@ class ModuleNames:
     def no_module(
         self, word: str, mark: Mark | None, keywords: frozenset[str] = frozenset()
     ) -> SourceError:
-        """Return the error for a module that is misspelt, or one of Ansible's only."""
+        """Return the error for a module name that is misspelt or is only available in Ansible."""
         message = f"there is no module {word!r}"
         name = short_name(word)
         alternatives = self._alternatives.get(name) or self._short.get(name)
@@ -116,7 +116,10 @@ _HINT: Final = "for example `action: copy src=a dest=/b`, or better `copy: {src:
 
 
 def with_module_as_key(reader: Reader) -> Reader:
-    """Return the task as if its module were a key; `local_action` also delegates it to localhost."""
+    """Rewrite `action`, `local_action` and `include` so that the module is a key of the task.
+
+    `local_action` also adds `delegate_to: localhost`.
+    """
     if "include" in reader:
         return _included(reader)
     word = next((word for word in _WORDS if word in reader), None)
@@ -141,7 +144,7 @@ def with_module_as_key(reader: Reader) -> Reader:
 
 
 def _included(reader: Reader) -> Reader:
-    """Return `include`, as old playbooks have it, as the action of today that does the same."""
+    """Rewrite the legacy `include` action as `include_tasks` or `import_tasks`."""
     text = reader.data["include"]
     repeated = any(map(is_loop, reader.data))
     new = "include_tasks" if repeated or is_text_template(text) else "import_tasks"
@@ -156,7 +159,7 @@ def _included(reader: Reader) -> Reader:
 
 
 def _named(reader: Reader, word: str) -> tuple[str, object, Mark | None]:
-    """Return the module's name, its arguments, and their place."""
+    """Split `action` or `local_action` into the module name, its arguments and their position."""
     value = reader.data[word]
     if isinstance(value, MarkedDict) and [*value] == ["module"]:
         value = value["module"]

@@ -1,4 +1,4 @@
-"""Where files that a playbook names are searched."""
+"""Locate the files that a playbook refers to."""
 
 from __future__ import annotations
 
@@ -31,9 +31,10 @@ _FOLDER: Final = re.compile(r"\{\{-?\s*(playbook_dir|role_path)\s*-?\}\}")
 
 
 class Location(Record, frozen=True):
-    """The folder of a file with tasks, its role's folder if any, and the playbook's folder.
+    """The directories against which a task file resolves relative paths.
 
-    ``opened`` are the files and roles on the way here, so that none is read inside itself.
+    These are the file's own directory, the playbook's directory, and its role's directory if any.
+    ``opened`` is the chain of files and roles that led here, which is used to detect import cycles.
     """
 
     directory: Path
@@ -42,11 +43,11 @@ class Location(Record, frozen=True):
     opened: tuple[Path, ...] = ()
 
     def tasks_file(self, name: str, mark: Mark | None) -> Path:
-        """Return the file of tasks that is meant; `SourceError` when there is none."""
+        """Return the path of a task file. Raise `SourceError` if it does not exist."""
         return find_file(self._tasks_files(name), name, mark)
 
     def existing_tasks_file(self, name: str) -> Path | None:
-        """Return the file of tasks that is meant, or None when there is none."""
+        """Return the path of a task file, or None if it does not exist."""
         return next((p for p in self._tasks_files(name) if exists(p, Path.is_file)), None)
 
     def _tasks_files(self, name: str) -> list[Path]:
@@ -56,7 +57,7 @@ class Location(Record, frozen=True):
         return [folder / name for folder in (*folders, self.playbook_dir)]
 
     def resolved(self, name: str) -> str:
-        """Return a name with the folders in it that are known already."""
+        """Expand `{{ playbook_dir }}` and `{{ role_path }}` in a file name."""
         if not isinstance(name, MarkedStr):
             return name
         known = {"playbook_dir": self.playbook_dir, "role_path": self.role_path}
@@ -67,7 +68,7 @@ class Location(Record, frozen=True):
         return MarkedStr(_FOLDER.sub(folder, name), name.mark)
 
     def inside(self, file: Path, mark: Mark | None) -> Location:
-        """Return the site of tasks in a file that is read from here."""
+        """Return the location inside an imported file. Raise `SourceError` on an import cycle."""
         if len(self.opened) > _DEEPEST:
             raise SourceError(f"imports are nested deeper than {_DEEPEST} files", mark)
         if file in self.opened:
@@ -80,7 +81,7 @@ class Location(Record, frozen=True):
 
 
 def exists(path: Path, kind: Callable[[Path], bool]) -> bool:
-    """Whether a path is of a kind (`Path.is_file`); one that no file system can hold is not."""
+    """Apply a test such as `Path.is_file`. An invalid path, such as an overlong one, is False."""
     try:
         return kind(path)
     except OSError:
@@ -88,24 +89,24 @@ def exists(path: Path, kind: Callable[[Path], bool]) -> bool:
 
 
 def vars_file_places(folder: Path, name: str) -> tuple[Path, Path]:
-    """Return where a file that `vars_files` names may be: in `vars` beside the playbook, or beside it."""
+    """Return the candidate paths of a `vars_files` entry: in `vars`, then beside the playbook."""
     path = Path(name).expanduser()
     return folder / "vars" / path, folder / path
 
 
 def short_path(path: Path) -> str:
-    """Return a path as errors show it: short, when it lies below the current folder."""
+    """Return a path for messages, relative to the working directory if it is inside it."""
     here = Path.cwd()
     return str(path.relative_to(here)) if path.is_relative_to(here) else str(path)
 
 
 def start_of_file(path: Path) -> Mark:
-    """Return the place where a file starts, for what is wrong with it as a whole."""
+    """Return the position of a file's first character, for errors about the whole file."""
     return Mark(short_path(path), 1, 1, read_text(path, short_path(path)))
 
 
 def find_file(candidates: Iterable[Path], name: str, mark: Mark | None) -> Path:
-    """Return the first file that exists; `SourceError` names where it was looked for."""
+    """Return the first candidate that exists. Raise `SourceError` listing the places searched."""
     tried = list(dict.fromkeys(candidates))
     for path in tried:
         if exists(path, Path.is_file):
@@ -118,7 +119,7 @@ def find_file(candidates: Iterable[Path], name: str, mark: Mark | None) -> Path:
 
 
 def _names_beside(paths: Iterable[Path]) -> list[str]:
-    """Return the names of what lies in the folders of these paths."""
+    """Return the names of all entries in the parent directories of these paths."""
     folders = (path.parent for path in paths)
     return [p.name for folder in folders if exists(folder, Path.is_dir) for p in folder.iterdir()]
 
@@ -126,9 +127,9 @@ def _names_beside(paths: Iterable[Path]) -> list[str]:
 def static_name(
     name: str, what: str, mark: Mark | None, alternative: str, location: Location | None = None
 ) -> str:
-    """Return a name that must be known while the playbook is read.
+    """Return the name in a static import. Raise `SourceError` if it is a template.
 
-    Of templates that is `{{ playbook_dir }}`, and inside a role `{{ role_path }}`.
+    The only templates allowed are `{{ playbook_dir }}` and, inside a role, `{{ role_path }}`.
     """
     if location is not None:
         name = location.resolved(name)

@@ -1,4 +1,4 @@
-"""Reads and checks a playbook."""
+"""Load and validate a playbook."""
 
 from __future__ import annotations
 
@@ -34,16 +34,16 @@ if TYPE_CHECKING:
 __all__ = ["Playbook", "load_playbook"]
 
 _DEEPEST: Final = 50
-_IMPORTS: Final = ("import_playbook", "include")  # the second is its old name
+_IMPORTS: Final = ("import_playbook", "include")  # `include` is the legacy name
 _OF_A_COLLECTION: Final = re.compile(r"\w+\.\w+(\.\w+)+")
 _COPY: Final = "copy the playbook into the project, and name its file"
 
 
 class Playbook(Record, frozen=True):
-    """Plays, read and checked. ``loader`` reads what they include while they run.
+    """A parsed and validated playbook. ``loader`` loads its dynamic includes at run time.
 
-    ``warnings`` are for the user, one line each. ``uses`` are the modules of its tasks, also of those in
-    files that are included by name.
+    ``warnings`` holds one-line messages for the user. ``uses`` lists the module uses of all tasks,
+    including those in included files whose names are not templates.
     """
 
     path: Path
@@ -54,17 +54,17 @@ class Playbook(Record, frozen=True):
 
     @property
     def directory(self) -> Path:
-        """The folder of the playbook: `playbook_dir`."""
+        """The playbook's directory, which is Ansible's `playbook_dir`."""
         return self.path.parent
 
     @property
     def lacking(self) -> list[SourceError]:
-        """An error for every task that is sure to be reached and cannot run on this machine."""
+        """The errors of all tasks that are certain to be reached but cannot run on this controller."""
         return [lacking for use in self.uses if not use.reached and (lacking := use.lacking)]
 
     @property
     def modules(self) -> frozenset[str]:
-        """The names of the modules that its tasks use, as far as they have been read."""
+        """The names of the modules in all tasks that have been parsed so far."""
         return frozenset(self.loader.task_reader.used)
 
 
@@ -79,15 +79,15 @@ def load_playbook(
     module_folders: Sequence[Path] = (),
     other_modules: Mapping[str, Module] = MappingProxyType({}),
 ) -> Playbook:
-    """Read a playbook with everything it imports, and check all that holds no templates.
+    """Load a playbook with all its imports, and validate everything that is not templated.
 
-    Roles are looked for in `roles` beside the playbook, in `roles` beside its folder, and then in
-    ``role_paths``. ``alternatives`` says what to write instead of modules that are not supported.
-    ``load_library`` makes modules of the files in a `library` or `action_plugins` folder: beside the
-    playbook, in a role, and in ``module_folders``. ``other_modules`` are used for names
-    that none of these has.
-    Raises `SourceError` for the first thing that is wrong, with what else is wrong in other tasks
-    and plays, and `UsageError` for a file that cannot be read.
+    Roles are searched in `roles` next to the playbook, in `roles` next to its directory, and then
+    in ``role_paths``. ``alternatives`` maps unsupported modules to hints. ``load_library`` loads
+    modules from the `library` and `action_plugins` directories of playbooks and roles, and from
+    ``module_folders``. ``other_modules`` is the fallback for all other module names.
+
+    Raises `SourceError` for the first error, with the errors of other tasks and plays in its
+    ``more``. Raises `UsageError` for an unreadable file.
     """
     loader = Loader(modules, role_paths, alternatives, load_library, module_folders, other_modules)
     reader = PlayReader(loader, extensions or {})
@@ -131,7 +131,7 @@ def _imported(
     reader: PlayReader,
     opened: tuple[Path, ...],
 ) -> list[Play]:
-    """Return the plays of an imported playbook; its vars, when and tags hold for all of them."""
+    """Return the plays of an `import_playbook`, with its `vars`, `when` and `tags` applied."""
     entry.what = "import_playbook"
     entry.only(IMPORT_PLAYBOOK, also=[key])
     name = entry.text(key) or ""
@@ -152,6 +152,6 @@ def _imported(
 
 
 def _imposed(imported: Settings, own: Settings) -> Settings:
-    """Return the settings of an imported play; the import's variables win over the play's."""
+    """Combine an import's settings with a play's. The import's variables take precedence."""
     outer = imported.with_inner(own)
     return replace(outer, variables={**own.variables, **imported.variables})

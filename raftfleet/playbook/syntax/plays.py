@@ -1,4 +1,4 @@
-"""Reads plays."""
+"""Parse plays."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ ONLY_LINEAR: Final = f"leave it out: {_IN_STEP}"
 
 
 class PlayReader:
-    """Reads plays against the modules, roles and extensions that exist."""
+    """Parses plays, validating them against the available modules, roles and extensions."""
 
     def __init__(self, loader: Loader, extensions: Mapping[str, PlayExtension]) -> None:
         self._tasks = loader.task_reader
@@ -49,16 +49,16 @@ class PlayReader:
         self._extensions = extensions
 
     def play(self, reader: Reader, file: Path) -> Play:
-        """Read one play of a file."""
-        if "user" in reader and "remote_user" not in reader:  # its old name, in a play only
+        """Parse one play of a playbook file."""
+        if "user" in reader and "remote_user" not in reader:  # legacy name, only valid in a play
             reader = reader.renamed("user", "remote_user")
         reader.what = "a play"
         location = Location(file.parent, file.parent)
-        with suppress(SourceError):  # raised below
+        with suppress(SourceError):  # raised again below
             self._tasks.settings(reader)
-        with suppress(SourceError):  # raised below; the tasks may use modules that roles bring
+        with suppress(SourceError):  # raised again below; roles can provide modules for the tasks
             reader.list_of("roles", lambda item, at: self._roles.entry(item, location, at))
-        pre_tasks, tasks, post_tasks = (  # first, for an error in the header ends the reading
+        pre_tasks, tasks, post_tasks = (  # first, because an invalid play keyword stops the parsing
             self._tasks.nodes(reader.data.get(key), location, reader.at(key))
             for key in ("pre_tasks", "tasks", "post_tasks")
         )
@@ -110,7 +110,7 @@ class PlayReader:
         return wanted
 
     def _extended(self, reader: Reader) -> dict[str, object]:
-        """Let each extension read its key, and refuse the keywords that it excludes."""
+        """Parse the keyword of each play extension, and reject keywords that conflict with it."""
         parsed: dict[str, object] = {}
         for key, extension in self._extensions.items():
             if key not in reader:
@@ -180,7 +180,7 @@ def _serial(reader: Reader) -> tuple[Any, ...]:
 
 
 def _percentage(reader: Reader) -> Any:
-    """Return a number or a template; a percent sign may follow."""
+    """Return `max_fail_percentage` as a number, a percentage string or a template."""
     value = reader.data.get("max_fail_percentage")
     if isinstance(value, str) and value.strip().removesuffix("%").strip().isdecimal():
         return value

@@ -1,4 +1,4 @@
-"""Collects the errors and warnings of a playbook, to report them at once."""
+"""Collect the errors and warnings of a playbook, so that they are reported together."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ MAY_BE_SKIPPED: Final = "a condition may skip it, so the playbook runs up to the
 
 
 class ErrorCollector:
-    """Collects errors while reading can continue, until they are raised.
+    """Collects parse errors, so that parsing continues with the next task, play or playbook.
 
-    Reading continues with the next task, play or playbook. Once they are raised nothing is collected
-    any more: a file that is read while the playbook runs raises its first error.
+    After `raise_all`, errors are no longer collected. A file that is loaded at run time therefore
+    raises its first error immediately.
     """
 
     def __init__(self) -> None:
@@ -31,7 +31,7 @@ class ErrorCollector:
 
     @contextmanager
     def collect(self) -> Iterator[None]:
-        """Collect an error that is raised inside."""
+        """Catch and store a `SourceError` that the `with` block raises."""
         try:
             yield
         except SourceError as error:
@@ -41,15 +41,15 @@ class ErrorCollector:
             self._certain = True
 
     def note(self, error: SourceError) -> None:
-        """Note what is wrong in a task that may never be reached: it is told beside other errors."""
+        """Store an error of a task that might not be reached. It is only raised with other errors."""
         self._found.append(error)
 
     def raise_all(self) -> None:
-        """Raise the first error in the order of the files, the others with it, if there is any."""
+        """Raise the collected errors in file order, if any of them is fatal."""
         self._raised = True
         if not self._certain:
             return
-        unique = {str(error): error for error in self._found}  # a file may be read twice
+        unique = {str(error): error for error in self._found}  # a file can be parsed twice
         files = list(dict.fromkeys(_position(error)[0] for error in unique.values()))
         ordered = sorted(
             unique.values(),
@@ -59,7 +59,7 @@ class ErrorCollector:
 
 
 def raise_together(errors: Sequence[SourceError]) -> None:
-    """Raise the first error, with the others in it, if there is any."""
+    """Raise the first error with the other errors in its ``more``. Do nothing if there are none."""
     if errors:
         first, *more = errors
         first.more = tuple(more)
@@ -72,13 +72,13 @@ def _position(error: SourceError) -> tuple[str, int, int]:
 
 
 class PlaybookWarnings:
-    """Warnings for the author of a playbook; of equal ones only the first is kept."""
+    """Collects the warnings about a playbook, without duplicates."""
 
     def __init__(self) -> None:
         self._found: dict[str, str] = {}
 
     def add(self, warning: str, mark: Mark | None) -> None:
-        """Add a warning with its place, unless there is the same one."""
+        """Add a warning with its source position, unless the same warning was already added."""
         self._found.setdefault(warning, f"{mark}: {warning}" if mark else warning)
 
     @property

@@ -1,4 +1,4 @@
-"""Reads the values of a mapping in a playbook, with errors at the right place."""
+"""Read typed values from a playbook mapping, with errors that point to the source position."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ _YES_NO = frozenset({"yes", "no", "true", "false", "on", "off", "1", "0"})
 
 
 def find_mark(value: Any, fallback: Mark | None = None) -> Mark | None:
-    """Return the place of a value, or ``fallback`` when it has none."""
+    """Return the source position of a value, or ``fallback`` if it has none."""
     return mark_of(value) or fallback
 
 
 def unknown_word(word: str, known: Iterable[str], what: str, mark: Mark | None) -> SourceError:
-    """Return the error for an unknown keyword, with the nearest one or what to write instead."""
+    """Return the error for an unknown keyword, with a spelling suggestion or an alternative."""
     if mark is not None and not word.isascii() and (lookalike := lookalike_space(mark)):
         return lookalike
     alternative = why_not_supported(short_name(word))
@@ -41,12 +41,12 @@ def unknown_word(word: str, known: Iterable[str], what: str, mark: Mark | None) 
 
 
 def no_word(key: object, mark: Mark | None) -> SourceError:
-    """Return the error for a key that YAML reads as something else than a text: `no`, `~`, `1`."""
+    """Return the error for a key that YAML does not parse as a string, such as `no` or `~`."""
     return SourceError(f"a keyword is a word, and YAML reads this one as {key}", mark)
 
 
 class Reader:
-    """One mapping from a file; ``what`` names it in errors (`a play`)."""
+    """Typed access to one mapping of a playbook. ``what`` names it in errors, such as "a play"."""
 
     def __init__(self, value: Any, what: str, mark: Mark | None = None) -> None:
         if not isinstance(value, MarkedDict):
@@ -62,28 +62,28 @@ class Reader:
         return key in self.data
 
     def at(self, key: str) -> Mark | None:
-        """Return the place of a key's value."""
+        """Return the source position of a key's value."""
         return self.data.value_mark(key) or self.mark
 
     def key_at(self, key: str) -> Mark | None:
-        """Return the place of a key."""
+        """Return the source position of a key."""
         return self.data.key_mark(key) or self.mark
 
     def wrong(
         self, key: str, wanted: str, *, hint: str | None = None, unsupported: bool = False
     ) -> SourceError:
-        """Return the error for a key whose value is of the wrong kind."""
+        """Return the error for a key whose value has the wrong type."""
         message = f"{key}: must be {wanted}, not {_kind(self.data.get(key))}"
         return SourceError(message, self.at(key), hint=hint, unsupported=unsupported)
 
     def wrong_item(
         self, key: str, item: Any, mark: Mark | None, wanted: str, *, hint: str | None = None
     ) -> SourceError:
-        """Return the error for one value of several under a key."""
+        """Return the error for a list item that has the wrong type."""
         return SourceError(f"{key}: must be {wanted}, not {_kind(item)}", mark, hint=hint)
 
     def renamed(self, key: str, new: str, value: Any = None) -> Reader:
-        """Return the mapping with another name for a key, and perhaps another value for it."""
+        """Return a reader for this mapping with one key renamed, and optionally a new value."""
         data = self.data
         names = {one: new if one == key else one for one in data}
         given = {names[one]: item for one, item in data.items()}
@@ -94,7 +94,7 @@ class Reader:
         return Reader(MarkedDict(given, data.mark, keys, values), self.what, self.mark)
 
     def only(self, known: Iterable[str], *, also: Iterable[str] = ()) -> None:
-        """Refuse every key that is neither known nor named besides."""
+        """Raise `SourceError` for any key that is not in ``known`` or ``also``."""
         known = set(known)
         for key in self.data:
             if not isinstance(key, str):
@@ -103,7 +103,7 @@ class Reader:
                 raise unknown_word(key, known, self.what, self.key_at(key))
 
     def text(self, key: str) -> str | None:
-        """Return a text, perhaps a template; None when absent or empty."""
+        """Return a key's value as a string, which can be a template, or None if it is not set."""
         value = self.data.get(key)
         if value is None or isinstance(value, str):
             return value
@@ -112,7 +112,7 @@ class Reader:
         raise self.wrong(key, "a text")
 
     def word(self, key: str) -> str | None:
-        """Return the name of a variable; it cannot be a template."""
+        """Return a key's value as a variable name. Templates are not allowed."""
         value = self.text(key)
         if is_text_template(value):
             raise SourceError(
@@ -127,7 +127,7 @@ class Reader:
         return value
 
     def flag(self, key: str, default: Any = None) -> Any:
-        """Return true, false or a template that will give one."""
+        """Return a key's value, checking that it is a boolean or a template."""
         value = self.data.get(key, default)
         if isinstance(value, str) and not is_text_template(value) and value.lower() not in _YES_NO:
             raise self.wrong(key, "true or false")
@@ -136,7 +136,7 @@ class Reader:
         return value
 
     def number(self, key: str, default: Any = None) -> Any:
-        """Return a number, or a template that will give one."""
+        """Return a key's value, checking that it is a number or a template."""
         value = self.data.get(key, default)
         if value is default or is_text_template(value):
             return value
@@ -149,7 +149,7 @@ class Reader:
         return value
 
     def mapping(self, key: str) -> MarkedDict:
-        """Return a mapping; an empty one when the key is absent or null."""
+        """Return a key's value as a mapping, which is empty if the key is missing or null."""
         value = self.data.get(key)
         if value is None:
             return MarkedDict()
@@ -158,7 +158,7 @@ class Reader:
         return value
 
     def items(self, key: str) -> list[tuple[Any, Mark | None]]:
-        """Return several values, each with its place; one counts as several, an absent key as none."""
+        """Return the items of a key's list with their positions. A single value is one item."""
         value = self.data.get(key)
         if value is None:
             return []
@@ -167,14 +167,14 @@ class Reader:
         return [(item, value.item_mark(index)) for index, item in enumerate(value)]
 
     def texts(self, key: str) -> tuple[str, ...]:
-        """Return a list of texts; one text counts as a list of it."""
+        """Return a key's value as a tuple of strings. A single string is one item."""
         for item, mark in self.items(key):
             if not isinstance(item, str):
                 raise self.wrong_item(key, item, mark, "a text or a list of texts")
         return tuple(item for item, _ in self.items(key))
 
     def conditions(self, key: str) -> tuple[Any, ...]:
-        """Return conditions, of which all must hold."""
+        """Return the conditionals under a key such as `when`, after checking their syntax."""
         for condition, mark in self.items(key):
             if not isinstance(condition, bool | str) or condition == "":
                 raise self.wrong_item(key, condition, mark, "a condition", hint=_EXPRESSION)
@@ -182,7 +182,7 @@ class Reader:
         return tuple(condition for condition, _ in self.items(key))
 
     def list_of(self, key: str, read: Callable[[Any, Mark | None], Any]) -> tuple[Any, ...]:
-        """Read each item of a list."""
+        """Apply ``read`` to each item of a key's list, and return the results."""
         value = self.data.get(key)
         if value is None:
             return ()

@@ -1,4 +1,4 @@
-"""Finds and reads roles."""
+"""Locate and parse roles."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ _COPY: Final = "copy the role into roles/"
 
 
 class From(Record, frozen=True):
-    """Which file of each of a role's folders is read; `main` by default."""
+    """The file to load from each directory of a role (`tasks_from` etc.). The default is `main`."""
 
     tasks: str = "main"
     vars: str = "main"
@@ -49,7 +49,7 @@ class From(Record, frozen=True):
 
     @classmethod
     def of(cls, arguments: Mapping[str, Any]) -> From:
-        """Read `tasks_from` and its siblings."""
+        """Read `tasks_from`, `vars_from`, `defaults_from` and `handlers_from`."""
         names = ("tasks", "vars", "defaults", "handlers")
         given = {name: arguments.get(f"{name}_from") for name in names}
         return cls(
@@ -62,14 +62,14 @@ class From(Record, frozen=True):
 
 
 def role_folders(location: Location, more: Sequence[Path]) -> list[Path]:
-    """Return where roles are looked for, the first places first; ``more`` are those of the project."""
+    """Return the directories to search for roles, in order. ``more`` are configured role paths."""
     beside = [location.role_path.parent] if location.role_path is not None else []
     roles = [location.playbook_dir / "roles", location.playbook_dir.parent / "roles"]
     return list(dict.fromkeys([*roles, *more, *beside, location.playbook_dir]))
 
 
 def _file_named(folder: Path, name: str) -> Path | None:
-    """Return the file of this name, with or without an ending."""
+    """Return the file with this name and an optional YAML or JSON extension, or None."""
     for ending in _ENDINGS:
         path = folder / f"{name}{ending}"
         if exists(path, Path.is_file):
@@ -94,7 +94,7 @@ def _no_role(name: str, folders: list[Path], mark: Mark | None) -> SourceError:
 
 
 def _missing_only_main(folder: Path, name: str, mark: Mark | None) -> None:
-    """Refuse a missing file that was named; `main` may be missing."""
+    """Raise `SourceError` for a missing role file, unless it is the optional `main`."""
     if is_text_template(name):
         message = f"{folder.name}_from: the name cannot be a template"
         raise SourceError(message, find_mark(name, mark), hint="use include_role", unsupported=True)
@@ -111,7 +111,7 @@ _VALIDATION: Final = "validate_argument_spec"
 
 
 class RoleReader:
-    """Reads roles; each role with the same name and files is read once."""
+    """Parses roles, and caches each one by its name, path and entry files."""
 
     def __init__(
         self,
@@ -129,7 +129,7 @@ class RoleReader:
         self._known: dict[tuple[str, Path, From], Role] = {}
 
     def entry(self, item: Any, location: Location, mark: Mark | None) -> RoleUse:
-        """Read an item of `roles:` or of a role's dependencies; what is not a keyword is a parameter."""
+        """Parse an entry of `roles:` or `dependencies:`. Keys that are not keywords are parameters."""
         if isinstance(item, str):
             item = MarkedDict({"role": item}, find_mark(item, mark))
         reader = Reader(item, "a role", mark)
@@ -163,7 +163,7 @@ class RoleReader:
         location: Location,
         mark: Mark | None,
     ) -> RoleUse:
-        """Read the role of an `import_role`, or of an `include_role` that runs now."""
+        """Parse the role that an `import_role` or a running `include_role` names."""
         at = arguments.value_mark("name") if isinstance(arguments, MarkedDict) else None
         role = self.role(arguments["name"], From.of(arguments), location, at or mark)
         if not arguments.get("rolespec_validate", True):
@@ -180,7 +180,7 @@ class RoleReader:
         )
 
     def role(self, name: str, files: From, location: Location, mark: Mark | None) -> Role:
-        """Return a role by its name or path; raises `SourceError`."""
+        """Load a role by name or path. Raises `SourceError`."""
         name = static_name(name, "a role", mark, "use include_role", location)
         path = self.path_of(name, location)
         if path is None:
@@ -199,7 +199,7 @@ class RoleReader:
         return self._known[key]
 
     def path_of(self, name: str, location: Location) -> Path | None:
-        """Return the folder of a role, or None when there is none."""
+        """Return the directory of a role, or None if it does not exist."""
         paths = (folder / name for folder in role_folders(location, self._role_paths))
         found = next((path for path in paths if exists(path, Path.is_dir)), None)
         return found.resolve() if found else None
@@ -247,7 +247,7 @@ class RoleReader:
     def _validation(
         self, path: Path, meta: Reader, entry: str, location: Location
     ) -> tuple[Node, ...]:
-        """Return the task that checks a role's variables, if the role says what it takes."""
+        """Return the task that validates a role's arguments, if the role has `argument_specs`."""
         file = _file_named(path / "meta", "argument_specs")
         if file:
             mark = start_of_file(file)
@@ -277,7 +277,7 @@ class RoleReader:
         return read(file, location, mark)
 
     def _variables(self, folder: Path, name: str, mark: Mark | None) -> dict[str, Any]:
-        """Read a role's variables: a file, or a folder whose files are merged in name order."""
+        """Read a role's variables from a file, or from a directory's files in sorted order."""
         file = _file_named(folder, name)
         files = [file] if file else sorted(p for p in (folder / name).glob("**/*") if p.is_file())
         if not files:
@@ -295,7 +295,10 @@ class RoleReader:
 
 
 def _validated(role: Role, parameters: Mapping[str, Any] | None) -> Role:
-    """Return the role checking these parameters too; for None it checks nothing."""
+    """Return the role with ``parameters`` added to its argument validation.
+
+    If ``parameters`` is None, the validation task is removed.
+    """
     first = role.tasks[0] if role.checks_arguments else None
     if not isinstance(first, Task) or parameters == {}:
         return role
@@ -306,7 +309,7 @@ def _validated(role: Role, parameters: Mapping[str, Any] | None) -> Role:
 
 
 def _needed(needed: Sequence[RoleUse]) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Return the defaults and the variables that a role has from those it depends on."""
+    """Return the merged defaults and the merged variables of a role's dependencies."""
     defaults: dict[str, Any] = {}
     variables: dict[str, Any] = {}
     for use in needed:

@@ -1,4 +1,4 @@
-"""Reads tasks and blocks, with their loops, retries and `async`."""
+"""Parse tasks and blocks, including their loops, retries and `async`."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ __all__ = [
 
 
 def _read_loop(reader: Reader) -> Loop | None:
-    """Return what a task repeats over, if anything."""
+    """Parse a task's `loop` or `with_*` keyword. Return None if it has neither."""
     forms = [key for key in reader.data if is_loop(key)]
     if not forms:
         return None
@@ -79,7 +79,7 @@ def _controlled(reader: Reader, form: str, mark: Mark | None) -> Loop:
 
 
 def _read_retry(reader: Reader) -> Retry | None:
-    """Return how a task is retried; None without `until` and `retries`."""
+    """Parse `until`, `retries` and `delay`. Return None if the task is not retried."""
     if "until" not in reader and "retries" not in reader:
         return None
     return Retry(
@@ -90,7 +90,7 @@ def _read_retry(reader: Reader) -> Retry | None:
 
 
 def _read_background(reader: Reader) -> Background | None:
-    """Return `async` and `poll`; None without `async`."""
+    """Parse `async` and `poll`. Return None if the task has no `async`."""
     if "async" not in reader:
         return None
     return Background(reader.number("async"), reader.number("poll"))
@@ -101,10 +101,10 @@ PARTS = ("block", "rescue", "always")
 
 
 class Importer(Protocol):
-    """Reads what tasks import: other files of tasks, and roles."""
+    """Loads the task files and roles that tasks import."""
 
     def document(self, path: Path) -> Any:
-        """Return what a YAML file holds."""
+        """Return the parsed content of a YAML file."""
         ...
 
     def imported_role(
@@ -115,7 +115,7 @@ class Importer(Protocol):
 
 
 class TaskReader:
-    """Reads lists of tasks against the modules that exist; ``used`` are those of the tasks read so far."""
+    """Parses lists of tasks. ``used`` collects the module names of all tasks parsed so far."""
 
     def __init__(
         self,
@@ -133,12 +133,12 @@ class TaskReader:
         self.used: set[str] = set()
 
     def file(self, path: Path, location: Location, mark: Mark | None) -> tuple[Node, ...]:
-        """Read a file of tasks; ``mark`` is where it is named."""
+        """Parse a task file. ``mark`` is the position of the task that refers to it."""
         document = self._importer.document(path)
         return self.nodes(document, location.inside(path, mark), mark or start_of_file(path))
 
     def nodes(self, value: Any, location: Location, mark: Mark | None = None) -> tuple[Node, ...]:
-        """Read a list of tasks and blocks."""
+        """Parse a list of tasks and blocks."""
         found: list[Node] = []
         for item, at in items(value, "tasks", mark):
             with self._errors.collect():
@@ -162,7 +162,7 @@ class TaskReader:
         return Block(node.settings, body, name=reader.text("name"), mark=reader.mark)
 
     def settings(self, reader: Reader) -> Settings:
-        """Return the common keywords; `module_defaults` among them count for what is read from now on."""
+        """Parse the common keywords. Their `module_defaults` apply to all tasks parsed later."""
         settings = read_settings(reader)
         for word, reason in WITHOUT_EFFECT.items():
             if word in reader:
@@ -188,9 +188,9 @@ class TaskReader:
     def task(
         self, reader: Reader, location: Location, keywords: frozenset[str]
     ) -> Task | RoleUse | ImportedFile:
-        """Read one task or handler; ``keywords`` are the words that it may use.
+        """Parse one task or handler, allowing the given ``keywords``.
 
-        A template that can never be evaluated makes a `WrongCall`: the task may never be reached.
+        A task with an invalid template becomes an `InvalidCall`, because it might never be reached.
         """
         reader = with_module_as_key(reader)
         key = self._module_names.module_key(reader, keywords)
@@ -256,7 +256,7 @@ class TaskReader:
 
 
 class ImportedFile(Record, frozen=True):
-    """An `import_tasks`, whose file is yet to be read as tasks or as handlers."""
+    """An `import_tasks` whose file still has to be parsed, either as tasks or as handlers."""
 
     path: Path
     location: Location
@@ -265,7 +265,7 @@ class ImportedFile(Record, frozen=True):
 
 
 def only_block(reader: Reader) -> None:
-    """Refuse keywords that a block cannot have."""
+    """Raise `SourceError` for keywords that are not allowed on a block."""
     reader.what = "a block"
     for word in reader.data:
         if word in HANDLER and word not in BLOCK:
@@ -279,7 +279,7 @@ def only_block(reader: Reader) -> None:
 
 
 def items(value: Any, what: str, mark: Mark | None) -> list[tuple[Any, Mark | None]]:
-    """Return the items of a list of tasks or handlers, each with its place."""
+    """Return the items of a list of tasks or handlers, with their source positions."""
     if value is None:
         return []
     if not isinstance(value, MarkedList):

@@ -1,4 +1,4 @@
-"""What is wrong with a task's arguments and templates: Ansible finds it only where the task is reached."""
+"""Defer a task's argument and template errors until the task is reached, as Ansible does."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ __all__ = ["ArgumentsError", "WrongCall"]
 
 
 class ArgumentsError(SourceError):
-    """A task's arguments do not fit what its module declares."""
+    """A task's arguments do not match its module's specification."""
 
 
 class WrongCall:
-    """Stands for the module of a task with wrong arguments or broken templates, and fails if that task is reached."""
+    """A placeholder module for a task with invalid arguments or templates. It fails when run."""
 
     arguments: Mapping[str, Argument] = MappingProxyType({"*": Argument("raw")})
     free_form: str | None = None
@@ -33,6 +33,6 @@ class WrongCall:
         self.name = name
         self.error = error
 
-    def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:  # noqa: ARG002 - it has the interface of a module
-        """Fail."""
+    def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:  # noqa: ARG002 - required by the Module protocol
+        """Raise the error that was found when the task was parsed."""
         raise self.error
