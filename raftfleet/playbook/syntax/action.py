@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 __all__ = ["NOT_IN_BACKGROUND", "WAIT_INSTEAD", "Action", "ActionReader", "TemplatedAction"]
 
 NOT_IN_BACKGROUND: Final = "cannot run in the background with `poll: 0`"
-WAIT_INSTEAD: Final = "remove poll: the task then runs to its end"
+WAIT_INSTEAD: Final = "remove `poll: 0` to wait for the task to finish"
 _OF_THE_CALL: Final = (ArgumentsError, TemplatingError)
 _TEXT: Final = "_raw_params"  # the key for a task's free-form argument string
 _MORE: Final = "_variable_params"  # the key for an `args` keyword that is a single template
@@ -98,23 +98,25 @@ class ActionReader:
             return Action(wrong, wrong, MarkedDict({}, reader.at(key)))
 
     def _read(self, reader: Reader, key: str, background: Background | None) -> Action:
-        value, mark, later = reader.data[key], reader.at(key), reader.data.get("args")
+        value, mark, args = reader.data[key], reader.at(key), reader.data.get("args")
         named = not isinstance(key, TemplatedName)
-        found = self._available.find(key, reader.key_at(key)) if named else None
-        templated = is_text_template(later) and not (named and found is None)
-        more = MarkedDict({_MORE: later}) if templated else reader.mapping("args")
+        resolved = self._available.find(key, reader.key_at(key)) if named else None
+        templated = is_text_template(args) and not (named and resolved is None)
+        extra = MarkedDict({_MORE: args}) if templated else reader.mapping("args")
         if templated or not named:
             given = value if isinstance(value, MarkedDict) else MarkedDict({_TEXT: value}, mark)
-            module = TemplatedAction(key, once=found is not None and found.once)
-            return Action(module, module, join_arguments(given, more))
-        if found is None:
+            module = TemplatedAction(key, once=resolved is not None and resolved.once)
+            return Action(module, module, join_arguments(given, extra))
+        if resolved is None:
             declared = self._actions[short_name(key)]
-            action = Action(declared, None, read_arguments(declared, value, more, mark))
+            action = Action(declared, None, read_arguments(declared, value, extra, mark))
         else:
-            found = self._left_running(found, background, reader.at("poll"))
-            found, arguments = self._with_arguments(found, value, more, mark)
-            action = Action(found, found, arguments)
-        complete = found is None or not defaults_for(found, self._defaults, self._available.all)
+            resolved = self._left_running(resolved, background, reader.at("poll"))
+            resolved, arguments = self._with_arguments(resolved, value, extra, mark)
+            action = Action(resolved, resolved, arguments)
+        complete = resolved is None or not defaults_for(
+            resolved, self._defaults, self._available.all
+        )
         check_arguments(action.declared, action.arguments, reader.key_at(key), complete=complete)
         for warning, at in odd_modes(action.declared, action.arguments):
             self._available.warnings.add(warning, at)
@@ -151,12 +153,12 @@ class ActionReader:
         if module is None:
             raise self._names.no_module(name, mark)
         module = self._left_running(module, task.background, mark)
-        later = task.arguments.get(_MORE)
-        more = {} if later is None else template(later)
-        if not isinstance(more, dict):
-            raise SourceError(f"args: must be a mapping, not {more!r}", find_mark(later, task.mark))
+        args = task.arguments.get(_MORE)
+        extra = {} if args is None else template(args)
+        if not isinstance(extra, dict):
+            raise SourceError(f"args: must be a mapping, not {extra!r}", find_mark(args, task.mark))
         given = {key: value for key, value in task.arguments.items() if key not in {_TEXT, _MORE}}
-        others = MarkedDict({**more, **given}, task.mark)
+        others = MarkedDict({**extra, **given}, task.mark)
         return self._with_arguments(module, task.arguments.get(_TEXT), others, task.mark)
 
     def _with_arguments(
@@ -166,10 +168,10 @@ class ActionReader:
         try:
             return module, read_arguments(module, value, more, mark)
         except SourceError as error:
-            instead = self._available.of_ansible(module.name) if error.unsupported else None
-            if instead is None:
+            fallback = self._available.of_ansible(module.name) if error.unsupported else None
+            if fallback is None:
                 raise
-            return instead, read_arguments(instead, value, more, mark)
+            return fallback, read_arguments(fallback, value, more, mark)
 
     def _left_running(
         self, module: Module, background: Background | None, mark: Mark | None
@@ -178,13 +180,13 @@ class ActionReader:
         if not _may_be_left(background) or getattr(module, "can_run_in_background", False):
             return module
         on_host = not (module.local or module.once)
-        instead = self._available.of_ansible(module.name) if on_host else None
-        if instead is not None:
-            return instead
+        fallback = self._available.of_ansible(module.name) if on_host else None
+        if fallback is not None:
+            return fallback
         if background and is_text_template(background.poll):
             return module  # `poll` could still evaluate to a non-zero value
         message = f"{module.name} {NOT_IN_BACKGROUND}"
-        hint = f"{WAIT_INSTEAD}; or install Ansible, which can do it" if on_host else WAIT_INSTEAD
+        hint = f"{WAIT_INSTEAD}, or install Ansible, which supports it" if on_host else WAIT_INSTEAD
         raise SourceError(message, mark, hint=hint, unsupported=True)
 
 

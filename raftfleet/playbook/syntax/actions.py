@@ -66,7 +66,11 @@ def check_meta(arguments: MarkedDict) -> None:
     action = arguments["action"]
     mark = arguments.value_mark("action")
     if is_text_template(action):
-        raise SourceError("meta: the action cannot be a template", mark, hint="use when:")
+        raise SourceError(
+            "meta: the action cannot be a template",
+            mark,
+            hint="write a separate task with `when:` for each action",
+        )
     if action not in META:
         close = nearest(str(action), META)
         hint = f"did you mean {close}?" if close else f"known: {', '.join(META)}"

@@ -42,7 +42,7 @@ def convert(value: Any, argument: Argument) -> Any:
     """Convert a value to the argument's declared type. Raise `WrongKindError` on failure."""
     converted = KINDS[argument.kind](value)
     if argument.choices and converted not in argument.choices:
-        meant = [one for one in argument.choices if one in _FLAGS.get(str(converted), ())]
+        meant = [choice for choice in argument.choices if choice in _FLAGS.get(str(converted), ())]
         if len(meant) != 1:
             raise WrongKindError(f"one of {', '.join(argument.choices)}")
         return meant[0]
@@ -51,7 +51,7 @@ def convert(value: Any, argument: Argument) -> Any:
 
 def _text(value: Any) -> str:
     if isinstance(value, dict | list):
-        raise WrongKindError("a text")
+        raise WrongKindError("a string")
     return str(int(value)) if isinstance(value, Octal) else str(value)
 
 

@@ -75,29 +75,29 @@ def read_text(module: Declares, text: str, mark: Mark | None) -> MarkedDict:
 
 def _pairs(module: Declares, words: list[Word], mark: Mark | None) -> MarkedDict:
     """Convert `key=value` words to arguments. A word without a key is the free-form argument."""
-    found: dict[Any, Any] = {}
+    arguments: dict[Any, Any] = {}
     marks: dict[Any, Mark] = {}
     for word in words:
         key = word.key or module.free_form
         at = find_mark(word.value, mark)
         if key is None:
-            hint = f'put a value with spaces in quotes: {[*found][-1]}="..."'
+            hint = f'put a value with spaces in quotes: {[*arguments][-1]}="..."'
             raise ArgumentsError(f"{module.name}: {word.value!r} is not KEY=VALUE", at, hint=hint)
-        if key in found:
+        if key in arguments:
             raise SourceError(f"{module.name}: {key} appears twice", at)
-        found[key] = word.value
+        arguments[key] = word.value
         if at:
             marks[key] = at
-    return MarkedDict(found, mark, marks, marks)
+    return MarkedDict(arguments, mark, marks, marks)
 
 
 def _no_text(module: Declares, text: str, at: Mark | None) -> SourceError:
     first = next((name for name in module.arguments if name != ANY), "name")
     hint = f"write a mapping: {module.name}: {{{first}: ...}}"
     if is_text_template(text):
-        message = f"{module.name}: arguments out of a template are not supported"
+        message = f"{module.name}: a template for the whole argument string is not supported"
         return SourceError(message, at, hint=hint, unsupported=True)
-    return SourceError(f"{module.name}: takes no plain text", at, hint=hint)
+    return SourceError(f"{module.name}: does not accept a free-form string", at, hint=hint)
 
 
 def _command_line(module: Declares, key: str, text: str, mark: Mark | None) -> MarkedDict:
@@ -107,19 +107,19 @@ def _command_line(module: Declares, key: str, text: str, mark: Mark | None) -> M
         rf"(?:(?<=\s)|^)({names})=(\"[^\"]*\"|'[^']*'|(?:(?>\{{\{{.*?\}}\}})|[^\s\"'{{])+)(?:\s+|$)"
     )
     at = find_mark(text, mark)
-    found: dict[Any, Any] = {}
+    arguments: dict[Any, Any] = {}
     marks: dict[Any, Mark] = {}
     for match in option.finditer(text):
         where = mark_at_offset(text, match.start(2)) if isinstance(text, MarkedStr) else at
-        found[match[1]] = MarkedStr(match[2].strip("\"'"), where)
+        arguments[match[1]] = MarkedStr(match[2].strip("\"'"), where)
         if where:
             marks[match[1]] = where
-    line = option.sub("", text) if found else text
+    line = option.sub("", text) if arguments else text
     if line.strip():
-        found[key] = MarkedStr(line.strip() if found else line, at)
+        arguments[key] = MarkedStr(line.strip() if arguments else line, at)
         if at:
             marks[key] = at
-    return MarkedDict(found, mark, values=marks)
+    return MarkedDict(arguments, mark, values=marks)
 
 
 def read_arguments(module: Declares, value: Any, more: MarkedDict, mark: Mark | None) -> MarkedDict:
@@ -185,7 +185,7 @@ def _unknown(module: Declares, key: str, mark: Mark | None) -> SourceError:
     known = _names_of(module)
     close = nearest(key, known)
     if key in TASK:
-        hint = f"{key} is a keyword of the task: write it beside {module.name}:, not below it"
+        hint = f"{key} is a task keyword: indent it like {module.name}:, not below it"
         return ArgumentsError(f"{module.name} has no argument {key!r}", mark, hint=hint)
     hint = f"did you mean {close}?" if close else f"known: {', '.join(sorted(known)) or 'none'}"
     return ArgumentsError(f"{module.name} has no argument {key!r}", mark, hint=hint)
@@ -218,9 +218,9 @@ def odd_modes(module: Declares, given: MarkedDict) -> Iterator[tuple[str, Mark |
         if argument is None or argument.kind != "mode" or isinstance(value, Octal):
             continue
         if is_number(value) and value:
-            warning = f"{module.name}: {name}: {value} without a zero before it is {value:04o}"
+            warning = f"{module.name}: {name}: {value} without a leading zero is decimal, which means mode {value:04o}"
             yield (
-                f"{warning}, as in Ansible; write 0{value} if you mean that",
+                f"{warning}, as in Ansible; write 0{value} for the octal mode",
                 given.value_mark(name),
             )
 

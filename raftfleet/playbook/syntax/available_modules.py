@@ -51,9 +51,9 @@ class AvailableModules:
         self._passed_in = chain(passed_in, others)
         self._load_library = load_library
         self.warnings = warnings
-        self._found: dict[str, Module] = {}
+        self._of_project: dict[str, Module] = {}
         self._of_settings: dict[str, Module] = {}
-        self.all = chain(self._found, self._of_settings, passed_in, others)
+        self.all = chain(self._of_project, self._of_settings, passed_in, others)
         for folder in folders:
             self._add(folder, self._of_settings)
 
@@ -61,15 +61,15 @@ class AvailableModules:
         """Add the modules and plugins in the directory of a playbook or role."""
         add_plugins(folder)
         for name in _FOLDERS:
-            self._add(folder / name, self._found, of_role=of_role)
+            self._add(folder / name, self._of_project, of_role=of_role)
 
-    def _add(self, folder: Path, found: dict[str, Module], *, of_role: bool = False) -> None:
+    def _add(self, folder: Path, modules: dict[str, Module], *, of_role: bool = False) -> None:
         for name, module in self._load_library(folder).items() if self._load_library else ():
             if not of_role and name in self._passed_in and missing_requirement(module):
-                warning = f"{short_path(folder)}: {name} is ignored, raftfleet's own is used: Ansible is not installed"
+                warning = f"{short_path(folder)}: {name} is ignored because Ansible is not installed; the built-in module is used instead"
                 self.warnings.add(warning, None)
             else:
-                found.setdefault(name, module)
+                modules.setdefault(name, module)
 
     def find(self, key: str, mark: Mark | None) -> Module | None:
         """Return the module that a task's key names, or None if there is no such module."""
@@ -77,7 +77,7 @@ class AvailableModules:
         module = self.all.get(name)
         if module is not None and key.startswith(_BUILTIN):
             if name not in self._passed_in:
-                message = f"{name} is not one of Ansible's own modules"
+                message = f"{name} is not part of ansible.builtin"
                 raise SourceError(message, mark, hint=f"write {name}")
             return self._passed_in[name]
         return module
@@ -90,5 +90,7 @@ class AvailableModules:
 
 def missing_requirement(module: Module) -> tuple[str, str] | None:
     """Return a message and a hint if the controller is missing a dependency of the module."""
-    ask: Callable[[], tuple[str, str] | None] | None = getattr(module, "missing_requirement", None)
-    return ask() if ask else None
+    check: Callable[[], tuple[str, str] | None] | None = getattr(
+        module, "missing_requirement", None
+    )
+    return check() if check else None

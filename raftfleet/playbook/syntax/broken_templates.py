@@ -28,7 +28,7 @@ def without_broken_templates(reader: Reader, *, but: Collection[str]) -> Reader:
     for word, value in data.items():
         if word == "when":
             kept[word] = MarkedList(takewhile(_is_condition, _listed(value)), data.value_mark(word))
-        elif word in but or _is_sound(word, value):
+        elif word in but or _is_valid(word, value):
             kept[word] = value
     keys = {word: at for word in kept if (at := data.key_mark(word))}
     values = {word: at for word in kept if (at := data.value_mark(word))}
@@ -39,7 +39,7 @@ def _listed(value: Any) -> list[Any]:
     return value if isinstance(value, list) else [value]
 
 
-def _is_sound(word: str, value: Any) -> bool:
+def _is_valid(word: str, value: Any) -> bool:
     if word in CONDITIONS:
         return all(map(_is_condition, _listed(value)))
     try:

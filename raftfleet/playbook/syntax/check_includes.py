@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import enum
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import SourceError
 from raftfleet.inventory.yaml_loader import MarkedDict, load_yaml
 from raftfleet.playbook.templating.values import has_template
+from raftfleet.record import Record
 
 from .available_modules import missing_requirement
 from .check_templates import check_value
@@ -48,7 +49,7 @@ class Reached(enum.IntEnum):
     MAY_FAIL = 3  # an invalid task that has `ignore_errors`
 
 
-class ModuleUse(NamedTuple):
+class ModuleUse(Record, frozen=True):
     """A task's use of a module, with its position and how certainly the task is reached."""
 
     module: Module
@@ -63,9 +64,9 @@ class ModuleUse(NamedTuple):
         """
         if isinstance(self.module, WrongCall):
             return self.module.error
-        if not (lacking := missing_requirement(self.module)):
+        if not (requirement := missing_requirement(self.module)):
             return None
-        message, hint = lacking
+        message, hint = requirement
         return SourceError(message, self.mark, hint=hint, unsupported=True)
 
 
@@ -85,7 +86,7 @@ def check_includes(
         handlers = (handler.task for handler in play.handlers)
         reached = _behind(play.settings, Reached.SURELY)
         check.all(_Place(node, None, reached) for node in nodes)
-        check.all(_Place(one, None, max(reached, Reached.AFTER_AN_EVENT)) for one in handlers)
+        check.all(_Place(task, None, max(reached, Reached.AFTER_AN_EVENT)) for task in handlers)
     _refuse_wrong_calls(check.uses)
     return tuple(check.uses)
 
@@ -100,8 +101,10 @@ def _refuse_wrong_calls(uses: Iterable[ModuleUse]) -> None:
     for use in uses:
         if isinstance(use.module, WrongCall):
             error = use.module.error
-            left = Reached.AFTER_AN_EVENT if error.unsupported else Reached.IF_A_CONDITION_HOLDS
-            if use.reached < left:
+            tolerated_from = (
+                Reached.AFTER_AN_EVENT if error.unsupported else Reached.IF_A_CONDITION_HOLDS
+            )
+            if use.reached < tolerated_from:
                 errors[str(error)] = error
     raise_together([*errors.values()])
 
@@ -125,19 +128,19 @@ def check_vars_files(play: Play, warnings: PlaybookWarnings) -> None:
         if not isinstance(name, str) or has_template(name):
             continue
         places = vars_file_places(play.file.parent, name)
-        path = next((one for one in places if exists(one, Path.is_file)), None)
+        path = next((candidate for candidate in places if exists(candidate, Path.is_file)), None)
         if path is None:
-            warning = f"vars_files: there is no {name}, neither in vars nor beside the playbook"
+            warning = f"vars_files: {name} was not found in vars or in the playbook's directory"
             warnings.add(warning, find_mark(name, play.mark))
         else:
             value = load_yaml(path, file=short_path(path))
             if value is not None and not isinstance(value, MarkedDict):
-                message = "a file of variables is a mapping"
+                message = "a variables file must contain a mapping"
                 raise SourceError(message, find_mark(value) or start_of_file(path))
             _warn_of_broken_templates(value or {}, warnings)
 
 
-class _Place(NamedTuple):
+class _Place(Record, frozen=True):
     """A task, block or role to check, with its role's directory and how certainly it is reached."""
 
     node: Node
@@ -149,7 +152,7 @@ class _Check:
     """Walks tasks and their includes, visiting each file and each role once."""
 
     def __init__(self, loader: Loader, playbook_dir: Path) -> None:
-        self._library = loader
+        self._loader = loader
         self._playbook_dir = playbook_dir
         self._seen: set[object] = set()
         self.uses: list[ModuleUse] = []
@@ -163,7 +166,7 @@ class _Check:
     def _inside(self, at: _Place) -> Iterator[_Place]:
         node, role_path = at.node, at.role_path
         reached = _behind(node.settings, at.reached)
-        _warn_of_broken_templates(node.settings.variables, self._library.warnings)
+        _warn_of_broken_templates(node.settings.variables, self._loader.warnings)
         if isinstance(node, Block):
             for inner in (*node.body, *node.always):
                 yield _Place(inner, role_path, reached)
@@ -183,22 +186,22 @@ class _Check:
             except SourceError as error:
                 if not (reached and error.unsupported):
                     raise
-                self._library.warnings.add(f"{error.message}; {MAY_BE_SKIPPED}", error.mark)
+                self._loader.warnings.add(f"{error.message}; {MAY_BE_SKIPPED}", error.mark)
 
     def _role(self, use: RoleUse, reached: Reached) -> Iterator[_Place]:
         role = use.role
-        _warn_of_broken_templates(use.variables, self._library.warnings)
+        _warn_of_broken_templates(use.variables, self._loader.warnings)
         if (id(role), reached) in self._seen:
             return
         self._seen.add((id(role), reached))
         for variables in (role.defaults, role.variables):
-            _warn_of_broken_templates(variables, self._library.warnings)
+            _warn_of_broken_templates(variables, self._loader.warnings)
         for inner in role.tasks:
             yield _Place(inner, role.path, reached)
         for handler in role.handlers:
             yield _Place(handler.task, role.path, max(reached, Reached.AFTER_AN_EVENT))
-        for needed in role.dependencies:
-            yield _Place(needed, None, reached)
+        for dependency in role.dependencies:
+            yield _Place(dependency, None, reached)
 
     def _included(self, task: Task, location: Location, reached: Reached) -> tuple[Node, ...]:
         """Return the included tasks or role, or nothing if it is missing or was already checked."""
@@ -207,11 +210,11 @@ class _Check:
             if path is None or (path, location, reached) in self._seen:
                 return ()
             self._seen.add((path, location, reached))
-            return self._library.tasks(path, location)
-        if self._library.role_reader.path_of(str(task.arguments["name"]), location) is None:
+            return self._loader.tasks(path, location)
+        if self._loader.role_reader.path_of(str(task.arguments["name"]), location) is None:
             return ()
         given = MarkedDict(task.arguments, task.mark)
-        return (self._library.imported_role(given, Settings(), location, task.mark),)
+        return (self._loader.imported_role(given, Settings(), location, task.mark),)
 
 
 def _warn_of_broken_templates(variables: Mapping[Any, Any], warnings: PlaybookWarnings) -> None:
@@ -221,5 +224,5 @@ def _warn_of_broken_templates(variables: Mapping[Any, Any], warnings: PlaybookWa
             check_value(value)
         except SourceError as error:
             hint = f" ({error.hint})" if error.hint else ""
-            warning = f"{error.message}{hint}; a variable with it fails where it is used"
+            warning = f"{error.message}{hint}; any task that uses this variable will fail"
             warnings.add(warning, error.mark)

@@ -54,7 +54,7 @@ def _value(reader: Reader, key: str) -> Any:
         return reader.number(key)
     text = reader.text(key)
     if key == "become_method" and text not in _METHODS and not is_text_template(text):
-        hint = "hosts are entered as root or become root with sudo"
+        hint = "log in as root, or use `become_method: sudo`"
         raise reader.wrong(key, "sudo", hint=hint, unsupported=True)
     if key == "connection" and text not in _CONNECTIONS and not is_text_template(text):
         hint = "other connections are not supported"
@@ -65,33 +65,34 @@ def _value(reader: Reader, key: str) -> Any:
 def _variables(reader: Reader) -> MarkedDict:
     value = reader.data.get("vars")
     if isinstance(value, MarkedList):
-        raise reader.wrong("vars", "a mapping", hint="join the list's mappings into one")
-    found = reader.mapping("vars")
-    for name in found:
+        raise reader.wrong(
+            "vars", "a mapping", hint="merge the mappings in the list into a single mapping"
+        )
+    variables = reader.mapping("vars")
+    for name in variables:
         if not isinstance(name, str) or not name.isidentifier():
             raise SourceError(
-                f"{name!r} is not a name for a variable",
-                found.key_mark(name),
-                hint="letters, digits and _, not starting with a digit",
+                f"{name!r} is not a valid variable name",
+                variables.key_mark(name),
+                hint="use letters, digits and _, and do not start with a digit",
             )
-    return found
+    return variables
 
 
 def _tags(reader: Reader) -> frozenset[str]:
     """Return the `tags`, which can be templates. A string can hold several, separated by commas."""
-    if isinstance(
-        reader.data.get("tags"), int
-    ):  # in a list Ansible takes numbers, alone it does not
-        raise reader.wrong("tags", "a text or a list of texts", hint="quote it")
-    found: set[str] = set()
+    # Ansible accepts a number as a tag only inside a list.
+    if isinstance(reader.data.get("tags"), int):
+        raise reader.wrong("tags", "a string or a list of strings", hint="quote it")
+    tags: set[str] = set()
     for item, mark in reader.items("tags"):
         if not isinstance(item, str | int) or isinstance(item, bool):
-            raise reader.wrong_item("tags", item, mark, "a text or a list of texts")
+            raise reader.wrong_item("tags", item, mark, "a string or a list of strings")
         if isinstance(item, MarkedStr) and is_text_template(item):
-            found |= set(_divided(item))
+            tags |= set(_divided(item))
         else:
-            found |= {part.strip() for part in str(item).split(",") if part.strip()}
-    return frozenset(found)
+            tags |= {part.strip() for part in str(item).split(",") if part.strip()}
+    return frozenset(tags)
 
 
 def _divided(text: MarkedStr) -> Iterator[MarkedStr]:

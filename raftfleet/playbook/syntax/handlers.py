@@ -27,7 +27,7 @@ __all__ = ["HandlerReader", "check_notifications", "unknown_handler", "walk"]
 
 
 _ROLES: Final = ("include_role", "import_role")
-_NO_ROLE: Final = "notify a handler of the role, or include_tasks here"
+_NO_ROLE: Final = "notify one of the role's handlers, or use include_tasks"
 # The `meta` actions that are not allowed as handlers.
 _NOT_HERE: Final = ("flush_handlers", "end_role")
 
@@ -45,11 +45,11 @@ class HandlerReader:
 
         The keywords of an import or a block apply to each handler in it.
         """
-        found: list[Handler] = []
+        handlers: list[Handler] = []
         for item, at in items(value, "handlers", mark):
             with self._errors.collect():
-                found += self._item(Reader(item, "a handler", at), location)
-        return tuple(found)
+                handlers += self._item(Reader(item, "a handler", at), location)
+        return tuple(handlers)
 
     def _item(self, reader: Reader, location: Location) -> Iterable[Handler]:
         if "block" in reader:
@@ -75,9 +75,9 @@ class HandlerReader:
         unknown += [(reader, part) for part in PARTS[1:] if part in reader]
         for inside, word in unknown:
             raise SourceError(
-                f"{word}: is not possible here: each of several handlers runs on its own",
+                f"{word}: is not allowed in a block of handlers, because each handler runs separately",
                 inside.key_at(word),
-                hint="notify several handlers through one listen:",
+                hint="to notify several handlers together, give them the same `listen` topic",
             )
         return _within(settings, self.handlers(value, location))
 
@@ -90,7 +90,7 @@ def _handler(node: object, reader: Reader) -> Handler:
     action = node.arguments["action"] if node.action == "meta" else None
     if action in _NOT_HERE:
         raise SourceError(
-            f"meta: {action} cannot be a handler", find_mark(action), hint="leave it out"
+            f"meta: {action} cannot be a handler", find_mark(action), hint="remove this handler"
         )
     return Handler(node, reader.texts("listen"))
 
@@ -117,12 +117,12 @@ def walk(nodes: Iterable[Node]) -> Iterator[Node]:
 def _walk(nodes: Iterable[Node], *, skipped: bool = False) -> Iterator[tuple[Node, bool]]:
     """Yield each node recursively, together with whether a `when` could skip it."""
     for node in nodes:
-        may_be = skipped or bool(node.settings.conditions)
-        yield node, may_be
+        conditional = skipped or bool(node.settings.conditions)
+        yield node, conditional
         if isinstance(node, Block):
-            yield from _walk((*node.body, *node.rescue, *node.always), skipped=may_be)
+            yield from _walk((*node.body, *node.rescue, *node.always), skipped=conditional)
         elif isinstance(node, RoleUse):
-            yield from _walk((*node.role.dependencies, *node.role.tasks), skipped=may_be)
+            yield from _walk((*node.role.dependencies, *node.role.tasks), skipped=conditional)
 
 
 def _static_roles(play: Play) -> list[RoleUse]:
@@ -166,12 +166,12 @@ def unknown_handler(name: str, known: Iterable[str], mark: Mark | None) -> Sourc
 
 def _names(play: Play, roles: list[Role]) -> set[str] | None:
     """Return all handler names and `listen` topics, or None if any of them is a template."""
-    found: set[Any] = set()
+    names: set[Any] = set()
     for handler in play.handlers:
-        found |= {handler.task.name, *handler.listen}
+        names |= {handler.task.name, *handler.listen}
     for role in roles:
         for handler in role.handlers:
-            found |= {handler.task.name, f"{role.name} : {handler.task.name}", *handler.listen}
-    if any(map(is_text_template, found)):
+            names |= {handler.task.name, f"{role.name} : {handler.task.name}", *handler.listen}
+    if any(map(is_text_template, names)):
         return None
-    return {str(name) for name in found if name}
+    return {str(name) for name in names if name}

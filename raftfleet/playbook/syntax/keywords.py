@@ -35,10 +35,10 @@ INHERITED: Final = frozenset({
 })  # fmt: skip
 # Keywords that are accepted but have no effect, each with the reason.
 WITHOUT_EFFECT: Final[dict[str, str]] = {
-    "become_exe": "it is sudo that is called",
+    "become_exe": "raftfleet always runs sudo",
     "become_flags": "sudo is called as `sudo -n`",
-    "collections": "modules go by their own name",
-    "debugger": "nobody is asked after a failure",
+    "collections": "modules are looked up by the name in the task",
+    "debugger": "there is no interactive debugger",
 }
 _ALL: Final = INHERITED | WITHOUT_EFFECT.keys() | {"module_defaults", "name", "tags", "vars"}
 _INSIDE: Final = _ALL | {"when", "delegate_to", "delegate_facts"}
@@ -73,14 +73,14 @@ LOOP_CONTROL: Final = frozenset(
 
 # Ansible keywords that are not supported, each with a hint about the alternative.
 NOT_SUPPORTED: Final[dict[str, str]] = {
-    "accelerate": "leave it out: the connection is kept open anyway",
-    "argument_specs": "leave it out",
+    "accelerate": "remove it: the connection is kept open anyway",
+    "argument_specs": "remove it",
     "first_available_file": "loop: \"{{ query('first_found', [...]) }}\"",
     "remote_port": "set ansible_port in the inventory",
     "su": "write become: true",
     "sudo": "write become: true",
     "sudo_user": "write become_user:",
-    "warn": "leave it out",
+    "warn": "remove it",
 }
 
 _PREFIXES: Final = ("ansible.builtin.", "ansible.legacy.")
@@ -100,8 +100,8 @@ def is_loop(word: object) -> bool:
 def short_loop(word: str) -> str:
     """Strip the collection from a built-in loop: `with_ansible.builtin.items` to `with_items`."""
     short = f"with_{word.rpartition('.')[2]}"
-    ours = word.startswith(("with_ansible.builtin.", "with_community.general."))
-    return short if ours and short in LOOPS else word
+    known_collection = word.startswith(("with_ansible.builtin.", "with_community.general."))
+    return short if known_collection and short in LOOPS else word
 
 
 def short_name(name: str) -> str:

@@ -25,7 +25,7 @@ _GROUP: Final = "group/"
 
 def read_module_defaults(reader: Reader) -> tuple[MarkedDict, ...]:
     """Return the `module_defaults` mappings from module names to arguments. Later ones win."""
-    found = []
+    layers = []
     for layer, mark in reader.items("module_defaults"):
         if not isinstance(layer, MarkedDict):
             wanted = "a mapping of modules to their arguments"
@@ -34,8 +34,8 @@ def read_module_defaults(reader: Reader) -> tuple[MarkedDict, ...]:
             if not isinstance(arguments, MarkedDict) and not is_text_template(arguments):
                 message = f"module_defaults: {name} must be a mapping of arguments"
                 raise SourceError(message, layer.value_mark(name) or mark)
-        found.append(layer)
-    return tuple(found)
+        layers.append(layer)
+    return tuple(layers)
 
 
 def check_names(layers: Iterable[MarkedDict], modules: Mapping[str, Module]) -> None:
@@ -57,18 +57,18 @@ def defaults_for(
 
     An inner definition for a name replaces an outer definition completely.
     """
-    known: dict[str, Any] = {}
+    by_name: dict[str, Any] = {}
     for layer in layers:
         for name, arguments in layer.items():
-            known[name if name.startswith(_GROUP) else _full_name(modules, name)] = arguments
+            by_name[name if name.startswith(_GROUP) else _full_name(modules, name)] = arguments
     in_group = getattr(module, "in_group", lambda _name: False)
-    found = [
+    group_defaults = [
         arguments
-        for name, arguments in known.items()
+        for name, arguments in by_name.items()
         if name.startswith(_GROUP) and in_group(name.removeprefix(_GROUP))
     ]
-    own = getattr(module, "full_name", short_name(module.name))
-    return [*found, known[own]] if own in known else found
+    full_name = getattr(module, "full_name", short_name(module.name))
+    return [*group_defaults, by_name[full_name]] if full_name in by_name else group_defaults
 
 
 def _full_name(modules: Mapping[str, Module], name: str) -> str:

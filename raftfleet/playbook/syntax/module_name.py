@@ -38,32 +38,32 @@ class ModuleNames:
     def __init__(self, actions: Mapping[str, Declares], alternatives: Mapping[str, str]) -> None:
         self._actions = actions
         self._alternatives = alternatives
-        self._short = {name.rpartition(".")[2]: way for name, way in alternatives.items()}
+        self._short = {name.rpartition(".")[2]: hint for name, hint in alternatives.items()}
 
     def module_key(self, reader: Reader, keywords: frozenset[str]) -> str:
         """Return the task's key that names a module. Raise `SourceError` unless there is just one."""
-        found, unknown = [], []
+        modules, unknown = [], []
         for key in reader.data:
             if key in keywords or is_loop(key):
                 continue  # checked first, because querying Ansible for a module is slow
             if isinstance(key, TemplatedName) or (
                 isinstance(key, str) and short_name(key) in self._actions
             ):
-                found.append(key)
+                modules.append(key)
             else:
                 unknown.append(key)
         if unknown:
-            raise self._unknown_key(unknown[0], found, keywords, reader)
-        if not found:
+            raise self._unknown_key(unknown[0], modules, keywords, reader)
+        if not modules:
             raise SourceError(
-                "this task names no module", reader.mark, hint="for example `command: uptime`"
+                "this task has no module", reader.mark, hint="for example `command: uptime`"
             )
-        if len(found) > 1:
-            raise _two_modules(found[0], found[1], reader)
-        return found[0]
+        if len(modules) > 1:
+            raise _two_modules(modules[0], modules[1], reader)
+        return modules[0]
 
     def _unknown_key(
-        self, key: Any, found: list[str], keywords: frozenset[str], reader: Reader
+        self, key: Any, modules: list[str], keywords: frozenset[str], reader: Reader
     ) -> SourceError:
         mark = reader.key_at(key)
         if key is None or isinstance(key, bool):
@@ -71,11 +71,11 @@ class ModuleNames:
         word = str(key)
         if short_name(word) == "import_playbook":
             return SourceError("import_playbook belongs among plays, not among tasks", mark)
-        if found and (hint := self._misplaced(word, found[0], reader)):
+        if modules and (hint := self._misplaced(word, modules[0], reader)):
             return SourceError(f"{word!r} is not a keyword of {reader.what}", mark, hint=hint)
-        if found and short_name(word) in self._alternatives:
-            return _two_modules(found[0], word, reader)
-        if found or why_not_supported(short_name(word)):
+        if modules and short_name(word) in self._alternatives:
+            return _two_modules(modules[0], word, reader)
+        if modules or why_not_supported(short_name(word)):
             return unknown_word(word, keywords, reader.what, mark)
         return self.no_module(word, mark, keywords)
 
@@ -103,9 +103,9 @@ class ModuleNames:
 
 def _two_modules(first: str, second: str, reader: Reader) -> SourceError:
     return SourceError(
-        f"a task has one module, not {first} and {second}",
+        f"a task can only have one module, but this one has {first} and {second}",
         reader.key_at(second),
-        hint="make two tasks of it: each starts with '- '",
+        hint="split it into two tasks, each starting with '- '",
     )
 
 
@@ -134,13 +134,13 @@ def with_module_as_key(reader: Reader) -> Reader:
         items["delegate_to"] = _HERE
     keys = {name if key == word else key: data.key_mark(key) for key in data}
     values = {key: data.value_mark(key) for key in data if key != word} | {name: mark}
-    made = MarkedDict(
+    rewritten = MarkedDict(
         items,
         data.mark,
         {key: at for key, at in keys.items() if at},
         {key: at for key, at in values.items() if at},
     )
-    return Reader(made, reader.what, reader.mark)
+    return Reader(rewritten, reader.what, reader.mark)
 
 
 def _included(reader: Reader) -> Reader:

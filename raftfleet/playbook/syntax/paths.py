@@ -62,8 +62,8 @@ class Location(Record, frozen=True):
             return name
         known = {"playbook_dir": self.playbook_dir, "role_path": self.role_path}
 
-        def folder(found: re.Match[str]) -> str:
-            return str(known[found[1]] or found[0])
+        def folder(match: re.Match[str]) -> str:
+            return str(known[match[1]] or match[0])
 
         return MarkedStr(_FOLDER.sub(folder, name), name.mark)
 
@@ -73,9 +73,9 @@ class Location(Record, frozen=True):
             raise SourceError(f"imports are nested deeper than {_DEEPEST} files", mark)
         if file in self.opened:
             raise SourceError(
-                f"{file.name} is imported inside itself",
+                f"{file.name} imports itself",
                 mark,
-                hint="include_tasks with a condition may do that, import_tasks never ends",
+                hint="for recursion, use include_tasks with a `when` condition",
             )
         return replace(self, directory=file.parent, opened=(*self.opened, file))
 

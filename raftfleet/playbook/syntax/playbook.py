@@ -36,7 +36,7 @@ __all__ = ["Playbook", "load_playbook"]
 _DEEPEST: Final = 50
 _IMPORTS: Final = ("import_playbook", "include")  # `include` is the legacy name
 _OF_A_COLLECTION: Final = re.compile(r"\w+\.\w+(\.\w+)+")
-_COPY: Final = "copy the playbook into the project, and name its file"
+_COPY: Final = "copy the playbook into the project, and import it by file name"
 
 
 class Playbook(Record, frozen=True):
@@ -60,7 +60,7 @@ class Playbook(Record, frozen=True):
     @property
     def lacking(self) -> list[SourceError]:
         """The errors of all tasks that are certain to be reached but cannot run on this controller."""
-        return [lacking for use in self.uses if not use.reached and (lacking := use.lacking)]
+        return [error for use in self.uses if not use.reached and (error := use.lacking)]
 
     @property
     def modules(self) -> frozenset[str]:
@@ -107,7 +107,7 @@ def _plays(path: Path, loader: Loader, reader: PlayReader, opened: tuple[Path, .
     loader.available.add_folder(path.parent)
     if not isinstance(document, MarkedList):
         raise SourceError(
-            "a playbook is a list of plays",
+            "a playbook must be a list of plays",
             find_mark(document, start_of_file(path)),
             hint="each play starts with '- hosts:'",
         )
@@ -136,22 +136,22 @@ def _imported(
     entry.only(IMPORT_PLAYBOOK, also=[key])
     name = entry.text(key) or ""
     mark = entry.at(key)
-    way_out = "name the file, and give the plays conditions"
-    name = static_name(name, "import_playbook", mark, way_out, Location(path.parent, path.parent))
+    hint = "import each playbook by its literal name, and select one with `when`"
+    name = static_name(name, "import_playbook", mark, hint, Location(path.parent, path.parent))
     if _OF_A_COLLECTION.fullmatch(name) and not (path.parent / name).exists():
         message = f"playbooks of collections are not supported: {name}"
         raise SourceError(message, mark, hint=_COPY, unsupported=True)
     file = find_file([path.parent / name], name, mark).absolute()
     if len(opened) > _DEEPEST:
-        raise SourceError(f"playbooks import each other deeper than {_DEEPEST} files", mark)
+        raise SourceError(f"playbook imports are nested deeper than {_DEEPEST} files", mark)
     if file in opened:
-        raise SourceError(f"{name} is imported inside itself", mark)
+        raise SourceError(f"{name} imports itself", mark)
     settings = read_settings(entry)
     plays = _plays(file, loader, reader, (*opened, file))
     return [replace(play, settings=_imposed(settings, play.settings)) for play in plays]
 
 
-def _imposed(imported: Settings, own: Settings) -> Settings:
+def _imposed(import_settings: Settings, play: Settings) -> Settings:
     """Combine an import's settings with a play's. The import's variables take precedence."""
-    outer = imported.with_inner(own)
-    return replace(outer, variables={**own.variables, **imported.variables})
+    combined = import_settings.with_inner(play)
+    return replace(combined, variables={**play.variables, **import_settings.variables})

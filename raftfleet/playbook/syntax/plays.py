@@ -34,7 +34,7 @@ _LINEAR: Final = ("linear", "ansible.builtin.linear")
 _FREE: Final = ("free", "host_pinned", "ansible.builtin.free", "ansible.builtin.host_pinned")
 STRATEGIES: Final = (*_LINEAR, *_FREE)
 _IN_STEP: Final = "every task runs on all hosts before the next one begins"
-ONLY_LINEAR: Final = f"leave it out: {_IN_STEP}"
+ONLY_LINEAR: Final = f"remove `strategy`: {_IN_STEP}"
 
 
 class PlayReader:
@@ -95,7 +95,7 @@ class PlayReader:
             message = f"the strategy {strategy!s} is not supported"
             raise SourceError(message, reader.at("strategy"), hint=ONLY_LINEAR, unsupported=True)
         if strategy in _FREE:
-            warning = f"strategy {strategy!s} changes nothing: {_IN_STEP}"
+            warning = f"strategy {strategy!s} has no effect: {_IN_STEP}"
             self._warnings.add(warning, reader.at("strategy"))
         return strategy
 
@@ -105,7 +105,7 @@ class PlayReader:
             raise SourceError(
                 "gather_facts: true needs the module setup, which does not exist",
                 reader.at("gather_facts"),
-                hint="gather_facts: false",
+                hint="set gather_facts: false",
             )
         return wanted
 
@@ -118,9 +118,9 @@ class PlayReader:
             for other in extension.forbids:
                 if other in reader:
                     raise SourceError(
-                        f"{other}: does not go with {key}:",
+                        f"{other}: cannot be combined with {key}:",
                         reader.key_at(other),
-                        hint="leave it out",
+                        hint=f"remove {other}: from this play",
                     )
             parsed[key] = extension.parse(reader.data[key], reader.at(key))
         return parsed

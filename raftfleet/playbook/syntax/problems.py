@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 __all__ = ["MAY_BE_SKIPPED", "ErrorCollector", "PlaybookWarnings", "raise_together"]
 
-MAY_BE_SKIPPED: Final = "a condition may skip it, so the playbook runs up to there"
+MAY_BE_SKIPPED: Final = "this is only a warning, because a condition may skip the task"
 
 
 class ErrorCollector:
@@ -25,8 +25,8 @@ class ErrorCollector:
     """
 
     def __init__(self) -> None:
-        self._found: list[SourceError] = []
-        self._certain = False
+        self._errors: list[SourceError] = []
+        self._fatal = False
         self._raised = False
 
     @contextmanager
@@ -37,19 +37,19 @@ class ErrorCollector:
         except SourceError as error:
             if self._raised:
                 raise
-            self._found += [error, *error.more]
-            self._certain = True
+            self._errors += [error, *error.more]
+            self._fatal = True
 
     def note(self, error: SourceError) -> None:
         """Store an error of a task that might not be reached. It is only raised with other errors."""
-        self._found.append(error)
+        self._errors.append(error)
 
     def raise_all(self) -> None:
         """Raise the collected errors in file order, if any of them is fatal."""
         self._raised = True
-        if not self._certain:
+        if not self._fatal:
             return
-        unique = {str(error): error for error in self._found}  # a file can be parsed twice
+        unique = {str(error): error for error in self._errors}  # a file can be parsed twice
         files = list(dict.fromkeys(_position(error)[0] for error in unique.values()))
         ordered = sorted(
             unique.values(),
@@ -75,13 +75,13 @@ class PlaybookWarnings:
     """Collects the warnings about a playbook, without duplicates."""
 
     def __init__(self) -> None:
-        self._found: dict[str, str] = {}
+        self._warnings: dict[str, str] = {}
 
     def add(self, warning: str, mark: Mark | None) -> None:
         """Add a warning with its source position, unless the same warning was already added."""
-        self._found.setdefault(warning, f"{mark}: {warning}" if mark else warning)
+        self._warnings.setdefault(warning, f"{mark}: {warning}" if mark else warning)
 
     @property
     def texts(self) -> tuple[str, ...]:
         """The warnings, one line each."""
-        return tuple(self._found.values())
+        return tuple(self._warnings.values())

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Reader", "find_mark", "no_word", "unknown_word"]
 
-_EXPRESSION = "an expression as text, without braces: x is defined"
+_EXPRESSION = "write an expression without braces, such as: x is defined"
 _YES_NO = frozenset({"yes", "no", "true", "false", "on", "off", "1", "0"})
 
 
@@ -42,7 +42,7 @@ def unknown_word(word: str, known: Iterable[str], what: str, mark: Mark | None) 
 
 def no_word(key: object, mark: Mark | None) -> SourceError:
     """Return the error for a key that YAML does not parse as a string, such as `no` or `~`."""
-    return SourceError(f"a keyword is a word, and YAML reads this one as {key}", mark)
+    return SourceError(f"a keyword must be a string, but YAML parses this key as {key}", mark)
 
 
 class Reader:
@@ -53,7 +53,7 @@ class Reader:
             at = find_mark(value, mark)
             if at is not None and isinstance(value, str) and (lookalike := lookalike_space(at)):
                 raise lookalike
-            raise SourceError(f"{what} is a mapping, not {_kind(value)}", at)
+            raise SourceError(f"{what} must be a mapping, not {_kind(value)}", at)
         self.data = value
         self.what = what
         self.mark: Mark = value.mark or mark or Mark("<text>", 1, 1)
@@ -85,12 +85,12 @@ class Reader:
     def renamed(self, key: str, new: str, value: Any = None) -> Reader:
         """Return a reader for this mapping with one key renamed, and optionally a new value."""
         data = self.data
-        names = {one: new if one == key else one for one in data}
-        given = {names[one]: item for one, item in data.items()}
+        names = {name: new if name == key else name for name in data}
+        given = {names[name]: item for name, item in data.items()}
         if value is not None:
             given[new] = value
-        keys = {names[one]: mark for one in data if (mark := data.key_mark(one))}
-        values = {names[one]: mark for one in data if (mark := data.value_mark(one))}
+        keys = {names[name]: mark for name in data if (mark := data.key_mark(name))}
+        values = {names[name]: mark for name in data if (mark := data.value_mark(name))}
         return Reader(MarkedDict(given, data.mark, keys, values), self.what, self.mark)
 
     def only(self, known: Iterable[str], *, also: Iterable[str] = ()) -> None:
@@ -109,7 +109,7 @@ class Reader:
             return value
         if isinstance(value, int | float) and not isinstance(value, bool):
             return MarkedStr(str(value), self.at(key))
-        raise self.wrong(key, "a text")
+        raise self.wrong(key, "a string")
 
     def word(self, key: str) -> str | None:
         """Return a key's value as a variable name. Templates are not allowed."""
@@ -120,9 +120,9 @@ class Reader:
             )
         if value is not None and not value.isidentifier():
             raise SourceError(
-                f"{key}: {value!r} is not a name for a variable",
+                f"{key}: {value!r} is not a valid variable name",
                 self.at(key),
-                hint="letters, digits and _, not starting with a digit",
+                hint="use letters, digits and _, and do not start with a digit",
             )
         return value
 
@@ -170,7 +170,7 @@ class Reader:
         """Return a key's value as a tuple of strings. A single string is one item."""
         for item, mark in self.items(key):
             if not isinstance(item, str):
-                raise self.wrong_item(key, item, mark, "a text or a list of texts")
+                raise self.wrong_item(key, item, mark, "a string or a list of strings")
         return tuple(item for item, _ in self.items(key))
 
     def conditions(self, key: str) -> tuple[Any, ...]:
@@ -193,10 +193,10 @@ class Reader:
 
 def _kind(value: Any) -> str:
     if value is None:
-        return "nothing"
+        return "null"
     if isinstance(value, bool):
         return "true" if value else "false"
-    names = {str: "the text", int: "the number", float: "the number"}
+    names = {str: "the string", int: "the number", float: "the number"}
     for kind, name in names.items():
         if isinstance(value, kind):
             return f"{name} {value}"

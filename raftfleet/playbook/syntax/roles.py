@@ -189,10 +189,10 @@ class RoleReader:
             raise SourceError(
                 f"the role {name} depends on itself",
                 mark,
-                hint="take the role out of its own dependencies and imports",
+                hint="remove the role from its own dependencies and imports",
             )
         if len(location.opened) > _DEEPEST:
-            raise SourceError(f"roles are nested deeper than {_DEEPEST}", mark)
+            raise SourceError(f"roles are nested deeper than {_DEEPEST} levels", mark)
         key = (name, path, files)
         if key not in self._known:
             self._known[key] = self._read(name, path, files, location, mark)
@@ -201,8 +201,8 @@ class RoleReader:
     def path_of(self, name: str, location: Location) -> Path | None:
         """Return the directory of a role, or None if it does not exist."""
         paths = (folder / name for folder in role_folders(location, self._role_paths))
-        found = next((path for path in paths if exists(path, Path.is_dir)), None)
-        return found.resolve() if found else None
+        directory = next((path for path in paths if exists(path, Path.is_dir)), None)
+        return directory.resolve() if directory else None
 
     def _read(
         self, name: str, path: Path, files: From, location: Location, mark: Mark | None
@@ -212,8 +212,8 @@ class RoleReader:
             path / "tasks", location.playbook_dir, path, (*location.opened, path / files.tasks)
         )
         meta = self._meta(path)
-        needed = meta.list_of("dependencies", lambda item, at: self.entry(item, inside, at))
-        defaults, variables = _needed(needed)
+        dependencies = meta.list_of("dependencies", lambda item, at: self.entry(item, inside, at))
+        defaults, variables = _needed(dependencies)
         check = self._validation(path, meta, files.tasks, inside)
         return Role(
             name=name,
@@ -225,7 +225,7 @@ class RoleReader:
                 *self._list(path / "tasks", files.tasks, inside, mark, self._tasks.file),
             ),
             handlers=self._list(path / "handlers", files.handlers, inside, mark, self._handlers),
-            dependencies=needed,
+            dependencies=dependencies,
             allow_duplicates=bool(meta.flag("allow_duplicates", default=False)),
             checks_arguments=bool(check),
             dependency_defaults=defaults,
@@ -283,12 +283,12 @@ class RoleReader:
         if not files:
             _missing_only_main(folder, name, mark)
         merged: dict[str, Any] = {}
-        for found in files:
-            value = self._document(found)
+        for path in files:
+            value = self._document(path)
             if value is not None and not isinstance(value, MarkedDict):
                 raise SourceError(
-                    f"{short_path(found)} must be a mapping of variables",
-                    find_mark(value) or start_of_file(found),
+                    f"{short_path(path)} must be a mapping of variables",
+                    find_mark(value) or start_of_file(path),
                 )
             merged |= value or {}
         return merged
@@ -308,11 +308,11 @@ def _validated(role: Role, parameters: Mapping[str, Any] | None) -> Role:
     return replace(role, tasks=(replace(first, arguments=given), *role.tasks[1:]))
 
 
-def _needed(needed: Sequence[RoleUse]) -> tuple[dict[str, Any], dict[str, Any]]:
+def _needed(dependencies: Sequence[RoleUse]) -> tuple[dict[str, Any], dict[str, Any]]:
     """Return the merged defaults and the merged variables of a role's dependencies."""
     defaults: dict[str, Any] = {}
     variables: dict[str, Any] = {}
-    for use in needed:
+    for use in dependencies:
         defaults |= {**use.role.dependency_defaults, **use.role.defaults}
         variables |= {**use.role.dependency_variables, **use.role.variables}
     return defaults, variables

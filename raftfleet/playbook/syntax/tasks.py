@@ -53,11 +53,14 @@ def _read_loop(reader: Reader) -> Loop | None:
         return None
     if len(forms) > 1:
         raise SourceError(
-            f"a task has one loop, not {' and '.join(forms)}", reader.key_at(forms[1])
+            f"a task can only have one loop, but this one has {' and '.join(forms)}",
+            reader.key_at(forms[1]),
         )
     form, mark = forms[0], reader.at(forms[0])
     if form == "loop" and not isinstance(reader.data["loop"], list | str):
-        raise reader.wrong("loop", "a list", hint='a mapping: loop: "{{ x | dict2items }}"')
+        raise reader.wrong(
+            "loop", "a list", hint='to loop over a mapping, write loop: "{{ x | dict2items }}"'
+        )
     return _controlled(reader, form, mark)
 
 
@@ -139,11 +142,11 @@ class TaskReader:
 
     def nodes(self, value: Any, location: Location, mark: Mark | None = None) -> tuple[Node, ...]:
         """Parse a list of tasks and blocks."""
-        found: list[Node] = []
+        nodes: list[Node] = []
         for item, at in items(value, "tasks", mark):
             with self._errors.collect():
-                found.append(self._node(item, location, at))
-        return tuple(found)
+                nodes.append(self._node(item, location, at))
+        return tuple(nodes)
 
     def _node(self, item: Any, location: Location, mark: Mark | None) -> Node:
         reader = Reader(item, "a task", mark)
@@ -166,7 +169,7 @@ class TaskReader:
         settings = read_settings(reader)
         for word, reason in WITHOUT_EFFECT.items():
             if word in reader:
-                warning = f"{word}: is accepted and changes nothing: {reason}"
+                warning = f"{word}: is accepted but has no effect: {reason}"
                 self._warnings.add(warning, reader.key_at(word))
         self.actions.note_defaults(settings)
         return settings
@@ -246,7 +249,7 @@ class TaskReader:
             if is_loop(key):
                 hint = f"use {action.replace('import', 'include')}"
                 raise SourceError(
-                    f"{action} cannot be repeated by {key}", reader.key_at(key), hint=hint
+                    f"{action} cannot be used in a loop with {key}", reader.key_at(key), hint=hint
                 )
         if action == "import_role":
             return self._importer.imported_role(arguments, settings, location, reader.mark)
@@ -270,9 +273,9 @@ def only_block(reader: Reader) -> None:
     for word in reader.data:
         if word in HANDLER and word not in BLOCK:
             raise SourceError(
-                f"a block takes no {word}:",
+                f"{word}: is not allowed on a block",
                 reader.key_at(word),
-                hint="put it on the tasks inside; a loop over several tasks is a loop over include_tasks",
+                hint="put it on the tasks in the block; to loop over several tasks, loop over include_tasks",
             )
     reader.only(BLOCK)
     check_keywords(reader.data, but=PARTS)
@@ -284,7 +287,7 @@ def items(value: Any, what: str, mark: Mark | None) -> list[tuple[Any, Mark | No
         return []
     if not isinstance(value, MarkedList):
         raise SourceError(
-            f"{what} are a list", find_mark(value, mark), hint="each task starts with '- '"
+            f"{what} must be a list", find_mark(value, mark), hint="each task starts with '- '"
         )
     return [(item, value.item_mark(index)) for index, item in enumerate(value)]
 
