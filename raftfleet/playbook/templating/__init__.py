@@ -1,6 +1,7 @@
-"""Templates and variables: Jinja in a sandbox, strict, with native types, evaluated when used.
+"""Ansible-style templating: sandboxed Jinja with strict undefined values and native types.
 
-Importing this package does not import Jinja; the first template does.
+Variables are templated lazily, when they are used. Jinja itself is only imported when the first
+template is evaluated.
 """
 
 from __future__ import annotations

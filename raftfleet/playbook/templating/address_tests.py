@@ -1,4 +1,4 @@
-"""The tests of `ansible.utils` on addresses (`x is ansible.utils.in_network('10.0.0.0/8')`)."""
+"""The `ansible.utils` tests for IP addresses: `x is ansible.utils.in_network('10.0.0.0/8')`."""
 
 from __future__ import annotations
 

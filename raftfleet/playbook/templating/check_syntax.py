@@ -1,4 +1,4 @@
-"""Finds syntax errors and unknown filters in templates, without evaluating them."""
+"""Find syntax errors and unknown filters or tests in templates, without evaluating them."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ __all__ = ["check_expression", "check_names", "check_template", "names_in"]
 _BEFORE: Final = "{{ "
 _CACHED: Final = 4096
 _SYNTAX: Final = "not a template"
-# Names and nothing else between the braces: by far the most templates, and no need to parse them.
+# Matches templates that only contain variable names. Most do, and they need no parsing.
 _SIMPLE: Final = re.compile(
     r"(?:[^{}]|\{\{ ?(?!(?:and|else|if|in|is|not|or)\b)[A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*"
     r"(?: is (?:not )?defined)? ?\}\})*",
@@ -53,7 +53,7 @@ _Wrong = tuple[str, int, str | None, bool]  # message, index, hint, unsupported
 
 
 class _OffsetLexer(Lexer):
-    """Numbers tokens by their place in the text, where Jinja's own lexer counts lines."""
+    """A lexer that reports each token's character offset instead of its line number."""
 
     def tokeniter(
         self,
@@ -82,7 +82,7 @@ def _placed(tokens: Iterator[tuple[int, str, str]], source: str) -> Iterator[tup
 class _ReadingEnvironment(Environment):
     @functools.cached_property
     def lexer(self) -> Lexer:
-        """The lexer whose tokens know their place."""
+        """The lexer that reports character offsets."""
         return _OffsetLexer(self)
 
 
@@ -99,25 +99,22 @@ def _environment() -> _ReadingEnvironment:
 
 
 def check_template(text: MarkedStr, *, names: bool = True) -> None:
-    """Refuse what is not a template, and with ``names`` unknown filters and tests.
+    """Raise `TemplatingError` at the exact position of a syntax error in a template.
 
-    Raises `TemplatingError` at the place of the character.
+    With ``names``, unknown filters and tests are errors too.
     """
     _raise(_wrong(str(text), names=names), text, 0)
 
 
 def check_expression(text: MarkedStr) -> None:
-    """Refuse what cannot be read as an expression without braces, as `when` takes it.
-
-    Raises `TemplatingError` at the place of the character.
-    """
+    """Raise `TemplatingError` at the exact position of an error in a bare expression (`when`)."""
     _raise(_wrong(f"{_BEFORE}{text} }}}}", names=True), text, len(_BEFORE))
 
 
 def check_names(text: MarkedStr, known: Collection[str], *, expression: bool = False) -> None:
-    """Refuse a variable that is not one of the ``known``, in a template or an expression.
+    """Raise `TemplatingError` if a template or expression uses a variable not in ``known``.
 
-    Raises `TemplatingError` at its place; the text itself was checked before.
+    The syntax of the text has to be valid.
     """
     before = _BEFORE if expression else ""
     whole = f"{before}{text} }}}}" if expression else str(text)
@@ -132,7 +129,7 @@ def check_names(text: MarkedStr, known: Collection[str], *, expression: bool = F
 
 
 def names_in(template: str) -> set[str]:
-    """Return the variables that a template uses."""
+    """Return the names of the variables that a template uses."""
     return meta.find_undeclared_variables(_environment().parse(template))
 
 
@@ -154,7 +151,7 @@ def _raise(wrong: _Wrong | None, text: MarkedStr, before: int) -> None:
 
 @functools.lru_cache(maxsize=_CACHED)
 def _wrong(text: str, *, names: bool) -> _Wrong | None:
-    """Return the first thing that is wrong, or None."""
+    """Return the first problem in a template, or None."""
     if _SIMPLE.fullmatch(text):
         return None
     try:
@@ -167,18 +164,18 @@ def _wrong(text: str, *, names: bool) -> _Wrong | None:
 
 
 def _plain_message(message: str) -> str:
-    """Return Jinja's message without its own words for places."""
+    """Rewrite a Jinja error message without its parser terms and character offset."""
     message = message.replace("unexpected 'end of print statement'", "the expression ends too soon")
     return _AT.sub("", _END.sub("the end of the expression", message))
 
 
 def _alternative(kind: str, name: str) -> tuple[str, bool]:
-    """Return what to do, and whether the name may be one of Ansible's only."""
+    """Return a hint for an unknown filter or test, and whether Ansible might provide it."""
     _, dot, last = name.rpartition(".")
     if last in NOT_SUPPORTED:
         return NOT_SUPPORTED[last], True
     if dot and not name.startswith("ansible.builtin."):
-        collection = ".".join(name.split(".")[:2])  # folders of it may follow
+        collection = ".".join(name.split(".")[:2])  # a subdirectory can follow
         install = f"ansible-galaxy collection install {collection}"
         return f"it works where Ansible has it: {install}", True
     environment = _environment()
@@ -194,6 +191,8 @@ def _unknown_name(parsed: nodes.Template, text: str) -> _Wrong | None:
         kind = "filter" if isinstance(node, nodes.Filter) else "test"
         known = environment.filters if kind == "filter" else environment.tests
         if node.name not in known and not known_elsewhere(kind, node.name):
-            at = max(text.find(node.name, node.lineno), node.lineno)  # a test's token is its `is`
+            at = max(
+                text.find(node.name, node.lineno), node.lineno
+            )  # a test's position is its `is`
             return f"there is no {kind} {node.name!r}", at, *_alternative(kind, node.name)
     return None

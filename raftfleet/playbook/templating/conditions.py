@@ -1,4 +1,4 @@
-"""Conditions: expressions whose outcome must be true or false, nothing else."""
+"""Evaluate conditionals such as `when`, whose result has to be a boolean."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ __all__ = ["expression", "first_false", "holds"]
 
 
 def holds(condition: Any, scope: Scope) -> bool:
-    """Whether a condition holds; of a list every part must.
+    """Return whether a conditional is true. For a list, all items have to be true.
 
-    Raises `TemplatingError` when it cannot be evaluated, gives no boolean, or is not text
-    from a file: output of a host never becomes an expression.
+    Raises `TemplatingError` if the evaluation fails, the result is not a boolean, or the text is
+    not from a source file. Output from a host is never evaluated as an expression.
     """
     if isinstance(condition, list | tuple):
         return first_false(condition, scope) is None
@@ -30,7 +30,7 @@ def holds(condition: Any, scope: Scope) -> bool:
 
 
 def first_false(conditions: Iterable[Any], scope: Scope) -> Any:
-    """Return the first condition that does not hold, or None; later ones are not evaluated."""
+    """Return the first conditional that is false, or None. Later conditionals are not evaluated."""
     for condition in conditions:
         if not holds(condition, scope):
             return condition
@@ -38,7 +38,7 @@ def first_false(conditions: Iterable[Any], scope: Scope) -> Any:
 
 
 def expression(text: str, scope: Scope) -> Any:
-    """Evaluate an expression written without braces, as `debug` and `until` take it."""
+    """Evaluate a Jinja expression without braces, as used by `debug: var=` and `until`."""
     if not isinstance(text, MarkedStr):
         raise TemplatingError(f"{text!r} was not written in a file, so it is not evaluated", None)
     return scope.evaluate(MarkedStr("{{ " + text + " }}", text.mark), condition=True)
@@ -59,14 +59,14 @@ def _holds(condition: Any, scope: Scope) -> bool:
 
 
 def _evaluated(condition: str, scope: Scope) -> Any:
-    """Evaluate a condition that is one template; what its variable holds may be a condition too."""
+    """Evaluate a conditional that is a single template. Its result can be an expression too."""
     found = scope.evaluate(MarkedStr(condition.strip(), mark_of(condition)))
     word = isinstance(found, str) and found.isidentifier() and found not in {"true", "false"}
     return expression(found, scope) if isinstance(found, MarkedStr) and not word else found
 
 
 def _whole_template(condition: str) -> bool:
-    """Whether the condition is written as one template: `"{{ x }}"`."""
+    """Return whether the conditional is written as a single template: `"{{ x }}"`."""
     text = condition.strip()
     starts = text.startswith(("{{", "{%")) and text.endswith(("}}", "%}"))
     return starts and is_text_template(condition)

@@ -1,8 +1,8 @@
-r"""Jinja, set up for playbooks: sandboxed, strict, native types, compiled once.
+r"""The Jinja environments for playbooks: sandboxed, strict, with native types and caching.
 
-Two environments differ in one thing. In a playbook a backslash inside a text literal of `{{ }}`
-stands for itself (`regex_replace('\d', '')`); in `{% %}`, in a template file and in a condition
-Jinja's own escapes apply.
+The environments differ in how they treat backslashes in string literals. Inside `{{ }}` in a
+playbook, a backslash is literal (`regex_replace('\d', '')`). Inside `{% %}`, in template files and
+in conditionals, Jinja's escapes apply.
 """
 
 from __future__ import annotations
@@ -52,16 +52,16 @@ __all__ = [
 
 
 RENDERING: ContextVar[tuple[TemplateVariables, tuple[str, ...]]] = ContextVar("RENDERING")
-"""What the template that is being evaluated sees, and the folders in which it has neighbours."""
+"""The variables of the template being rendered, and the directories for its includes."""
 
 
 class _TemplateLoader(BaseLoader):
-    """Finds templates in the folders of the template that names them, then in those of the task."""
+    """Finds included templates next to the including template, then on the task's search path."""
 
     def get_source(
         self, environment: Environment, template: str
     ) -> tuple[str, str, Callable[[], bool]]:
-        """Return a template's text and path; `TemplateNotFound` when there is none."""
+        """Return a template's source and path. Raise `TemplateNotFound` if it does not exist."""
         del environment
         for path in filter(Path.is_file, _places(template)):
             return read_text(path, str(path)), str(path), lambda: False
@@ -78,22 +78,23 @@ def _places(name: str) -> Iterator[Path]:
         return
 
 
-_EVALUATOR = "evaluated literal"  # no name that a template can write
+_EVALUATOR = "evaluated literal"  # contains a space, so no template can use this name
 _LOOKUPS = frozenset({"lookup", "query", "q"})
 
 
 class _EmbeddedTemplates(NodeTransformer):
-    """Evaluates templates inside text literals: ``everywhere``, or else in the terms of lookups.
+    """Evaluates templates that are embedded in string literals, as Ansible does.
 
-    Ansible does so in conditions (`when: "'{{ x }}' == 'a'"`) and in lookups, and nowhere else. Only
-    literals of the author's own expression count: a value that looks like a template is left alone.
+    This applies to lookup arguments and, with ``everywhere``, to the whole expression, as in the
+    conditional `when: "'{{ x }}' == 'a'"`. Only literals in the source are affected. A variable's
+    value that looks like a template is not evaluated.
     """
 
     def __init__(self, *, everywhere: bool) -> None:
         self._depth = int(everywhere)
 
     def visit_Call(self, node: nodes.Call) -> nodes.Node:  # noqa: N802 - Jinja's name
-        """Look into the arguments of lookups."""
+        """Visit a call, enabling embedded templates in the arguments of lookups."""
         inside = isinstance(node.node, nodes.Name) and node.node.name in _LOOKUPS
         self._depth += inside
         self.generic_visit(node)
@@ -101,7 +102,7 @@ class _EmbeddedTemplates(NodeTransformer):
         return node
 
     def visit_Const(self, node: nodes.Const) -> nodes.Node:  # noqa: N802 - Jinja's name
-        """Replace a literal with its evaluation."""
+        """Wrap a string literal that contains a template in a filter that evaluates it."""
         if not self._depth or not is_text_template(_as_marked(node.value)):
             return node
         return nodes.Filter(node, _EVALUATOR, [], [], None, None, lineno=node.lineno)
@@ -113,7 +114,7 @@ def _as_marked(value: Any) -> Any:
 
 @pass_context
 def evaluated(context: Context, text: str) -> Any:
-    """Evaluate the template in a text literal."""
+    """Evaluate a template that is embedded in a string literal."""
     variables = cast("TemplateVariables", context.parent)
     return variables.evaluate(MarkedStr(text))
 
@@ -126,17 +127,17 @@ _ABOUT_UNDEFINED = frozenset(
 
 
 class _NativeCode(NativeCodeGenerator):
-    """Keeps the type of a lone constant, which Jinja would turn into text."""
+    """Preserves the type of a single constant, which Jinja would convert to a string."""
 
     def _output_const_repr(self, group: Iterable[Any]) -> str:
         return repr(joined(list(group)))
 
 
 class LazyContext(Context):
-    """Reads variables from a scope, which templates each when it is read, and copies none."""
+    """A Jinja context that reads variables from a scope on demand instead of copying them."""
 
     def derived(self, locals: dict[str, Any] | None = None) -> Context:  # noqa: A002
-        """Return a context that also has the variables of a loop."""
+        """Return a derived context that also has the given local variables, such as a loop's."""
         context = type(self)(self.environment, self.parent, self.name, {})
         given = {key: value for key, value in (locals or {}).items() if value is not missing}
         context.vars = {**self.vars, **given}
@@ -145,22 +146,22 @@ class LazyContext(Context):
         return context
 
     def get_all(self) -> Any:
-        """Return what a template sees that this one includes."""
+        """Return the variables to pass to an included template."""
         return self.parent.over(self.vars) if self.vars else self.parent  # type: ignore[attr-defined]
 
     def resolve_or_missing(self, key: str) -> Any:
-        """Return a variable, one of the functions every template has, or Jinja's ``missing``."""
+        """Return a variable or a global function by name, or Jinja's ``missing``."""
         if key in self.vars:
             return self.vars[key]
         if key in self.parent:
             return self.parent[key]
-        if key == "vars":  # everything that this template sees, by name
+        if key == "vars":  # Ansible's `vars`: all variables by name
             return self.parent
         return self.environment.globals.get(key, missing)
 
 
 class _LazyTemplate(Template):
-    """Hands a scope on to what it includes without reading all of it."""
+    """A template that passes its scope to included templates without evaluating all of it."""
 
     def new_context(
         self,
@@ -168,7 +169,7 @@ class _LazyTemplate(Template):
         shared: bool = False,  # noqa: FBT001, FBT002
         locals: Mapping[str, Any] | None = None,  # noqa: A002
     ) -> Context:
-        """Return the context of an included template; without ``shared`` it sees no variables."""
+        """Return the context of an included template. It has no variables unless ``shared``."""
         scope, _ = RENDERING.get()
         parent: Any = vars if shared else scope.nothing()
         context = LazyContext(self.environment, parent, self.name, self.blocks)
@@ -183,8 +184,8 @@ class _Environment(SandboxedEnvironment):
     conditional = False
 
     def _parse(self, source: str, name: str | None, filename: str | None) -> nodes.Template:
-        """Parse a template; literals in it that are templates themselves are prepared for that."""
-        if name and self.keep_trailing_newline:  # what is included ends where its last line does
+        """Parse a template, and prepare the templates embedded in its string literals."""
+        if name and self.keep_trailing_newline:  # strip an included file's final newline
             source = source.removesuffix("\n")
         tree = super()._parse(source, name, filename)
         if source.count("{{") + source.count("{%") > 1:
@@ -192,20 +193,20 @@ class _Environment(SandboxedEnvironment):
         return tree
 
     def call(self, context: Context, function: Any, /, *arguments: Any, **options: Any) -> Any:
-        """Call a function or method: `nosuch.split(',') | default([])` is an empty list."""
+        """Call a function, propagating undefined values: `nosuch.split(',') | default([])` is `[]`."""
         work = functools.partial(super().call, context)
-        if isinstance(function, Macro):  # it may have a default for what is undefined
+        if isinstance(function, Macro):  # a macro can have a default for an undefined argument
             return work(function, *arguments, **options)
         return _result(work, (function, *arguments), options)
 
     def is_safe_attribute(self, owner: Any, name: str, value: Any) -> bool:
-        """Allow bit operations on numbers too, which Jinja has no operators for."""
+        """Also allow the bitwise methods of integers, because Jinja has no bitwise operators."""
         bitwise = isinstance(owner, int) and name in _BITWISE
         return bitwise or super().is_safe_attribute(owner, name, value)
 
     @staticmethod
     def concat(values: Iterable[Any]) -> Any:
-        """Keep the type of a lone value; join several as text. Nothing is None."""
+        """Join a template's output. A single value keeps its type, and no output gives None."""
         parts: list[Any] = []
         places: dict[int, TemplateLine | None] = {}
         for value in values:
@@ -219,10 +220,10 @@ class _Environment(SandboxedEnvironment):
 
 
 def _writing(template: types.GeneratorType[Any, Any, Any]) -> types.FrameType | None:
-    """Return what wrote the last part of a running template: it, or what it extends or includes."""
+    """Return the frame that produced a template's latest output, following includes and extends."""
     while True:
         frame = template.gi_frame
-        # Jinja hands on what an included template yields out of a variable of this name.
+        # Jinja's generated code iterates over an included template in a variable named `gen`.
         inner = template.gi_yieldfrom or (frame.f_locals.get("gen") if frame else None)
         if not isinstance(inner, types.GeneratorType) or inner.gi_frame is None:
             return frame
@@ -232,9 +233,9 @@ def _writing(template: types.GeneratorType[Any, Any, Any]) -> types.FrameType | 
 def with_literal_backslashes(
     tokens: Iterator[tuple[int, str, str]],
 ) -> Iterator[tuple[int, str, str]]:
-    """Double the backslashes in text literals between `{{` and `}}`, where they mean themselves.
+    """Double the backslashes in string literals inside `{{ }}`, so that they stay literal.
 
-    Between `{%` and `%}` Jinja's escapes apply, in playbooks too.
+    Inside `{% %}`, Jinja's escapes apply even in playbooks.
     """
     inside = False
     for at, kind, text in tokens:
@@ -244,7 +245,7 @@ def with_literal_backslashes(
 
 
 class _LiteralBackslashes(Lexer):
-    """Reads a backslash inside a text literal as itself."""
+    """A lexer that treats backslashes in string literals inside `{{ }}` as literal."""
 
     def tokeniter(
         self,
@@ -253,7 +254,7 @@ class _LiteralBackslashes(Lexer):
         filename: str | None = None,
         state: str | None = None,
     ) -> Iterator[tuple[int, str, str]]:
-        """Yield Jinja's tokens, text literals with their backslashes doubled."""
+        """Yield Jinja's tokens, with the backslashes in string literals doubled."""
         return with_literal_backslashes(super().tokeniter(source, name, filename, state))
 
 
@@ -278,9 +279,9 @@ _KINDS: dict[str, type[_Environment]] = {
 def _result(
     work: Callable[..., Any], arguments: tuple[Any, ...], options: Mapping[str, Any]
 ) -> Any:
-    """Return what a function returns, or the undefined value that it is given or meets.
+    """Call a function, but return the undefined value if it receives or uses one.
 
-    What a function yields piece by piece becomes a list.
+    An iterator result is converted to a list.
     """
     given = (*arguments, *options.values())
     for value in given:
@@ -299,9 +300,9 @@ def _result(
 
 
 def _passing_on(work: Callable[..., Any]) -> Callable[..., Any]:
-    """Return a filter or test that hands on what is undefined.
+    """Wrap a filter or test so that it propagates undefined values.
 
-    So `nosuch | upper | default('x')` is x, and `nosuch is string` raises where it is used.
+    `nosuch | upper | default('x')` then gives `x`, and `nosuch is string` raises when it is used.
     """
 
     @functools.wraps(work)
@@ -312,7 +313,7 @@ def _passing_on(work: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def _refusing_broken(work: Callable[..., Any]) -> Callable[..., Any]:
-    """Return `default`, `defined` or the like for what is undefined, not for what failed."""
+    """Wrap `default`, `defined` and similar so that they do not hide other template errors."""
 
     @functools.wraps(work)
     def refusing_broken(value: Any, *arguments: Any, **options: Any) -> Any:
@@ -324,7 +325,7 @@ def _refusing_broken(work: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def with_full_names(named: Mapping[str, Any]) -> dict[str, Any]:
-    """Return filters or tests under the names that Ansible's own collection gives them."""
+    """Return the filters or tests under their fully qualified `ansible.builtin.` names."""
     return {f"ansible.builtin.{name}": named[name] for name in named if "." not in name}
 
 
@@ -356,18 +357,18 @@ _OPTIONS: dict[str, Any] = {
 
 @functools.cache
 def environment_of(kind: str, syntax: Syntax = ()) -> _Environment:
-    """Return the environment for files, playbooks or conditions, with a file's own syntax."""
+    """Return the environment for a kind of template (file, inline or condition) and syntax."""
     return _prepared(_KINDS[kind](**{**_OPTIONS, **dict(syntax)}))
 
 
 @functools.lru_cache(maxsize=_CACHED)
 def compiled(text: str, kind: str, syntax: Syntax = ()) -> Template:
-    """Return a template, compiled once."""
+    """Compile a template, with caching."""
     return environment_of(kind, syntax).from_string(text)
 
 
 def template_line(frame: types.FrameType | None, at: int | None = None) -> TemplateLine | None:
-    """Return the line of a template that a line of its compiled code comes from."""
+    """Map a line of a template's compiled Python code to the line in the template."""
     template = frame.f_globals.get("__jinja_template__") if frame else None
     if frame is None or template is None:
         return None

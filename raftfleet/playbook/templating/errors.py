@@ -1,4 +1,4 @@
-"""The error for a template that failed: its place, and the variables that led to it."""
+"""`TemplatingError`: a failed template, with its position and the variables that led to it."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ __all__ = ["TemplatingError", "mark_of_line"]
 
 
 class TemplatingError(SourceError):
-    """A template or condition that could not be evaluated.
+    """A template or conditional could not be evaluated.
 
-    ``undefined`` tells an undefined value from every other error: `is defined` and
-    `default()` may catch the first kind only. ``chain`` names the variables on the way, nearest
-    first, each with the place where it was written.
+    ``undefined`` is true if the cause is an undefined value. Only such errors are caught by `is
+    defined` and `default()`. ``chain`` lists the variables that were being evaluated, innermost
+    first, with their source positions.
     """
 
     def __init__(
@@ -39,7 +39,7 @@ class TemplatingError(SourceError):
         return "\n".join([super().__str__(), *map(_link, self.chain)])
 
     def through(self, name: str, mark: Mark | None) -> Self:
-        """Return the same failure, met while this variable was read."""
+        """Return a copy of this error with one more variable added to its chain."""
         return type(self)(
             self.message,
             self.mark or mark,
@@ -49,7 +49,7 @@ class TemplatingError(SourceError):
         )
 
     def located(self, mark: Mark | None) -> Self:
-        """Return the same failure with this place, unless it has one already."""
+        """Return this error with the given source position, unless it already has one."""
         if self.mark is not None or mark is None:
             return self
         return type(self)(
@@ -63,14 +63,14 @@ def _link(link: tuple[str, Mark | None]) -> str:
 
 
 def mark_of_line(text: str, mark: Mark | None, line: int | None) -> Mark | None:
-    """Return the place of a text's n-th line, as far as it is known."""
+    """Return the source position of a line in a YAML string, or of the string if unknown."""
     if mark is None or mark.source is None or not line:
         return mark
-    if mark.source == text:  # the text is a whole file
+    if mark.source == text:  # the string is a whole file
         return replace(mark, line=line, column=1)
     lines = mark.lines
     start = lines[mark.line - 1][mark.column - 1 :] if mark.line <= len(lines) else ""
-    if not start.startswith("|"):  # folded and quoted texts lose their line ends
+    if not start.startswith("|"):  # folded and quoted strings lose their line breaks
         return mark
     at = min(mark.line + line, len(lines))
     indent = len(lines[at - 1]) - len(lines[at - 1].lstrip())

@@ -1,4 +1,4 @@
-"""Turns results of templates into plain values; undefined parts raise."""
+"""Convert template results to plain values, raising an error for any undefined part."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _CALLABLE = (types.BuiltinFunctionType, types.FunctionType, types.MethodType)
 
 
 def joined(values: list[Any]) -> Any:
-    """Return the value of a template's parts: a lone one keeps its type, several become text."""
+    """Join a template's output parts. A single part keeps its type, and several become a string."""
     given = [value for value in values if value is not None]
     if len(given) < 2:
         return given[0] if given else None
@@ -33,19 +33,19 @@ def joined(values: list[Any]) -> Any:
 
 
 def _is_left_out(value: Any) -> bool:
-    """Whether a value leaves no trace in a text: `omit`, and an inline `if` without else."""
+    """Return whether a value renders as nothing: `omit`, or an inline `if` without `else`."""
     return type(value) is Undefined or isinstance(value, Omit)
 
 
 def listed(value: Any) -> Any:
-    """Turn what can be read only once, or not by its index, into a list."""
+    """Convert iterators, tuples, ranges and sets to lists."""
     if type(value) in _SIMPLE:
         return value
     return [listed(item) for item in value] if isinstance(value, _LISTABLE) else value
 
 
 def finalize(value: Any) -> Any:
-    """Return a plain value; raises when a part is undefined."""
+    """Return the value as plain data. Raise an error if any part of it is undefined."""
     if type(value) in _SIMPLE:
         return value
     if isinstance(value, Undefined):
@@ -65,5 +65,5 @@ def finalize(value: Any) -> Any:
 
 
 def _simple(values: Iterable[Any]) -> bool:
-    """Whether no value can be undefined, or has to become a list."""
+    """Return whether all values are scalars that need no conversion."""
     return all(type(value) in _SIMPLE for value in values)

@@ -1,4 +1,4 @@
-"""Lookups: what a template may read on the controller (`lookup('file', 'x')`), and time."""
+"""Ansible's lookup plugins, such as `lookup('file', 'x')`, and the functions `now` and `undef`."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ _KEYS: Final = ("start", "end", "count", "stride", "format")
 
 
 def sequence(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
-    """Return the numbers of each term: `5`, `2-10/2:host%02d`, `start=0 count=3`."""
+    """Implement the `sequence` lookup for terms like `5`, `2-10/2:host%02d` or `start=0 count=3`."""
     del scope
     found: list[Any] = []
     for term in terms or [""]:
@@ -115,7 +115,7 @@ _SALT: Final = re.compile(r" salt=\S+(?: ident=\S+)?\Z")
 
 
 def password(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
-    """Return what each file holds; one that is not there gets a new password first."""
+    """Implement the `password` lookup: read each password file, creating it if it is missing."""
     found: list[Any] = []
     for term in terms:
         name, settings = _split_options("password", term, options, _KNOWN)
@@ -130,7 +130,7 @@ def password(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]
 
 
 def _stored_password(path: Path, settings: dict[str, Any]) -> str:
-    """Return the password in a file, made if it is missing; other hosts and runs may do so at the same time."""
+    """Read or create a password file, locking it against other hosts' threads and other runs."""
     try:
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         with os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT, 0o600), "r+") as file:
@@ -154,12 +154,12 @@ def _new_password(settings: dict[str, Any]) -> str:
         raise TemplatingError(
             f"password: length is {settings['length']!r}, no number", None
         ) from None
-    chance = random.SystemRandom() if settings["seed"] is None else random.Random(settings["seed"])  # noqa: S311 - a seed asks for the same password again
+    chance = random.SystemRandom() if settings["seed"] is None else random.Random(settings["seed"])  # noqa: S311 - a seed requests a reproducible password
     return "".join(chance.choice(letters) for _ in range(length))
 
 
 def _letters(chars: Any) -> Iterable[str]:
-    """Yield what a password may be made of: sets by Python's names for them, or letters as they are."""
+    """Yield the character sets in `chars`: names from Python's `string` module, or literals."""
     if isinstance(chars, str):
         comma = [","] if ",," in chars else []
         chars = [part for part in chars.replace(",,", ",").split(",") if part] + comma
@@ -179,7 +179,7 @@ _PROPERTIES: Final = "java_properties"
 
 
 def ini(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
-    """Return the value of each key in a section; with `re` those of all keys that match."""
+    """Implement the `ini` lookup: return each key's value, or with `re` all matching values."""
     found: list[Any] = []
     for term in terms:
         key, settings = _split_options("ini", term, options, _INI)
@@ -214,7 +214,7 @@ def ini(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> 
 
 
 def csvfile(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
-    """Return a column of the first row that has the key; the default, if any, when no row has it."""
+    """Implement the `csvfile` lookup: return a column of the key's first row, or the default."""
     found: list[Any] = []
     for term in terms:
         key, settings = _split_options("csvfile", term, options, _CSV)
@@ -241,9 +241,9 @@ _TRUE = frozenset({"yes", "true", "on", "1"})
 def _split_options(
     lookup: str, term: Any, options: Mapping[str, Any], known: Mapping[str, Any]
 ) -> tuple[str, dict[str, Any]]:
-    """Return a term without the options in it, and all options; ``known`` holds their defaults.
+    """Split a lookup term into its value and its options. ``known`` holds the option defaults.
 
-    They may be arguments (`section='web'`) or part of the term (`'port section=web'`).
+    Options can be keyword arguments (`section='web'`) or part of the term (`'port section=web'`).
     """
     words = words_of(str(term))
     inside = {word.key: str(word.value) for word in words if word.key and word.key in known}
@@ -262,7 +262,7 @@ def _split_options(
 
 
 def _data_text(scope: TemplateVariables, name: str, encoding: str) -> str:
-    """Return the text of a file of data here, without a byte order mark."""
+    """Read a data file on the controller. A UTF-8 byte order mark is stripped."""
     path = scope.find("files", str(name))
     if encoding.lower() in {"utf-8", "utf8"}:
         return read_text(path, str(path))
@@ -303,7 +303,7 @@ _MARKS: Final = (
 
 
 def _template(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
-    """Return what each template file gives; it may have marks of its own, and neighbours."""
+    """Implement the `template` lookup, with support for custom delimiters and includes."""
     inner = scope.over(options.get("template_vars", {}))
     syntax: dict[str, Any] = {name: str(options[name]) for name in _MARKS if name in options}
     if "trim_blocks" in options:
@@ -339,7 +339,7 @@ def _first_found(scope: TemplateVariables, terms: list[Any], options: dict[str, 
 
 
 def _candidates(terms: list[Any], options: dict[str, Any]) -> tuple[list[str], bool]:
-    """Return the names to try, and whether finding none is fine."""
+    """Return the file names that `first_found` tries, and whether `skip` is set."""
     names: list[str] = []
     skip = bool(options.get("skip", False))
     for term in [*terms, options]:
@@ -354,7 +354,7 @@ def _candidates(terms: list[Any], options: dict[str, Any]) -> tuple[list[str], b
 
 
 def _several(settings: Any, separators: str) -> list[str]:
-    """Return the names in a list, or in a text with separators between them."""
+    """Return the names in a list or in a string with separators."""
     parts = settings if isinstance(settings, list | tuple) else [settings]
     return [one for part in parts if part for one in re.split(f"[{separators}]", str(part))]
 
@@ -373,14 +373,14 @@ def _fileglob(scope: TemplateVariables, terms: list[Any], options: dict[str, Any
 
 
 def _pipe(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
-    """Return what shell commands write, run on this machine in the playbook's folder."""
+    """Run shell commands on the controller in the playbook's directory, and return their output."""
     del options
     return [_output(str(term), scope) for term in terms]
 
 
 def _output(command: str, scope: TemplateVariables) -> str:
     folder = scope.read("playbook_dir") if "playbook_dir" in scope else None
-    done = subprocess.run(  # noqa: S602 - the playbook's author asks for a shell
+    done = subprocess.run(  # noqa: S602 - the `pipe` lookup is defined to use a shell
         command.encode("utf-8", "surrogateescape"),
         shell=True,
         check=False,
@@ -417,9 +417,9 @@ def _varnames(scope: TemplateVariables, terms: list[Any], options: dict[str, Any
 
 
 def _subelements(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
-    """Pair each mapping, without the list named, with each item of that list.
+    """Pair each dict with each item of its named sublist, which is removed from the dict.
 
-    Results of items that a task skipped are passed over.
+    Registered results of skipped loop items are ignored.
     """
     del scope, options
     elements, path, *flags = terms
@@ -442,7 +442,7 @@ def _without(element: Mapping[str, Any], path: list[str]) -> dict[str, Any]:
 
 
 def _nested(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
-    """Return each combination of one item a list; an item that is a list itself adds its items."""
+    """Return the Cartesian product of the lists, flattening each combination by one level."""
     del scope, options
     return [_flat(list(one)) for one in COLLECTIONS["product"](*_lists(terms))]
 
@@ -450,7 +450,7 @@ def _nested(scope: TemplateVariables, terms: list[Any], options: dict[str, Any])
 def _inventory_hostnames(
     scope: TemplateVariables, terms: list[Any], options: dict[str, Any]
 ) -> list[Any]:
-    """Return the names of the hosts that a pattern names, as `hosts:` of a play reads it."""
+    """Return the names of the hosts that match a host pattern."""
     del options
     groups: Mapping[str, list[str]] = scope["groups"]
     inventory = Inventory(
@@ -496,7 +496,7 @@ LOOKUPS: dict[str, Callable[[TemplateVariables, list[Any], dict[str, Any]], list
 
 
 def _lists(terms: list[Any]) -> list[Any]:
-    """Return each term as a list: a single value is a list of one."""
+    """Return each term as a list, wrapping single values."""
     return [term if isinstance(term, list | tuple) else [term] for term in terms]
 
 
@@ -530,7 +530,7 @@ _OURS_TOO: Final = ("ansible.builtin.", "community.general.")
 
 
 def _bare(name: str) -> str:
-    """Return the name of a lookup without its collection, if it is one of ours."""
+    """Strip the collection prefix from the name of a built-in lookup."""
     prefix, _, last = name.rpartition(".")
     return last if last in LOOKUPS and f"{prefix}." in _OURS_TOO else name
 
@@ -538,7 +538,7 @@ def _bare(name: str) -> str:
 def look_up(
     name: str, scope: TemplateVariables, terms: list[Any], options: dict[str, Any]
 ) -> list[Any]:
-    """Return what a lookup finds, be it ours or somebody else's."""
+    """Run a built-in lookup or, if there is none with this name, an Ansible lookup plugin."""
     bare = _bare(name)
     if bare in LOOKUPS:
         return LOOKUPS[bare](scope, terms, options)
@@ -549,7 +549,7 @@ def look_up(
 def _run(
     context: Context, name: str, terms: tuple[Any, ...], options: dict[str, Any]
 ) -> list[Any] | None:
-    """Run a lookup over its terms; ``errors: ignore`` or ``warn`` makes a failure None."""
+    """Run a lookup. With `errors='ignore'` or `errors='warn'`, a failure returns None."""
     bare = _bare(str(name))
     if bare not in LOOKUPS and not known_elsewhere("lookup", bare):
         close = nearest(bare, LOOKUPS)
@@ -567,7 +567,7 @@ def _run(
 
 @pass_context
 def _lookup(context: Context, name: str, *terms: Any, **options: Any) -> Any:
-    """Return what a lookup found: the value when it is one, texts joined by commas when several."""
+    """Implement `lookup()`: return a single result as it is, and join several strings with commas."""
     as_list = options.pop("wantlist", False)
     found = _run(context, name, terms, options)
     if found is None:

@@ -1,4 +1,4 @@
-"""Filters, tests and lookups that raftfleet lacks and somebody else can compute, if there is anybody."""
+"""Delegate filters, tests and lookups that are not built in to the installed Ansible."""
 
 from __future__ import annotations
 
@@ -20,24 +20,24 @@ __all__ = [
 
 
 class OtherFunctions(Protocol):
-    """Computes what a function returns; ``kind`` is filter, test or lookup."""
+    """An external provider of template plugins. ``kind`` is `filter`, `test` or `lookup`."""
 
     def knows(self, kind: str, name: str) -> bool:
-        """Whether there may be such a function."""
+        """Return whether the provider could have a plugin with this name."""
         ...
 
     def add_folder(self, folder: Path) -> None:
-        """Use the plugins of a playbook or role too."""
+        """Add the plugins in the directory of a playbook or role."""
         ...
 
     def call(
         self, kind: str, name: str, arguments: Sequence[Any], options: Mapping[str, Any]
     ) -> Any:
-        """Return its value; raise `RaftfleetError` when it has none."""
+        """Call a plugin and return its result. Raise `RaftfleetError` if it fails."""
         ...
 
     def close(self) -> None:
-        """End what computes them, until the next call."""
+        """Stop the provider's process. The next call starts it again."""
         ...
 
 
@@ -45,36 +45,36 @@ _others: list[OtherFunctions] = []
 
 
 def use_others(others: OtherFunctions) -> None:
-    """Let these functions be used from now on, in all templates."""
+    """Set the external provider of filters, tests and lookups for all templates."""
     _others[:] = [others]
 
 
 def close_others() -> None:
-    """End what computes other functions: they may be called again, and it is then started anew."""
+    """Stop the external plugin provider's process. It restarts on the next call."""
     for one in _others:
         one.close()
 
 
 def add_plugins(folder: Path) -> None:
-    """Use the plugins in the folder of a playbook or role from now on."""
+    """Make the plugins in the directory of a playbook or role available to templates."""
     for one in _others:
         one.add_folder(folder)
 
 
 def known_elsewhere(kind: str, name: str) -> bool:
-    """Whether somebody else may have such a function."""
+    """Return whether the external provider could have this filter, test or lookup."""
     return any(one.knows(kind, name) for one in _others)
 
 
 def call_other(kind: str, name: str, arguments: Sequence[Any], options: Mapping[str, Any]) -> Any:
-    """Return what somebody else's function returns."""
+    """Call a filter, test or lookup of the external provider."""
     return _others[0].call(kind, name, arguments, options)
 
 
 class WithOthers(dict[str, "Callable[..., Any]"]):
-    """Jinja's table of filters or of tests, which also has those that somebody else computes.
+    """A Jinja filter or test table that falls back to the external plugin provider.
 
-    ``prepare`` makes them ready for templates, as it did those in ``own``.
+    ``prepare`` wraps the external functions in the same way as the functions in ``builtin``.
     """
 
     def __init__(
@@ -100,7 +100,7 @@ class WithOthers(dict[str, "Callable[..., Any]"]):
         return self._prepare(other)
 
     def get(self, name: str, default: Any = None) -> Any:
-        """Return a function, or the default when nobody has it."""
+        """Return a built-in or external function by name, or ``default``."""
         try:
             return self[name]
         except KeyError:

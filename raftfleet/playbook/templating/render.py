@@ -1,6 +1,6 @@
-"""Evaluates templates, with errors that name the line.
+"""Render templates, and report errors with their line numbers.
 
-Only this folder imports Jinja, and this module is imported on first use.
+Only this package imports Jinja. This module is imported on first use.
 """
 
 from __future__ import annotations
@@ -35,13 +35,14 @@ if TYPE_CHECKING:
 
 __all__ = ["finished", "render"]
 
-_SHOWN = 60  # characters of a mapping's keys
+_SHOWN = 60  # the longest list of dict keys to show in a hint, in characters
 
 
 def render(text: str, scope: TemplateVariables) -> Any:
-    """Evaluate a template; a lone expression keeps its type, and parts of it may be undefined.
+    """Render a variable's template. A single expression keeps its native type.
 
-    Raises `TemplatingError` with the place of the text, as far as it carries one.
+    Items inside the result can still be undefined. Raises `TemplatingError` with the text's source
+    position, if it has one.
     """
     value = _guarded(_render, text, scope, "inline")
     if isinstance(value, Missing):
@@ -52,7 +53,7 @@ def render(text: str, scope: TemplateVariables) -> Any:
 def finished(
     text: str, scope: TemplateVariables, *, of_file: bool = False, condition: bool = False
 ) -> Any:
-    """Evaluate a template to a value ready for use; an undefined one is a `TemplatingError`."""
+    """Render a template to its final value. Raise `TemplatingError` if any part is undefined."""
     kind = "file" if of_file else "condition" if condition else "inline"
     return _guarded(lambda *a: finalize(_render(*a)), text, scope, kind)
 
@@ -77,7 +78,7 @@ def _render(text: str, scope: TemplateVariables, kind: str) -> Any:
 
 
 def _guarded(work: Callable[..., Any], text: str, scope: TemplateVariables, kind: str) -> Any:
-    """Run the block; any error in it becomes a `TemplatingError` with a place."""
+    """Call ``work``, converting any error into a `TemplatingError` with a source position."""
     try:
         return work(text, scope, kind)
     except RaftfleetError as error:
@@ -86,7 +87,7 @@ def _guarded(work: Callable[..., Any], text: str, scope: TemplateVariables, kind
         raise TemplatingError(
             "variables refer to each other in an endless loop", mark_of(text)
         ) from None
-    except Exception as error:  # noqa: BLE001 - whatever a template's author made happen is theirs
+    except Exception as error:  # noqa: BLE001 - a template can trigger any exception
         raise _translate_error(error, text, scope) from None
 
 
@@ -110,7 +111,7 @@ def _translate_error(error: Exception, text: str, scope: TemplateVariables) -> T
         return TemplatingError(f"not allowed in a template: {error}", mark)
     if isinstance(error, TemplateRuntimeError | TemplateError):
         return TemplatingError(str(error), mark, undefined=isinstance(error, UndefinedError))
-    # Messages of filters are complete; other errors need their type.
+    # The messages of filters are self-explanatory. Other errors need their exception type.
     kind = "" if type(error) in {TypeError, ValueError} else f"{type(error).__name__}: "
     return TemplatingError(f"the template failed: {kind}{error}", mark)
 
@@ -129,7 +130,7 @@ def _undefined(
 
 
 def _other_name(message: str) -> str | None:
-    """Name the nearest filter or test when Jinja knows none of that name."""
+    """Return a hint for an unknown filter or test in a Jinja error message."""
     name = message.split("'")[1] if message.count("'") > 1 else ""
     if name in NOT_SUPPORTED:
         return NOT_SUPPORTED[name]
@@ -139,7 +140,7 @@ def _other_name(message: str) -> str | None:
 
 
 def _error_mark(error: Exception, text: str) -> Mark | None:
-    """Return where in a template, or in one that it includes, something went wrong."""
+    """Return the source position of an error in a template or in a template that it includes."""
     at = _line(error)
     if at is not None and at.file is not None:
         return Mark(at.file, at.line, 1, read_text(Path(at.file), at.file, exact=True))
@@ -149,7 +150,7 @@ def _error_mark(error: Exception, text: str) -> Mark | None:
 
 
 def _line(error: Exception) -> TemplateLine | None:
-    """Return the line that an error belongs to."""
+    """Return the template line at which an error occurred."""
     if isinstance(error, TemplateSyntaxError):
         return TemplateLine(error.lineno, error.filename if error.name else None)
     if isinstance(error, MissingUsedError) and error.place:

@@ -1,4 +1,4 @@
-"""A task's variables on one host, each templated when it is read."""
+"""The variables of a task on one host, templated lazily on access."""
 
 from __future__ import annotations
 
@@ -25,10 +25,10 @@ def _nowhere(kind: str, name: str) -> Path:
 
 
 class Scope(TemplateVariables):
-    """Layers of variables, the strongest first; for one thread and one moment.
+    """Layers of variables, highest precedence first, that are templated on access.
 
-    What was read once is kept, so a scope does not see later changes of what it has read.
-    ``find(kind, name)`` looks up files for lookups.
+    A scope is not thread-safe. It caches the values that it has read, so it does not see later
+    changes to them. ``find(kind, name)`` locates files for lookups.
     """
 
     __slots__ = ("_known", "_layers", "_open", "find")
@@ -45,22 +45,22 @@ class Scope(TemplateVariables):
         self.find = find
 
     def over(self, *layers: Mapping[str, Any]) -> Scope:
-        """Return a scope with stronger layers on top."""
+        """Return a new scope with these layers added at a higher precedence."""
         return Scope((*layers, *self._layers), find=self.find)
 
     def nothing(self) -> Scope:
-        """Return a scope without variables that looks up files as this one does."""
+        """Return an empty scope with the same file search path."""
         return Scope((), find=self.find)
 
     def raw(self, name: str) -> Any:
-        """Return a variable without templating it; `KeyError` when it is undefined."""
+        """Return a variable without templating it. Raise `KeyError` if it is undefined."""
         for layer in self._layers:
             if name in layer:
                 return layer[name]
         raise KeyError(name)
 
     def read(self, name: str) -> Any:
-        """Return a variable templated, perhaps as a `Missing`; `KeyError` when it is unknown."""
+        """Return a templated variable, or `Missing` if its template fails. Raises `KeyError`."""
         if name in self._known:
             return self._known[name]
         raw = self.raw(name)
@@ -78,9 +78,9 @@ class Scope(TemplateVariables):
         return value
 
     def template(self, value: Any) -> Any:
-        """Return a value with every template in it evaluated, ready for use.
+        """Return a value with all templates in it evaluated, recursively.
 
-        Raises `TemplatingError`, also when a part is undefined.
+        Raises `TemplatingError` if a template fails or any part is undefined.
         """
         if isinstance(value, MarkedDict):
             return {self.template(key): self.template(item) for key, item in value.items()}
@@ -89,7 +89,7 @@ class Scope(TemplateVariables):
         return self.evaluate(value) if is_text_template(value) else value
 
     def evaluate(self, text: str, *, of_file: bool = False, condition: bool = False) -> Any:
-        """Evaluate a template to a value ready for use; see `TemplateVariables`."""
+        """Render a template to its final value. See `TemplateVariables.evaluate`."""
         from .render import finished  # noqa: PLC0415 - Jinja on first use
 
         return finished(text, self, of_file=of_file, condition=condition)
@@ -113,7 +113,7 @@ class Scope(TemplateVariables):
 def run_lookup(
     name: str, terms: list[Any], scope: Scope, mark: Mark | None = None, **options: Any
 ) -> list[Any]:
-    """Return what the lookup of this name finds; an error without a place gets this one."""
+    """Run a lookup by name. ``mark`` is the source position for errors that have none."""
     from .finalize import listed  # noqa: PLC0415 - and so is this
     from .lookups import look_up  # noqa: PLC0415 - Jinja on first use
 
@@ -136,7 +136,7 @@ def _deferred(failure: TemplatingError) -> Any:
 
 
 def _resolved(raw: Any, scope: Scope) -> Any:
-    """Template a variable's value; inside mappings and lists an undefined part waits for its use."""
+    """Template a variable's value. An error in a list or dict item is deferred until its use."""
     if isinstance(raw, MarkedDict):
         return {key: _part(item, scope) for key, item in raw.items()}
     if isinstance(raw, MarkedList):

@@ -1,4 +1,4 @@
-"""The text of a template file, with its own syntax options and the variables about itself."""
+"""The content of a template file, with its Jinja options and template variables."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ _NOTHING: Final[Mapping[str, Any]] = MappingProxyType({})
 
 
 class TemplateFile(str):
-    """A template file's text.
+    """The content of a template file. Trailing newlines are preserved when it is rendered.
 
-    It keeps the line ends at its end. ``syntax`` are options of Jinja's environment, as pairs; ``variables`` are those that only this
-    template has. Other templates that it includes or imports are looked for in ``folders``.
-    ``mark`` is where in the file the text begins.
+    ``syntax`` holds Jinja environment options as (name, value) pairs. ``variables`` are only
+    visible in this template. Included and imported templates are searched in ``folders``. ``mark``
+    is the position in the file at which the text starts.
     """
 
     __slots__ = ("folders", "mark", "syntax", "variables")
@@ -38,7 +38,7 @@ class TemplateFile(str):
         folders: tuple[str, ...] = (),
         mark: Mark | None = None,
     ) -> Self:
-        """Return the text with its syntax and variables."""
+        """Create the string and attach its syntax options, variables and search directories."""
         made = super().__new__(cls, text)
         made.syntax = (*syntax, ("keep_trailing_newline", True))
         made.variables, made.folders, made.mark = variables, folders, mark
@@ -46,6 +46,6 @@ class TemplateFile(str):
 
 
 def with_line_ends(value: str, text: str) -> str:
-    """Return a text with as many line ends as its template has: Jinja drops some of them."""
+    """Restore the trailing newlines of the template ``text``, some of which Jinja drops."""
     ends = len(text) - len(text.rstrip("\n"))
     return value + "\n" * (ends - len(value) + len(value.rstrip("\n"))) if ends else value

@@ -1,4 +1,4 @@
-"""The tests that playbooks use beyond Jinja's own (`x is failed`, `v is version('1.2', '>=')`)."""
+"""Ansible's Jinja tests, such as `x is failed` and `v is version('1.2', '>=')`."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def _reachable(value: Any) -> bool:
 
 
 def _timed_out(value: Any) -> bool:
-    """Whether a task was ended by its `timeout`."""
+    """Return whether a task exceeded its `timeout`."""
     found = _result(value, "timedout").get("timedout", False)
     return bool(found.get("period", False) if isinstance(found, Mapping) else found)
 
@@ -96,7 +96,7 @@ def _falsy(value: Any, convert_bool: bool = False) -> bool:  # noqa: FBT001, FBT
 
 
 def _flagged(key: str) -> Callable[[Any], bool]:
-    """Return the test for a flag of asynchronous tasks; it is true for all other results."""
+    """Build the test `started` or `finished`. It is true for results of tasks without `async`."""
     return lambda value: bool(_result(value, key).get(key, True))
 
 
@@ -108,7 +108,7 @@ def _same_file(one: Any, other: Any) -> bool:
 
 
 def _uri(value: Any, schemes: Any = None, *, located: bool = False) -> bool:
-    """Whether a text is an address; ``located``: one that names a machine."""
+    """Return whether a string is a URI. With ``located``, it has to be a URL."""
     if not isinstance(value, str):
         return False
     try:
@@ -167,7 +167,7 @@ TESTS: dict[str, Callable[..., bool]] = {
     "unreachable": _unreachable,
     "uri": _uri,
     "url": lambda value, schemes=None: _uri(value, schemes, located=True),
-    "vault_encrypted": lambda _value: False,  # nothing encrypted is ever read
+    "vault_encrypted": lambda _value: False,  # vault-encrypted values are never loaded
     **{f"ansible.utils.{name}": test for name, test in ADDRESS_TESTS.items()},
     "urn": lambda value: str(value).lower().startswith("urn:") and _uri(value),
 }

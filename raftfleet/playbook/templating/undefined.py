@@ -1,4 +1,4 @@
-"""Undefined values: they may be tested (`is defined`), but not used."""
+"""Undefined template values, which can be tested (`is defined`) but raise when used."""
 
 from __future__ import annotations
 
@@ -19,17 +19,18 @@ __all__ = ["Missing", "MissingUsedError", "TemplateLine", "deferred", "first_mis
 
 
 class TemplateLine(NamedTuple):
-    """A line of a template; ``file`` is set for a line of an included or imported one."""
+    """A line number in a template. ``file`` is set for an included or imported template."""
 
     line: int
     file: str | None = None
 
 
 class MissingUsedError(UndefinedError):
-    """An undefined value was used; ``name`` is what is missing, ``known`` what there was instead.
+    """A template used an undefined value.
 
-    ``known`` is None when a variable is missing: the scope has the other names.
-    ``failure`` is set when the value is undefined because its own template failed.
+    ``name`` is the missing variable, key or attribute. ``known`` lists the keys that do exist, or
+    is None for a missing variable. ``failure`` is set if the value is undefined because its own
+    template failed.
     """
 
     name: str
@@ -77,26 +78,26 @@ class Missing(StrictUndefined):
 
     @property
     def failure(self) -> TemplatingError | None:
-        """Why it is undefined, when its own template failed."""
+        """The error of the value's own template, if that is why it is undefined."""
         return self._failure
 
     @property
     def broken(self) -> bool:
-        """Whether its template failed for another reason than an undefined value."""
+        """Whether the value's template failed for a reason other than an undefined value."""
         return self._failure is not None and not self._failure.undefined
 
     def error(self, place: TemplateLine | None = None) -> MissingUsedError:
-        """Return what using the value raises; ``place`` is where its template used it."""
+        """Return the error for using this value. ``place`` is the template line that used it."""
         error = self._describe(self._undefined_message)
         error.place = place
         return error
 
     def raise_error(self, place: TemplateLine | None = None) -> NoReturn:
-        """Raise what using the value raises."""
+        """Raise the error for using this undefined value."""
         raise self.error(place)
 
     def __repr__(self) -> str:
-        """Raise, as in every other use: texts never hold the name of an undefined value."""
+        """Raise an error, so that an undefined value never ends up in rendered text."""
         self.raise_error()
 
     def __getattr__(self, name: str) -> Any:
@@ -109,7 +110,7 @@ class Missing(StrictUndefined):
 
 
 def first_missing(values: Iterable[Any]) -> Missing | None:
-    """Return the first undefined value in these, or in lists and mappings among them."""
+    """Return the first undefined value among these values or nested in them, or None."""
     for value in values:
         if isinstance(value, Missing):
             return value
@@ -130,6 +131,6 @@ def _keys(holder: Any) -> list[str]:
 
 
 def _kind(holder: Any) -> str:
-    """Return the name of a value's plain type, as authors know it."""
+    """Return the name of a value's built-in type, such as `dict` for any mapping."""
     plain = (("dict", Mapping), ("list", list), ("str", str))
     return next((name for name, kind in plain if isinstance(holder, kind)), type(holder).__name__)

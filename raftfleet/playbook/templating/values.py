@@ -1,8 +1,7 @@
-"""Which values hold templates, and what a template sees.
+"""Decide which values are templated, and define the variables interface of templates.
 
-Only text from files is templated: it is a `MarkedStr`, in marked mappings and lists. Registered
-output, facts and everything computed are ordinary values and stay as they are, whatever braces they
-contain.
+Only strings from source files (`MarkedStr`) are templated. Registered output, facts and computed
+values are plain values. They are never templated, even if they contain braces.
 """
 
 from __future__ import annotations
@@ -28,7 +27,7 @@ __all__ = [
 
 
 class Omit:
-    """The value of `omit`: an argument that has it counts as not given."""
+    """The type of Ansible's `omit` value. An argument with this value counts as not given."""
 
     def __repr__(self) -> str:
         return "omit"
@@ -38,12 +37,12 @@ OMIT = Omit()
 
 
 def is_text_template(value: object) -> bool:
-    """Whether a value is a text from a file with a template in it."""
+    """Return whether a value is a string from a source file that contains a template."""
     return isinstance(value, MarkedStr) and ("{{" in value or "{%" in value or "{#" in value)
 
 
 def has_template(value: object) -> bool:
-    """Whether a value from a file holds a template anywhere."""
+    """Return whether a value from a source file contains a template at any depth."""
     if isinstance(value, MarkedDict):
         return any(has_template(key) or has_template(item) for key, item in value.items())
     if isinstance(value, MarkedList):
@@ -52,7 +51,7 @@ def has_template(value: object) -> bool:
 
 
 def trust_as_template(value: Any) -> Any:
-    """Return a value as if it stood in a file: for what a person gave us in another way (`-e`)."""
+    """Mark a value as trusted for templating, for user input such as extra vars (`-e`)."""
     if isinstance(value, str) and not isinstance(value, MarkedStr):
         return MarkedStr(value)
     if isinstance(value, dict) and not isinstance(value, MarkedDict):
@@ -63,9 +62,9 @@ def trust_as_template(value: Any) -> Any:
 
 
 class TemplateVariables(Mapping[str, Any]):
-    """What a template sees: variables by name, each templated when it is read.
+    """The variables that a template can access. Each is templated when it is read.
 
-    ``find(kind, name)`` looks up files.
+    ``find(kind, name)`` locates files on the task's search path.
     """
 
     __slots__ = ()
@@ -74,19 +73,20 @@ class TemplateVariables(Mapping[str, Any]):
 
     @abstractmethod
     def over(self, *layers: Mapping[str, Any]) -> TemplateVariables:
-        """Return these variables with stronger ones on top."""
+        """Return these variables with more layers added at a higher precedence."""
 
     @abstractmethod
     def nothing(self) -> TemplateVariables:
-        """Return no variables, with the same way to look up files."""
+        """Return an empty set of variables with the same file search path."""
 
     @abstractmethod
     def read(self, name: str) -> Any:
-        """Return a variable templated, perhaps as a `Missing`; `KeyError` when it is unknown."""
+        """Return a templated variable, or `Missing` if its template fails. Raises `KeyError`."""
 
     @abstractmethod
     def evaluate(self, text: str, *, of_file: bool = False, condition: bool = False) -> Any:
-        """Evaluate a template to a value ready for use.
+        """Render a template to its final value.
 
-        ``of_file``: Jinja's own escapes apply. ``condition``: text literals in it may be templates.
+        With ``of_file``, Jinja's backslash escapes apply. With ``condition``, string literals can
+        contain templates.
         """

@@ -1,6 +1,7 @@
-"""The filters that playbooks use beyond Jinja's own, by subject.
+"""The Ansible filters that are available in addition to Jinja's built-in filters.
 
-Playbooks may name arguments, `version('1.2', operator='>=')`: such names are Ansible's.
+Parameter names have to match Ansible's, because playbooks can pass arguments by keyword:
+`version('1.2', operator='>=')`.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ FILTERS: dict[str, Callable[..., Any]] = {
     **formats.FILTERS,
     **numbers.FILTERS,
     **versions.FILTERS,
-    # These had names without a collection once, and old playbooks still use them.
+    # Before collections, these filters had short names. Old playbooks still use them.
     **{name: ADDRESSES[name] for name in ADDRESSES.keys() - _NEVER_BARE},
     "random_mac": GENERAL["random_mac"],
     **{f"ansible.netcommon.{name}": function for name, function in ADDRESSES.items()},
@@ -33,7 +34,7 @@ FILTERS: dict[str, Callable[..., Any]] = {
     **{f"community.general.{name}": function for name, function in GENERAL.items()},
 }
 
-# A filter that is left out on purpose, and what to use instead.
+# Filters that are deliberately not supported, each with a hint about the alternative.
 NOT_SUPPORTED: dict[str, str] = {
     "json_query": "write community.general.json_query",
     "password_hash": "hash it beforehand and keep the hash in a file that is not committed",

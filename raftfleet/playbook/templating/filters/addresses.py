@@ -1,4 +1,4 @@
-"""Filters of `ansible.utils` on IP addresses, networks and MAC addresses."""
+"""The `ansible.utils` filters for IP addresses, networks and MAC addresses."""
 
 from __future__ import annotations
 
@@ -22,13 +22,16 @@ _SIX_TO_FOUR: Final = ipaddress.ip_network("2002::/16")
 
 
 def shown(ip: IPv4Address | IPv6Address) -> str:
-    """Return an address as text; one of IPv4 inside of IPv6 keeps its own form."""
+    """Format an IP address. An IPv4-mapped IPv6 address keeps its dotted notation."""
     mapped = ip.ipv4_mapped if isinstance(ip, IPv6Address) else None
     return str(ip) if mapped is None else f"::ffff:{mapped}"
 
 
 class Given(Record, frozen=True):
-    """An address or a network; ``original`` is what was written, ``alone`` without a prefix."""
+    """A parsed IP address or network.
+
+    ``original`` is the input text. ``alone`` is true if the input had no prefix length.
+    """
 
     ip: IPv4Address | IPv6Address
     network: Network
@@ -37,50 +40,50 @@ class Given(Record, frozen=True):
 
     @property
     def size(self) -> int:
-        """How many addresses the network has."""
+        """The number of addresses in the network."""
         return self.network.num_addresses
 
     @property
     def cidr(self) -> str:
-        """The address with its prefix."""
+        """The address in CIDR notation."""
         return f"{shown(self.ip)}/{self.network.prefixlen}"
 
     @property
     def plain(self) -> str:
-        """The address, with its prefix if it was given one."""
+        """The address, with its prefix length only if the input had one."""
         return shown(self.ip) if self.alone else self.cidr
 
     @property
     def subnet(self) -> str:
-        """The network, with its prefix."""
+        """The network in CIDR notation."""
         return f"{shown(self.network[0])}/{self.network.prefixlen}"
 
     @property
     def is_network(self) -> bool:
-        """Whether it stands for a whole network."""
+        """Whether this is the network address of a network with more than one address."""
         return self.size > 1 and self.ip == self.network.network_address
 
     @property
     def usable(self) -> tuple[int, int]:
-        """The first and the last address that a machine may have, as numbers."""
+        """The first and last usable host addresses, as integers."""
         if self.alone:
             raise ValueError(f"{self.ip} is not a network: it has no prefix")
         inner = int(self.size > 2)
         return int(self.network[0]) + inner, int(self.network[-1]) - inner
 
     def at(self, number: int) -> str:
-        """Return the address that is this number."""
+        """Format an integer as an address of the same IP version."""
         return shown(type(self.ip)(number))
 
     def near(self, steps: int) -> str | None:
-        """Return the address so many steps away, if a machine may have it."""
+        """Return the address at this offset, or None if it is not a usable host address."""
         first, last = self.usable
         number = int(self.ip) + steps
         return self.at(number) if self.size > 1 and first <= number <= last else None
 
 
 def read(value: Any) -> Given | None:
-    """Return an address or a network, or None for something else; numbers are addresses too."""
+    """Parse an IP address, network or integer. Return None for any other value."""
     if isinstance(value, bool) or not isinstance(value, int | str):
         return None
     text = str(value)
@@ -99,7 +102,7 @@ def read(value: Any) -> Given | None:
 
 
 def is_global(ip: IPv4Address | IPv6Address) -> bool:
-    """Whether an address is reached from everywhere."""
+    """Return whether an address is globally routable."""
     mapped = isinstance(ip, IPv6Address) and (ip.ipv4_mapped is not None or ip in _SIX_TO_FOUR)
     return ip.is_global and not mapped
 
@@ -119,7 +122,7 @@ def _peer(one: Given) -> str:
 
 
 def _machine(one: Given) -> str | bool:
-    """Return an address with its prefix, unless it is the first or the last of a larger network."""
+    """Return the address in CIDR notation, or False for a network or broadcast address."""
     ends = {one.network[0], one.network[-1]} if one.size > 2 else set()
     return one.ip not in ends and one.cidr
 
@@ -253,7 +256,7 @@ def _contains(outer: Network, inner: Network) -> bool:
 
 
 def _filter(version: int | None = None, *, keep: bool = False) -> Callable[..., Any]:
-    """Return `ipaddr` for one version or both; ``keep`` what is no address as it is."""
+    """Build the `ipaddr` filter, optionally for one IP version. ``keep`` passes other values on."""
 
     def ipaddr(value: Any, query: Any = "") -> Any:
         if isinstance(value, list | tuple):
@@ -286,7 +289,7 @@ def _known(value: Any, what: str) -> Given:
 
 
 def _ipsubnet(value: Any, query: Any = "", index: Any = None) -> Any:
-    """Return the network, how many smaller ones fit into it, one of these, or its place in another."""
+    """Implement `ipsubnet`: return the network, a subnet count, a subnet, or a subnet's index."""
     one = read(value)
     if one is None:
         return False
@@ -327,7 +330,7 @@ def _ipmath(value: Any, amount: int) -> str:
 
 
 def ipcut(value: Any, amount: int) -> str:
-    """Return the first bits of an address, or the last ones for a negative number, as one is written."""
+    """Return the first ``amount`` bits of an address, or the last bits if ``amount`` is negative."""
     ip = ipaddress.ip_address(str(value))
     bits = f"{int(ip):0{ip.max_prefixlen}b}"
     cut = bits[amount:] if amount < 0 else bits[:amount]
@@ -355,7 +358,7 @@ def _in_network(value: Any, test: Any) -> bool:
 
 
 def _cidr_merge(values: Any, action: str = "merge") -> Any:
-    """Return the fewest networks that hold exactly these, or the smallest one that holds them all."""
+    """Merge networks into the fewest equivalent networks, or (`span`) into one supernet."""
     networks: list[Any] = [_known(value, "cidr_merge").network for value in values]
     if action == "merge":
         return [str(one) for one in ipaddress.collapse_addresses(networks)]
@@ -377,7 +380,7 @@ _MAC: Final = re.compile(
 
 
 def mac_digits(value: Any) -> str | None:
-    """Return the twelve digits of a MAC address, or None."""
+    """Return the twelve hex digits of a MAC address, or None if the value is not one."""
     text = str(value)
     if not _MAC.fullmatch(text):
         return None
@@ -412,7 +415,7 @@ def _hwaddr(value: Any, query: str = "") -> Any:
 
 
 def _slaac(value: Any, mac: Any) -> str:
-    """Return the IPv6 address that a machine with this MAC address gives itself in a network."""
+    """Return the IPv6 SLAAC address for a MAC address in a network."""
     one, digits = _known(value, "slaac"), mac_digits(mac)
     if digits is None:
         raise ValueError(f"slaac needs a MAC address, not {mac!r}")

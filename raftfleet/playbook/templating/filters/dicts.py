@@ -1,4 +1,4 @@
-"""Filters on mappings, and those that turn mappings into lists and back."""
+"""Filters for dicts, and for converting between dicts and lists."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _MERGES = ("replace", "keep", "append", "prepend", "append_rp", "prepend_rp")
 
 
 def _combine(*mappings: Any, recursive: bool = False, list_merge: str = "replace") -> Any:
-    """Merge mappings; the last one wins. One alone is returned as it is, whatever it is."""
+    """Merge dicts, with later dicts winning. A single argument is returned unchanged."""
     if list_merge not in _MERGES:
         raise ValueError(f"list_merge is one of {', '.join(_MERGES)}, not {list_merge!r}")
     combined: Any = {}
@@ -40,7 +40,7 @@ def _flat(values: Any) -> list[Any]:
 def merge_mappings(
     weak: Mapping[Any, Any], strong: Mapping[Any, Any], *, recursive: bool, lists: str
 ) -> dict[Any, Any]:
-    """Return both mappings in one; the strong one wins, and ``lists`` says how lists are joined."""
+    """Merge two dicts. ``strong`` wins conflicts, and ``lists`` is the `list_merge` strategy."""
     merged = dict(weak)
     for key, value in strong.items():
         old = merged.get(key)
@@ -79,7 +79,7 @@ def _items2dict(items: Any, key_name: str = "key", value_name: str = "value") ->
 
 
 def _rekey_on_member(items: Any, key: str, duplicates: str = "error") -> dict[Any, Any]:
-    """Make a mapping of mappings, each under what it has at ``key``; of a mapping its values."""
+    """Index a list of dicts, or the values of a dict, by each item's value for ``key``."""
     if duplicates not in ("error", "overwrite"):
         raise ValueError(f"duplicates is one of error, overwrite, not {duplicates!r}")
     if not isinstance(items, Mapping | list | tuple):
@@ -99,7 +99,7 @@ def _rekey_on_member(items: Any, key: str, duplicates: str = "error") -> dict[An
 def _mandatory(value: Any, msg: str | None = None) -> Any:
     if not isinstance(value, Undefined):
         return value
-    name = value._undefined_name  # noqa: SLF001 - Jinja has no other way to ask for it
+    name = value._undefined_name  # noqa: SLF001 - Jinja has no public accessor
     raise ValueError(msg or f"Mandatory variable {name!r} not defined")
 
 

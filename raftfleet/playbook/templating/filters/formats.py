@@ -1,4 +1,4 @@
-"""Filters that write and read JSON and YAML."""
+"""Filters that convert to and from JSON and YAML."""
 
 from __future__ import annotations
 
@@ -19,19 +19,19 @@ if TYPE_CHECKING:
 
 __all__ = ["FILTERS"]
 
-# As Ansible does: libyaml breaks long lines at other places than Python does.
+# Prefer libyaml, as Ansible does. It wraps long lines differently from the Python dumper.
 _SafeDumper: Any = yaml.CSafeDumper if yaml.__with_libyaml__ else yaml.SafeDumper
 
 
 class _Dumper(_SafeDumper):  # type: ignore[misc]
-    """Writes a list below a key without indenting it, and never an anchor."""
+    """A YAML dumper that never writes anchors."""
 
     def ignore_aliases(self, _data: Any) -> bool:
         return True
 
 
 def _bare(value: Any, named: Callable[[Any], Any] | None = None) -> Any:
-    """Return a value made only of types that JSON has; ``named`` makes keys."""
+    """Convert a value to JSON-compatible types. ``named`` converts the keys of dicts."""
     if isinstance(value, Mapping):
         return {(named or _bare)(key): _bare(item, named) for key, item in value.items()}
     if isinstance(value, str):
@@ -54,7 +54,7 @@ def _to_json(value: Any, **options: Any) -> str:
 
 
 def _key(key: Any) -> str:
-    """Return a key as JSON writes it; keys of several types can be sorted then."""
+    """Convert a key to its JSON string form, so that keys of mixed types can be sorted."""
     return str(key) if isinstance(key, str) else json.dumps(plain(key))
 
 
@@ -67,7 +67,7 @@ def _to_yaml(value: Any, *, default_flow_style: bool | None = None, **options: A
     original = yaml.dump(
         _bare(value), Dumper=_Dumper, default_flow_style=default_flow_style, **options
     )
-    return str(original).removesuffix("...\n")  # YAML's end of a document that is a lone scalar
+    return str(original).removesuffix("...\n")  # the end marker that follows a lone scalar
 
 
 def _to_nice_yaml(value: Any, indent: int = 4, **options: Any) -> str:
@@ -75,14 +75,14 @@ def _to_nice_yaml(value: Any, indent: int = 4, **options: Any) -> str:
 
 
 def _from_json(text: Any, profile: str | None = None) -> Any:
-    del profile  # how Ansible marks what it read
+    del profile  # only affects Ansible's internal tagging
     if not isinstance(text, str):
         raise TypeError(f"from_json needs a text, not a value of type {type(text).__name__}")
     return json.loads(text)
 
 
 def _from_yaml(text: Any) -> Any:
-    """Read YAML; what is read is data, never a template. What is not text is returned as it is."""
+    """Parse YAML into plain data that is never templated. Non-strings are returned unchanged."""
     return plain(load_yaml(text=str(text), file="from_yaml")) if isinstance(text, str) else text
 
 
@@ -93,7 +93,7 @@ def _from_yaml_all(text: Any) -> Any:
 
 
 def _pprint(value: Any) -> str:
-    """Return a value as Python writes it: lists and mappings on one line, keys in their order."""
+    """Format a value as Python does, with lists and dicts on one line and keys unsorted."""
     return repr(value) if isinstance(value, list | tuple | Mapping) else pformat(value)
 
 

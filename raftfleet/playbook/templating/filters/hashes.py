@@ -1,4 +1,4 @@
-"""Filters that encode and digest text."""
+"""Filters for Base64, hashes and UUIDs."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 __all__ = ["FILTERS"]
 
-_NAMESPACE = uuid.UUID("361e6d51-faec-444a-9079-341386da8e2e")  # the one Ansible documents
+_NAMESPACE = uuid.UUID("361e6d51-faec-444a-9079-341386da8e2e")  # Ansible's default namespace
 
 
 def _b64encode(value: Any, encoding: str = "utf-8", *, urlsafe: bool = False) -> str:
@@ -21,7 +21,7 @@ def _b64encode(value: Any, encoding: str = "utf-8", *, urlsafe: bool = False) ->
 
 
 def _b64decode(value: Any, encoding: str = "utf-8", *, urlsafe: bool = False) -> str:
-    """Decode; bytes that are no text are kept as `copy` and `template` write them."""
+    """Decode Base64. Undecodable bytes are preserved, so `copy` and `template` can write them."""
     decode = base64.urlsafe_b64decode if urlsafe else base64.b64decode
     return decode(str(value)).decode(encoding, "surrogateescape")
 

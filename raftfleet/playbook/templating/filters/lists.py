@@ -1,4 +1,4 @@
-"""Filters on lists. Where Ansible leaves the order open, the first-seen order is kept."""
+"""Filters for lists. Where Ansible's order is unspecified, the input order is kept."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ __all__ = ["FILTERS"]
 
 
 def _list(value: Any, what: str) -> list[Any]:
-    """Return the items: those of a list, the characters of a text, the keys of a mapping."""
+    """Convert an iterable to a list. Raise `TypeError` naming the filter for any other value."""
     if isinstance(value, Undefined) or not hasattr(value, "__iter__"):
         raise TypeError(f"{what} needs a list, not a value of type {type(value).__name__}")
     return list(value)
@@ -31,7 +31,7 @@ def _distinct(values: Iterable[Any]) -> list[Any]:
     seen: list[Any] = []
     try:
         return list(dict.fromkeys(values))
-    except TypeError:  # something in here cannot be hashed
+    except TypeError:  # an item is not hashable
         for value in values:
             if value not in seen:
                 seen.append(value)
@@ -47,7 +47,7 @@ def _unique(
 ) -> list[Any]:
     try:
         return list(do_unique(environment, value, bool(case_sensitive), attribute))
-    except TypeError:  # something in here cannot be hashed
+    except TypeError:  # an item is not hashable
         if case_sensitive is False or attribute:
             raise
         return _distinct(_list(value, "unique"))
@@ -108,7 +108,7 @@ def _permutations(value: Any, size: int | None = None) -> list[tuple[Any, ...]]:
 
 @pass_environment
 def _extract(environment: Environment, key: Any, container: Any, morekeys: Any = None) -> Any:
-    """Return an item of a container, and then an item of that, and so on."""
+    """Look up a key in a container, then each of ``morekeys`` in the result."""
     found = environment.getitem(container, key)
     steps = morekeys if isinstance(morekeys, list) else [morekeys]
     for step in [] if morekeys is None else steps:
@@ -143,7 +143,7 @@ def _subelements(value: Any, path: Any, skip_missing: bool = False) -> list[tupl
 
 @pass_context
 def _random(_context: Context, end: Any, start: int = 0, step: int = 1, seed: Any = None) -> Any:
-    chooser = random.Random(seed)  # noqa: S311 - a choice in a playbook is no secret
+    chooser = random.Random(seed)  # noqa: S311 - not used for secrets
     if isinstance(end, int):
         return chooser.randrange(start, end, step)
     return chooser.choice(end if hasattr(end, "__getitem__") else _list(end, "random"))

@@ -1,4 +1,4 @@
-"""Filters on truth, numbers, sizes and time."""
+"""Filters for booleans, numbers, sizes and times."""
 
 from __future__ import annotations
 
@@ -23,10 +23,7 @@ _SIZE = re.compile(r"^\s*(\d*\.?\d*)\s*([A-Za-z]*)\s*$")
 
 
 def to_bool(value: Any) -> Any:
-    """Return a word or number as a boolean.
-
-    Other values are false, as for Ansible's filter.
-    """
+    """Convert a string or number to a boolean. As in Ansible, unrecognised values are false."""
     if isinstance(value, bool):
         return value
     if isinstance(value, str):
@@ -79,7 +76,7 @@ def _strftime(pattern: str, second: Any = None, utc: bool = False) -> str:  # no
 
 
 def _to_datetime(text: str, format: str = "%Y-%m-%d %H:%M:%S") -> dt.datetime:  # noqa: A002
-    return dt.datetime.strptime(text, format)  # noqa: DTZ007 - the format says what it means
+    return dt.datetime.strptime(text, format)  # noqa: DTZ007 - the format decides the time zone
 
 
 FILTERS: dict[str, Callable[..., Any]] = {

@@ -1,4 +1,4 @@
-"""Filters of `community.general` and `ansible.utils` that search and rearrange lists and mappings."""
+"""The `community.general` and `ansible.utils` filters that query and reshape data."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ _MATCHES: Final[dict[str, Callable[[str, str], bool]]] = {
 
 
 def _finder(targets: Any, how: str) -> Callable[[Any], str | None]:
-    """Return what finds the target that a key matches, or None."""
+    """Return a function that gives the first target that a key matches, or None."""
     if how not in _MATCHES:
         raise ValueError(f"matching_parameter is one of {', '.join(_MATCHES)}, not {how!r}")
     known = [str(one) for one in (targets if isinstance(targets, list | tuple) else [targets])]
@@ -88,7 +88,7 @@ def _replace_keys(items: Any, target: Any, matching_parameter: str = "equal") ->
 
 
 def _over_lists(name: str) -> Callable[..., list[Any]]:
-    """Return the filter that applies one for two lists to any number of them."""
+    """Extend a set filter for two lists, such as `union`, to any number of lists."""
 
     def over_lists(*lists: Any, flatten: bool = False) -> list[Any]:
         given = [item for one in lists for item in one] if flatten else lists
@@ -104,7 +104,7 @@ def _over_lists(name: str) -> Callable[..., list[Any]]:
 def _lists_mergeby(
     *lists: Any, recursive: bool = False, list_merge: str = "replace", index: Any = None
 ) -> list[Any]:
-    """Merge the mappings that have the same value at a key, which comes last; sorted by it."""
+    """Merge the dicts that have the same value for the index key, and sort by that value."""
     if index is None:
         lists, index = lists[:-1], lists[-1]
     found: dict[Any, Any] = {}
@@ -174,7 +174,7 @@ _DURATION: Final = re.compile(r"(-?\d+)([a-z]+)")
 
 
 def _to_unit(text: Any, unit: str = "ms", *, year: float = 365, month: float = 30) -> float:
-    """Return a duration such as `1h 30min` in a unit; ``year`` and ``month`` are in days."""
+    """Convert a duration such as `1h 30min` to a unit. ``year`` and ``month`` are in days."""
     seconds = {**_SECONDS, "mo": month * _SECONDS["d"], "y": year * _SECONDS["d"]}
     if unit not in _UNITS:
         raise ValueError(f"there is no unit {unit!r}; known: {', '.join(_UNITS)}")
@@ -188,11 +188,11 @@ def _to_unit(text: Any, unit: str = "ms", *, year: float = 365, month: float = 3
 
 
 def _random_mac(prefix: Any, seed: Any = None) -> str:
-    """Complete a MAC address; with a seed always in the same way."""
+    """Complete a MAC address prefix with random bytes. The same seed gives the same address."""
     known = str(prefix).lower().split(":")
     if len(known) > 5 or not all(re.fullmatch(r"[0-9a-f]{2}", one) for one in known):
         raise ValueError(f"random_mac needs the first one to five bytes, not {prefix!r}")
-    chance = random.SystemRandom() if seed is None else random.Random(seed)  # noqa: S311 - no secret
+    chance = random.SystemRandom() if seed is None else random.Random(seed)  # noqa: S311 - not a secret
     more = f"{chance.randint(0x1000000000, 0xFFFFFFFFFF):x}"
     return ":".join([*known, *(more[at : at + 2] for at in range(0, 10, 2))][:6])
 
@@ -235,7 +235,7 @@ GENERAL: dict[str, Callable[..., Any]] = {
 
 @pass_environment
 def _get_path(environment: Environment, value: Any, path: str, wantlist: bool = False) -> Any:  # noqa: FBT001, FBT002
-    """Return what is at a path, which is written as in a template: `a.b[0]['c.d']`."""
+    """Return the value at a path in Jinja syntax, such as `a.b[0]['c.d']`."""
     dot = "" if path.startswith("[") else "."
     (output,) = environment.parse(f"{{{{ value{dot}{path} }}}}").body
     found = _at(environment, output.nodes[0], value)  # type: ignore[attr-defined]
@@ -253,7 +253,7 @@ def _at(environment: Environment, node: nodes.Node, value: Any) -> Any:
 
 
 def _to_paths(value: Any, prepend: str | None = None, wantlist: bool = False) -> Any:  # noqa: FBT001, FBT002
-    """Return what is at every path in a value."""
+    """Flatten a value into a dict from paths to leaf values."""
     found = dict(_paths(value, prepend or ""))
     return [found] if wantlist else found
 
@@ -281,7 +281,7 @@ def _index_of(
     wantlist: bool = False,  # noqa: FBT001, FBT002
     fail_on_missing: bool = False,  # noqa: FBT001, FBT002
 ) -> Any:
-    """Return the places of the items that pass a test; one alone is a number."""
+    """Return the indexes of the items that pass a test. A single index is not wrapped in a list."""
     name = test.removeprefix("not ")
     arguments = [] if value is None else [value]
     found = []
@@ -304,7 +304,7 @@ def _deep_matcher(how: str) -> Callable[[str, str], bool]:
 
 
 def _deep_keep_keys(data: Any, target: list[str], matching_parameter: str = "equality") -> Any:
-    """Keep keys at any depth, with what leads to them; a list or mapping only by its exact name."""
+    """Keep the matching keys at any depth, and their parents. Containers need an exact match."""
     matches = _deep_matcher(matching_parameter)
 
     def kept(value: Any) -> Any:
@@ -320,7 +320,7 @@ def _deep_keep_keys(data: Any, target: list[str], matching_parameter: str = "equ
                 continue
             inner = kept(item)
             full = [one for one in inner if one not in _EMPTY] if isinstance(item, list) else inner
-            # The last name counts most, as in the filter that this one is to equal.
+            # The last target is treated specially, to match the behaviour of Ansible's filter.
             if [key] == target[-1:] or (key in target and full in _EMPTY):
                 found[key] = item
             elif full not in _EMPTY or inner not in _EMPTY:
@@ -331,7 +331,7 @@ def _deep_keep_keys(data: Any, target: list[str], matching_parameter: str = "equ
 
 
 def _deep_remove_keys(data: Any, target: list[str], matching_parameter: str = "equality") -> Any:
-    """Remove keys at any depth, and what is empty from lists."""
+    """Remove the matching keys at any depth, and drop empty items from lists."""
     matches = _deep_matcher(matching_parameter)
 
     def left(value: Any) -> Any:
@@ -351,7 +351,7 @@ def _deep_remove_keys(data: Any, target: list[str], matching_parameter: str = "e
 def _deep_replace_keys(
     data: Any, target: list[dict[str, str]], matching_parameter: str = "equality"
 ) -> Any:
-    """Rename keys at any depth; each then comes last."""
+    """Rename the matching keys at any depth. A renamed key moves to the end of its dict."""
     matches = _deep_matcher(matching_parameter)
 
     def renamed(value: Any) -> Any:
@@ -376,7 +376,7 @@ def _container(data: Any) -> Any:
 
 
 def _param_list_compare(base: list[str], target: list[str]) -> dict[str, list[str]]:
-    """Return which of the names in ``target`` are known: `all`, NAME, and !NAME for all but that."""
+    """Split ``target`` into the names in ``base`` and unsupported names. Handles `all`, `!NAME`."""
     without = {name[1:] for name in target if name.startswith("!")}
     named = [name for name in target if name != "all" and not name.startswith("!")]
     chosen = {name for name in base if "all" in target and name not in without}

@@ -1,4 +1,4 @@
-"""Filters on text and paths."""
+"""Filters for strings, regular expressions and paths."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ __all__ = ["FILTERS", "flags"]
 
 
 def flags(*, ignorecase: bool, multiline: bool) -> re.RegexFlag:
-    """Return the flags of a regular expression."""
+    """Return the `re` flags for the options `ignorecase` and `multiline`."""
     chosen = re.RegexFlag(0)
     if ignorecase:
         chosen |= re.IGNORECASE
@@ -51,7 +51,7 @@ def _regex_replace(
 def _regex_search(
     value: Any, regex: str, *groups: str, ignorecase: bool = False, multiline: bool = False
 ) -> Any:
-    r"""Return the first match, or the asked-for groups (`\1`, `\g<name>`) of it, or None."""
+    r"""Return the first match or its requested groups (`\1`, `\g<name>`), or None."""
     found = re.search(regex, str(value), flags(ignorecase=ignorecase, multiline=multiline))
     wanted = [_group(group) for group in groups]
     if found is None:
@@ -103,7 +103,7 @@ _COMMENTS: dict[str, dict[str, Any]] = {
 
 
 def _comment(value: Any, style: str = "plain", **options: Any) -> str:
-    """Write a text as a comment, between a line before and a line after it."""
+    """Format text as a comment block in the given style."""
     if style not in _COMMENTS:
         raise ValueError(f"there is no style {style!r}; known: {', '.join(_COMMENTS)}")
     layout = {"newline": "\n", **_COMMENTS[style], **options}
@@ -121,7 +121,7 @@ def _comment(value: Any, style: str = "plain", **options: Any) -> str:
 
 
 def _urlsplit(value: Any, query: str = "") -> Any:
-    """Return the parts of an address, or one of them."""
+    """Return the components of a URL, or only the component that ``query`` names."""
     split = urlsplit(_text(value, "urlsplit"))
     names = (*split._fields, "hostname", "password", "port", "username")
     parts = {name: getattr(split, name) for name in sorted(names)}
@@ -131,7 +131,7 @@ def _urlsplit(value: Any, query: str = "") -> Any:
 
 
 def _basename(path: Any) -> str:
-    return os.path.basename(_text(path, "basename"))  # noqa: PTH119 - a path on another machine, taken as text
+    return os.path.basename(_text(path, "basename"))  # noqa: PTH119 - a remote path, handled as a string
 
 
 def _dirname(path: Any) -> str:

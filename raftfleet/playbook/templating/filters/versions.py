@@ -1,4 +1,4 @@
-"""Versions as most products write them: numbers and words."""
+"""Parse and compare version strings for the `version` test."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _COMPONENT: Final = re.compile(r"(\d+|[a-z]+|\.)")
 
 
 def loose_version(text: Any) -> list[Any]:
-    """Return a version to compare: a number and a word at the same place cannot be compared."""
+    """Split a version into numbers and words. Comparing a number with a word raises an error."""
     parts = (part for part in _COMPONENT.split(str(text)) if part and part != ".")
     return [int(part) if part.isdecimal() else part for part in parts]
 
@@ -65,7 +65,7 @@ _KINDS: dict[str, Callable[[str], Any]] = {
 
 
 def _order(one: Any, other: Any) -> int:
-    """Return -1, 0 or 1; raises for versions that cannot be ordered, whatever is asked of them."""
+    """Return -1, 0 or 1. Raise for versions that cannot be ordered, whatever the operator."""
     return 0 if one == other else -1 if one < other else 1
 
 
@@ -76,7 +76,7 @@ def compare_versions(
     strict: bool | None = None,  # noqa: FBT001
     version_type: str | None = None,
 ) -> bool:
-    """Return whether two versions compare like this: the test `version`, which was a filter once."""
+    """Compare two versions. Implements the `version` test and the old `version_compare` filter."""
     if not value or not version:
         raise ValueError("the version to compare is empty")
     if operator not in _OPERATORS:
