@@ -12,12 +12,12 @@ from raftfleet.inventory.yaml_loader import MarkedDict
 from raftfleet.playbook.module import Argument
 from raftfleet.playbook.templating import TemplatingError, is_text_template
 
-from .arguments import ANY, check_arguments, join_arguments, odd_modes, read_arguments
+from .arguments import ANY, check_arguments, decimal_mode_warnings, join_arguments, read_arguments
+from .invalid_call import ArgumentsError, InvalidCall
 from .keywords import short_name
 from .module_defaults import check_names, defaults_for
 from .module_name import TemplatedName
 from .reader import find_mark
-from .wrong_call import ArgumentsError, WrongCall
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from raftfleet.errors import Mark
     from raftfleet.playbook.module import Module, ModuleContext, Result
 
-    from .arguments import Declares
+    from .arguments import ArgumentSpec
     from .available_modules import AvailableModules
     from .model import Background, Settings, Task
     from .module_name import ModuleNames
@@ -35,7 +35,7 @@ __all__ = ["NOT_IN_BACKGROUND", "WAIT_INSTEAD", "Action", "ActionReader", "Templ
 
 NOT_IN_BACKGROUND: Final = "cannot run in the background with `poll: 0`"
 WAIT_INSTEAD: Final = "remove `poll: 0` to wait for the task to finish"
-_OF_THE_CALL: Final = (ArgumentsError, TemplatingError)
+_DEFERRED_ERRORS: Final = (ArgumentsError, TemplatingError)
 _TEXT: Final = "_raw_params"  # the key for a task's free-form argument string
 _MORE: Final = "_variable_params"  # the key for an `args` keyword that is a single template
 
@@ -61,7 +61,7 @@ class TemplatedAction:
 class Action(NamedTuple):
     """A task's module and arguments. ``module`` is None for includes, imports and `meta`."""
 
-    declared: Declares
+    declared: ArgumentSpec
     module: Module | None
     arguments: MarkedDict
 
@@ -70,7 +70,7 @@ class ActionReader:
     """Resolves the module of a task and validates its arguments."""
 
     def __init__(
-        self, available: AvailableModules, actions: Mapping[str, Declares], names: ModuleNames
+        self, available: AvailableModules, actions: Mapping[str, ArgumentSpec], names: ModuleNames
     ) -> None:
         self._available = available
         self._actions = actions
@@ -92,9 +92,9 @@ class ActionReader:
             return self._read(reader, key, background)
         except SourceError as error:
             module = self._available.find(key, reader.key_at(key))
-            if module is None or not (error.unsupported or isinstance(error, _OF_THE_CALL)):
+            if module is None or not (error.unsupported or isinstance(error, _DEFERRED_ERRORS)):
                 raise
-            wrong = WrongCall(module.name, error)
+            wrong = InvalidCall(module.name, error)
             return Action(wrong, wrong, MarkedDict({}, reader.at(key)))
 
     def _read(self, reader: Reader, key: str, background: Background | None) -> Action:
@@ -111,14 +111,14 @@ class ActionReader:
             declared = self._actions[short_name(key)]
             action = Action(declared, None, read_arguments(declared, value, extra, mark))
         else:
-            resolved = self._left_running(resolved, background, reader.at("poll"))
+            resolved = self._for_background(resolved, background, reader.at("poll"))
             resolved, arguments = self._with_arguments(resolved, value, extra, mark)
             action = Action(resolved, resolved, arguments)
         complete = resolved is None or not defaults_for(
             resolved, self._defaults, self._available.all
         )
         check_arguments(action.declared, action.arguments, reader.key_at(key), complete=complete)
-        for warning, at in odd_modes(action.declared, action.arguments):
+        for warning, at in decimal_mode_warnings(action.declared, action.arguments):
             self._available.warnings.add(warning, at)
         return action
 
@@ -152,7 +152,7 @@ class ActionReader:
         module = self._available.find(name, mark)
         if module is None:
             raise self._names.no_module(name, mark)
-        module = self._left_running(module, task.background, mark)
+        module = self._for_background(module, task.background, mark)
         args = task.arguments.get(_MORE)
         extra = {} if args is None else template(args)
         if not isinstance(extra, dict):
@@ -173,11 +173,11 @@ class ActionReader:
                 raise
             return fallback, read_arguments(fallback, value, more, mark)
 
-    def _left_running(
+    def _for_background(
         self, module: Module, background: Background | None, mark: Mark | None
     ) -> Module:
         """Return a module that supports the task's `poll: 0`, falling back to Ansible's module."""
-        if not _may_be_left(background) or getattr(module, "can_run_in_background", False):
+        if not _may_detach(background) or getattr(module, "can_run_in_background", False):
             return module
         on_host = not (module.local or module.once)
         fallback = self._available.of_ansible(module.name) if on_host else None
@@ -190,7 +190,7 @@ class ActionReader:
         raise SourceError(message, mark, hint=hint, unsupported=True)
 
 
-def _may_be_left(background: Background | None) -> bool:
+def _may_detach(background: Background | None) -> bool:
     """Return whether the task could be fire-and-forget: `async` with a zero or templated `poll`."""
     if background is None or background.seconds == 0 or background.poll is None:
         return False

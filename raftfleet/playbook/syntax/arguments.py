@@ -13,9 +13,9 @@ from raftfleet.playbook.templating.values import OMIT, has_template, is_text_tem
 
 from .argument_kinds import WrongKindError, convert, is_number
 from .check_templates import check_raw, check_value
+from .invalid_call import ArgumentsError
 from .keywords import TASK
 from .reader import find_mark
-from .wrong_call import ArgumentsError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -26,11 +26,11 @@ if TYPE_CHECKING:
 
 __all__ = [
     "ANY",
-    "Declares",
+    "ArgumentSpec",
     "check_arguments",
+    "decimal_mode_warnings",
     "finish_arguments",
     "join_arguments",
-    "odd_modes",
     "read_arguments",
     "read_text",
 ]
@@ -39,7 +39,7 @@ __all__ = [
 ANY = "*"
 
 
-class Declares(Protocol):
+class ArgumentSpec(Protocol):
     """The argument specification of a module, or of an action such as `include_tasks`."""
 
     @property
@@ -52,13 +52,13 @@ class Declares(Protocol):
     def raw(self) -> frozenset[str]: ...  # noqa: D102
 
 
-def _names_of(module: Declares) -> set[str]:
+def _names_of(module: ArgumentSpec) -> set[str]:
     """Return all argument names and aliases of a module."""
     declared = module.arguments.items()
     return {word for name, argument in declared for word in (name, *argument.aliases)} - {ANY}
 
 
-def read_text(module: Declares, text: str, mark: Mark | None) -> MarkedDict:
+def read_text(module: ArgumentSpec, text: str, mark: Mark | None) -> MarkedDict:
     """Parse arguments that a task gives as a single string. Raises `SourceError`."""
     key = module.free_form
     if key is not None and "creates" in module.arguments:
@@ -73,7 +73,7 @@ def read_text(module: Declares, text: str, mark: Mark | None) -> MarkedDict:
     return _pairs(module, words, mark)
 
 
-def _pairs(module: Declares, words: list[Word], mark: Mark | None) -> MarkedDict:
+def _pairs(module: ArgumentSpec, words: list[Word], mark: Mark | None) -> MarkedDict:
     """Convert `key=value` words to arguments. A word without a key is the free-form argument."""
     arguments: dict[Any, Any] = {}
     marks: dict[Any, Mark] = {}
@@ -91,7 +91,7 @@ def _pairs(module: Declares, words: list[Word], mark: Mark | None) -> MarkedDict
     return MarkedDict(arguments, mark, marks, marks)
 
 
-def _no_text(module: Declares, text: str, at: Mark | None) -> SourceError:
+def _no_text(module: ArgumentSpec, text: str, at: Mark | None) -> SourceError:
     first = next((name for name in module.arguments if name != ANY), "name")
     hint = f"write a mapping: {module.name}: {{{first}: ...}}"
     if is_text_template(text):
@@ -100,7 +100,7 @@ def _no_text(module: Declares, text: str, at: Mark | None) -> SourceError:
     return SourceError(f"{module.name}: does not accept a free-form string", at, hint=hint)
 
 
-def _command_line(module: Declares, key: str, text: str, mark: Mark | None) -> MarkedDict:
+def _command_line(module: ArgumentSpec, key: str, text: str, mark: Mark | None) -> MarkedDict:
     """Extract options such as `chdir=` and `creates=` from a command line, as Ansible does."""
     names = "|".join(name for name in module.arguments if name not in {key, "argv", ANY})
     option = re.compile(
@@ -122,7 +122,9 @@ def _command_line(module: Declares, key: str, text: str, mark: Mark | None) -> M
     return MarkedDict(arguments, mark, values=marks)
 
 
-def read_arguments(module: Declares, value: Any, more: MarkedDict, mark: Mark | None) -> MarkedDict:
+def read_arguments(
+    module: ArgumentSpec, value: Any, more: MarkedDict, mark: Mark | None
+) -> MarkedDict:
     """Return a task's arguments under their canonical names. Raises `SourceError`.
 
     ``more`` is the value of the `args` keyword. A plain string becomes the module's free-form
@@ -155,7 +157,7 @@ def join_arguments(given: MarkedDict, more: MarkedDict) -> MarkedDict:
     return MarkedDict(merged, given.mark or more.mark, keys, values)
 
 
-def _named(module: Declares, given: MarkedDict) -> MarkedDict:
+def _named(module: ArgumentSpec, given: MarkedDict) -> MarkedDict:
     """Replace aliases with canonical argument names, and reject undeclared arguments."""
     aliases = {alias: name for name, a in module.arguments.items() for alias in a.aliases}
     named: dict[Any, Any] = {}
@@ -178,7 +180,7 @@ def _named(module: Declares, given: MarkedDict) -> MarkedDict:
     return MarkedDict(named, given.mark, keys, values)
 
 
-def _unknown(module: Declares, key: str, mark: Mark | None) -> SourceError:
+def _unknown(module: ArgumentSpec, key: str, mark: Mark | None) -> SourceError:
     if alternatives := getattr(module, "refused", {}).get(key):
         message = f"{module.name}: {key} is not supported"
         return SourceError(message, mark, hint=alternatives, unsupported=True)
@@ -192,7 +194,7 @@ def _unknown(module: Declares, key: str, mark: Mark | None) -> SourceError:
 
 
 def check_arguments(
-    module: Declares, given: MarkedDict, mark: Mark | None, *, complete: bool = True
+    module: ArgumentSpec, given: MarkedDict, mark: Mark | None, *, complete: bool = True
 ) -> None:
     """Validate a task's arguments before the run, except for the values of templates.
 
@@ -211,7 +213,9 @@ def check_arguments(
             _converted(module, name, value, given.value_mark(name) or mark)
 
 
-def odd_modes(module: Declares, given: MarkedDict) -> Iterator[tuple[str, Mark | None]]:
+def decimal_mode_warnings(
+    module: ArgumentSpec, given: MarkedDict
+) -> Iterator[tuple[str, Mark | None]]:
     """Yield a warning for each file mode such as 644, which Ansible treats as decimal."""
     for name, value in given.items():
         argument = module.arguments.get(name)
@@ -225,7 +229,9 @@ def odd_modes(module: Declares, given: MarkedDict) -> Iterator[tuple[str, Mark |
             )
 
 
-def finish_arguments(module: Declares, given: Mapping[str, Any], original: Any) -> dict[str, Any]:
+def finish_arguments(
+    module: ArgumentSpec, given: Mapping[str, Any], original: Any
+) -> dict[str, Any]:
     """Convert templated arguments to their declared types, and fill in defaults.
 
     An argument whose value is `omit` counts as not given. ``original`` supplies the source
@@ -247,7 +253,7 @@ def finish_arguments(module: Declares, given: Mapping[str, Any], original: Any) 
     return finished
 
 
-def _require(module: Declares, given: Mapping[str, Any], mark: Mark | None) -> None:
+def _require(module: ArgumentSpec, given: Mapping[str, Any], mark: Mark | None) -> None:
     for name, argument in module.arguments.items():
         if argument.required and given.get(name) is None:
             raise ArgumentsError(f"{module.name}: the argument {name!r} is missing", mark)
@@ -264,7 +270,7 @@ def _require(module: Declares, given: Mapping[str, Any], mark: Mark | None) -> N
             raise ArgumentsError(message, second or mark)
 
 
-def _converted(module: Declares, name: str, value: Any, mark: Mark | None) -> Any:
+def _converted(module: ArgumentSpec, name: str, value: Any, mark: Mark | None) -> Any:
     argument = module.arguments[name]
     try:
         return convert(value, argument)

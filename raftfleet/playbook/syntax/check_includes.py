@@ -13,11 +13,11 @@ from raftfleet.record import Record
 
 from .available_modules import missing_requirement
 from .check_templates import check_value
+from .invalid_call import InvalidCall
 from .model import Block, RoleUse, Settings
 from .paths import Location, exists, short_path, start_of_file, vars_file_places
 from .problems import MAY_BE_SKIPPED, raise_together
 from .reader import find_mark
-from .wrong_call import WrongCall
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -62,7 +62,7 @@ class ModuleUse(Record, frozen=True):
 
         The cause is either invalid arguments or a dependency that is missing on the controller.
         """
-        if isinstance(self.module, WrongCall):
+        if isinstance(self.module, InvalidCall):
             return self.module.error
         if not (requirement := missing_requirement(self.module)):
             return None
@@ -84,14 +84,14 @@ def check_includes(
         _warn_of_broken_templates(play.settings.variables, loader.warnings)
         nodes = (node for section in play.sections for node in section)
         handlers = (handler.task for handler in play.handlers)
-        reached = _behind(play.settings, Reached.SURELY)
+        reached = _reachability(play.settings, Reached.SURELY)
         check.all(_Place(node, None, reached) for node in nodes)
         check.all(_Place(task, None, max(reached, Reached.AFTER_AN_EVENT)) for task in handlers)
-    _refuse_wrong_calls(check.uses)
+    _raise_argument_errors(check.uses)
     return tuple(check.uses)
 
 
-def _refuse_wrong_calls(uses: Iterable[ModuleUse]) -> None:
+def _raise_argument_errors(uses: Iterable[ModuleUse]) -> None:
     """Raise the argument errors of all tasks that are not behind a condition.
 
     Ansible only checks arguments when it reaches a task. Roles therefore often have outdated
@@ -99,7 +99,7 @@ def _refuse_wrong_calls(uses: Iterable[ModuleUse]) -> None:
     """
     errors: dict[str, SourceError] = {}  # a file can be checked twice
     for use in uses:
-        if isinstance(use.module, WrongCall):
+        if isinstance(use.module, InvalidCall):
             error = use.module.error
             tolerated_from = (
                 Reached.AFTER_AN_EVENT if error.unsupported else Reached.IF_A_CONDITION_HOLDS
@@ -109,7 +109,7 @@ def _refuse_wrong_calls(uses: Iterable[ModuleUse]) -> None:
     raise_together([*errors.values()])
 
 
-def _behind(settings: Settings, outer: Reached) -> Reached:
+def _reachability(settings: Settings, outer: Reached) -> Reached:
     """Return how certainly a node with these settings is reached, given its parent's value."""
     return Reached.IF_A_CONDITION_HOLDS if settings.conditions else outer
 
@@ -165,7 +165,7 @@ class _Check:
 
     def _inside(self, at: _Place) -> Iterator[_Place]:
         node, role_path = at.node, at.role_path
-        reached = _behind(node.settings, at.reached)
+        reached = _reachability(node.settings, at.reached)
         _warn_of_broken_templates(node.settings.variables, self._loader.warnings)
         if isinstance(node, Block):
             for inner in (*node.body, *node.always):
@@ -175,7 +175,7 @@ class _Check:
         elif isinstance(node, RoleUse):
             yield from self._role(node, reached)
         elif node.module is not None:
-            may_fail = isinstance(node.module, WrongCall) and _ignores_errors(node)
+            may_fail = isinstance(node.module, InvalidCall) and _ignores_errors(node)
             use = ModuleUse(node.module, node.mark, Reached.MAY_FAIL if may_fail else reached)
             self.uses.append(use)
         elif node.action in _INCLUDES and not has_template(node.arguments):

@@ -13,7 +13,7 @@ from .keywords import HANDLER, short_name
 from .model import Block, Handler, RoleUse, Task
 from .problems import MAY_BE_SKIPPED
 from .reader import Reader, find_mark
-from .tasks import PARTS, ImportedFile, items, only_block
+from .tasks import PARTS, ImportedFile, check_block_keywords, items
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -64,7 +64,7 @@ class HandlerReader:
 
     def _of_block(self, reader: Reader, location: Location) -> list[Handler]:
         """Parse the handlers in a block. Nested blocks, `rescue` and `always` are not allowed."""
-        only_block(reader)
+        check_block_keywords(reader)
         settings = self._tasks.settings(reader)
         value = reader.data["block"]
         inner = [

@@ -13,14 +13,14 @@ from raftfleet.playbook.spelling import nearest_spelling
 from raftfleet.playbook.templating.values import is_text_template
 
 from .keywords import is_loop, short_name, why_not_supported
-from .reader import Reader, no_word, unknown_word
+from .reader import Reader, non_string_key, unknown_keyword
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from raftfleet.errors import Mark
 
-    from .arguments import Declares
+    from .arguments import ArgumentSpec
 
 __all__ = ["ModuleNames", "TemplatedName", "with_module_as_key"]
 
@@ -35,7 +35,9 @@ _NO_MODULE: Final = "use command or shell, or add a module of your own"
 class ModuleNames:
     """Identifies a task's module key, and suggests alternatives for unknown modules."""
 
-    def __init__(self, actions: Mapping[str, Declares], alternatives: Mapping[str, str]) -> None:
+    def __init__(
+        self, actions: Mapping[str, ArgumentSpec], alternatives: Mapping[str, str]
+    ) -> None:
         self._actions = actions
         self._alternatives = alternatives
         self._short = {name.rpartition(".")[2]: hint for name, hint in alternatives.items()}
@@ -67,7 +69,7 @@ class ModuleNames:
     ) -> SourceError:
         mark = reader.key_at(key)
         if key is None or isinstance(key, bool):
-            return no_word(key, mark)
+            return non_string_key(key, mark)
         word = str(key)
         if short_name(word) == "import_playbook":
             return SourceError("import_playbook belongs among plays, not among tasks", mark)
@@ -76,7 +78,7 @@ class ModuleNames:
         if modules and short_name(word) in self._alternatives:
             return _two_modules(modules[0], word, reader)
         if modules or why_not_supported(short_name(word)):
-            return unknown_word(word, keywords, reader.what, mark)
+            return unknown_keyword(word, keywords, reader.what, mark)
         return self.no_module(word, mark, keywords)
 
     def _misplaced(self, word: str, key: str, reader: Reader) -> str | None:

@@ -148,10 +148,12 @@ def _imported(
         raise SourceError(f"{name} imports itself", mark)
     settings = read_settings(entry)
     plays = _plays(file, loader, reader, (*opened, file))
-    return [replace(play, settings=_imposed(settings, play.settings)) for play in plays]
+    return [
+        replace(play, settings=_with_import_settings(settings, play.settings)) for play in plays
+    ]
 
 
-def _imposed(import_settings: Settings, play: Settings) -> Settings:
+def _with_import_settings(import_settings: Settings, play: Settings) -> Settings:
     """Combine an import's settings with a play's. The import's variables take precedence."""
     combined = import_settings.with_inner(play)
     return replace(combined, variables={**play.variables, **import_settings.variables})

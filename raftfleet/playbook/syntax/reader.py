@@ -17,7 +17,7 @@ from .keywords import short_name, why_not_supported
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-__all__ = ["Reader", "find_mark", "no_word", "unknown_word"]
+__all__ = ["Reader", "find_mark", "non_string_key", "unknown_keyword"]
 
 _EXPRESSION = "write an expression without braces, such as: x is defined"
 _YES_NO = frozenset({"yes", "no", "true", "false", "on", "off", "1", "0"})
@@ -28,7 +28,7 @@ def find_mark(value: Any, fallback: Mark | None = None) -> Mark | None:
     return mark_of(value) or fallback
 
 
-def unknown_word(word: str, known: Iterable[str], what: str, mark: Mark | None) -> SourceError:
+def unknown_keyword(word: str, known: Iterable[str], what: str, mark: Mark | None) -> SourceError:
     """Return the error for an unknown keyword, with a spelling suggestion or an alternative."""
     if mark is not None and not word.isascii() and (lookalike := lookalike_space(mark)):
         return lookalike
@@ -40,7 +40,7 @@ def unknown_word(word: str, known: Iterable[str], what: str, mark: Mark | None) 
     return SourceError(f"{word!r} is not a keyword of {what}", mark, hint=hint)
 
 
-def no_word(key: object, mark: Mark | None) -> SourceError:
+def non_string_key(key: object, mark: Mark | None) -> SourceError:
     """Return the error for a key that YAML does not parse as a string, such as `no` or `~`."""
     return SourceError(f"a keyword must be a string, but YAML parses this key as {key}", mark)
 
@@ -98,9 +98,9 @@ class Reader:
         known = set(known)
         for key in self.data:
             if not isinstance(key, str):
-                raise no_word(key, self.key_at(key))
+                raise non_string_key(key, self.key_at(key))
             if key not in known and key not in also:
-                raise unknown_word(key, known, self.what, self.key_at(key))
+                raise unknown_keyword(key, known, self.what, self.key_at(key))
 
     def text(self, key: str) -> str | None:
         """Return a key's value as a string, which can be a template, or None if it is not set."""

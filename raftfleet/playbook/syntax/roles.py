@@ -16,7 +16,7 @@ from .check_templates import check_keywords
 from .keywords import META, ROLE, why_not_supported
 from .model import Role, RoleUse, Settings, Task
 from .paths import Location, exists, short_path, start_of_file, static_name
-from .reader import Reader, find_mark, unknown_word
+from .reader import Reader, find_mark, unknown_keyword
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from .tasks import TaskReader
 
 __all__ = [
-    "From",
+    "RoleFiles",
     "RoleReader",
     "role_folders",
 ]
@@ -39,7 +39,7 @@ _ENDINGS: Final = (".yml", ".yaml", ".json", "")
 _COPY: Final = "copy the role into roles/"
 
 
-class From(Record, frozen=True):
+class RoleFiles(Record, frozen=True):
     """The file to load from each directory of a role (`tasks_from` etc.). The default is `main`."""
 
     tasks: str = "main"
@@ -48,7 +48,7 @@ class From(Record, frozen=True):
     handlers: str = "main"
 
     @classmethod
-    def of(cls, arguments: Mapping[str, Any]) -> From:
+    def of(cls, arguments: Mapping[str, Any]) -> RoleFiles:
         """Read `tasks_from`, `vars_from`, `defaults_from` and `handlers_from`."""
         names = ("tasks", "vars", "defaults", "handlers")
         given = {name: arguments.get(f"{name}_from") for name in names}
@@ -93,7 +93,7 @@ def _no_role(name: str, folders: list[Path], mark: Mark | None) -> SourceError:
     )
 
 
-def _missing_only_main(folder: Path, name: str, mark: Mark | None) -> None:
+def _require_unless_main(folder: Path, name: str, mark: Mark | None) -> None:
     """Raise `SourceError` for a missing role file, unless it is the optional `main`."""
     if is_text_template(name):
         message = f"{folder.name}_from: the name cannot be a template"
@@ -126,7 +126,7 @@ class RoleReader:
         self._document = document
         self._role_paths = tuple(role_paths)
         self._available = available
-        self._known: dict[tuple[str, Path, From], Role] = {}
+        self._known: dict[tuple[str, Path, RoleFiles], Role] = {}
 
     def entry(self, item: Any, location: Location, mark: Mark | None) -> RoleUse:
         """Parse an entry of `roles:` or `dependencies:`. Keys that are not keywords are parameters."""
@@ -142,10 +142,10 @@ class RoleReader:
         for word, value in reader.data.items():
             if word not in ROLE:
                 if why_not_supported(word):
-                    raise unknown_word(word, ROLE, "a role", reader.key_at(word))
+                    raise unknown_keyword(word, ROLE, "a role", reader.key_at(word))
                 parameters[word] = value
         settings = self._tasks.settings(reader)
-        role = self.role(name, From.of(reader.data), location, reader.at(key))
+        role = self.role(name, RoleFiles.of(reader.data), location, reader.at(key))
         role = _validated(role, parameters)
         return RoleUse(
             role,
@@ -165,7 +165,7 @@ class RoleReader:
     ) -> RoleUse:
         """Parse the role that an `import_role` or a running `include_role` names."""
         at = arguments.value_mark("name") if isinstance(arguments, MarkedDict) else None
-        role = self.role(arguments["name"], From.of(arguments), location, at or mark)
+        role = self.role(arguments["name"], RoleFiles.of(arguments), location, at or mark)
         if not arguments.get("rolespec_validate", True):
             role = _validated(role, None)
         repeat = arguments.get("allow_duplicates", True)
@@ -179,7 +179,7 @@ class RoleReader:
             mark=mark,
         )
 
-    def role(self, name: str, files: From, location: Location, mark: Mark | None) -> Role:
+    def role(self, name: str, files: RoleFiles, location: Location, mark: Mark | None) -> Role:
         """Load a role by name or path. Raises `SourceError`."""
         name = static_name(name, "a role", mark, "use include_role", location)
         path = self.path_of(name, location)
@@ -205,7 +205,7 @@ class RoleReader:
         return directory.resolve() if directory else None
 
     def _read(
-        self, name: str, path: Path, files: From, location: Location, mark: Mark | None
+        self, name: str, path: Path, files: RoleFiles, location: Location, mark: Mark | None
     ) -> Role:
         self._available.add_folder(path, of_role=True)
         inside = Location(
@@ -213,7 +213,7 @@ class RoleReader:
         )
         meta = self._meta(path)
         dependencies = meta.list_of("dependencies", lambda item, at: self.entry(item, inside, at))
-        defaults, variables = _needed(dependencies)
+        defaults, variables = _dependency_variables(dependencies)
         check = self._validation(path, meta, files.tasks, inside)
         return Role(
             name=name,
@@ -272,7 +272,7 @@ class RoleReader:
     ) -> Any:
         file = _file_named(folder, name)
         if file is None:
-            _missing_only_main(folder, name, mark)
+            _require_unless_main(folder, name, mark)
             return ()
         return read(file, location, mark)
 
@@ -281,7 +281,7 @@ class RoleReader:
         file = _file_named(folder, name)
         files = [file] if file else sorted(p for p in (folder / name).glob("**/*") if p.is_file())
         if not files:
-            _missing_only_main(folder, name, mark)
+            _require_unless_main(folder, name, mark)
         merged: dict[str, Any] = {}
         for path in files:
             value = self._document(path)
@@ -308,7 +308,7 @@ def _validated(role: Role, parameters: Mapping[str, Any] | None) -> Role:
     return replace(role, tasks=(replace(first, arguments=given), *role.tasks[1:]))
 
 
-def _needed(dependencies: Sequence[RoleUse]) -> tuple[dict[str, Any], dict[str, Any]]:
+def _dependency_variables(dependencies: Sequence[RoleUse]) -> tuple[dict[str, Any], dict[str, Any]]:
     """Return the merged defaults and the merged variables of a role's dependencies."""
     defaults: dict[str, Any] = {}
     variables: dict[str, Any] = {}

@@ -17,12 +17,12 @@ from .actions import DYNAMIC, STATIC, check_meta
 from .broken_templates import without_broken_templates
 from .check_templates import check_keywords
 from .common_keywords import read_settings
+from .invalid_call import InvalidCall
 from .keywords import BLOCK, HANDLER, LOOP_CONTROL, TASK, WITHOUT_EFFECT, is_loop, short_loop
 from .model import Background, Block, Loop, Retry, Settings, Task
 from .module_name import ModuleNames, with_module_as_key
 from .paths import start_of_file, static_name
 from .reader import Reader, find_mark
-from .wrong_call import WrongCall
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
     from raftfleet.errors import Mark
 
-    from .arguments import Declares
+    from .arguments import ArgumentSpec
     from .available_modules import AvailableModules
     from .model import Node, RoleUse
     from .paths import Location
@@ -41,8 +41,8 @@ __all__ = [
     "ImportedFile",
     "Importer",
     "TaskReader",
+    "check_block_keywords",
     "items",
-    "only_block",
 ]
 
 
@@ -127,7 +127,7 @@ class TaskReader:
         alternatives: Mapping[str, str],
         errors: ErrorCollector,
     ) -> None:
-        known: Mapping[str, Declares] = chain(available.all, STATIC, DYNAMIC)
+        known: Mapping[str, ArgumentSpec] = chain(available.all, STATIC, DYNAMIC)
         self._importer = importer
         self._errors = errors
         self._warnings = available.warnings
@@ -175,7 +175,7 @@ class TaskReader:
         return settings
 
     def _block(self, reader: Reader, location: Location) -> Block:
-        only_block(reader)
+        check_block_keywords(reader)
         return Block(
             settings=self.settings(reader),
             body=self._part(reader, "block", location),
@@ -205,13 +205,13 @@ class TaskReader:
             if not isinstance(task, Task) or task.module is None:
                 raise
             self._errors.note(error)
-            return replace(task, module=WrongCall(task.module.name, error), arguments={})
+            return replace(task, module=InvalidCall(task.module.name, error), arguments={})
 
     def _task(self, reader: Reader, key: str, location: Location) -> Task | RoleUse | ImportedFile:
         settings = self.settings(reader)
         background = _read_background(reader)
         declared, module, arguments = self.actions.read(reader, key, background)
-        if isinstance(module, WrongCall):
+        if isinstance(module, InvalidCall):
             self._errors.note(module.error)
         self.used.add(declared.name)
         check_keywords(reader.data, but=(key, "args"))
@@ -267,7 +267,7 @@ class ImportedFile(Record, frozen=True):
     mark: Mark
 
 
-def only_block(reader: Reader) -> None:
+def check_block_keywords(reader: Reader) -> None:
     """Raise `SourceError` for keywords that are not allowed on a block."""
     reader.what = "a block"
     for word in reader.data:

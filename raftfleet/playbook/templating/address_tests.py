@@ -29,55 +29,59 @@ def _network(value: Any) -> IPv4Network | IPv6Network | None:
 
 
 def _in_network(value: Any, outer: Any) -> bool:
-    one, other = _network(value), _network(outer)
-    if one is None or other is None or one.version != other.version:
+    network, outer_network = _network(value), _network(outer)
+    if network is None or outer_network is None or network.version != outer_network.version:
         return False
-    return one.subnet_of(other)  # type: ignore[arg-type]
+    return network.subnet_of(outer_network)  # type: ignore[arg-type]
 
 
-def _of_address(holds: Callable[[Any], bool], version: int | None = None) -> Callable[..., bool]:
+def _of_address(
+    predicate: Callable[[Any], bool], version: int | None = None
+) -> Callable[..., bool]:
     def test(value: Any) -> bool:
-        one = _address(value)
-        return one is not None and version in {None, one.version} and holds(one)
+        address = _address(value)
+        return address is not None and version in {None, address.version} and predicate(address)
 
     return test
 
 
 def _of_network(version: int | None = None) -> Callable[..., bool]:
     def test(value: Any) -> bool:
-        one = _network(value)
-        return one is not None and version in {None, one.version}
+        network = _network(value)
+        return network is not None and version in {None, network.version}
 
     return test
 
 
 def _mask(value: Any, *, of_host: bool) -> bool:
-    one = _address(value)
-    if one is None or one.version != 4:
+    address = _address(value)
+    if address is None or address.version != 4:
         return False
-    bits = f"{int(one):032b}"
+    bits = f"{int(address):032b}"
     return "10" not in bits if of_host else "01" not in bits
 
 
 ADDRESS_TESTS: dict[str, Callable[..., bool]] = {
-    "in_any_network": lambda value, outer: any(_in_network(value, one) for one in outer),
+    "in_any_network": lambda value, outer: any(_in_network(value, network) for network in outer),
     "in_network": _in_network,
-    "in_one_network": lambda value, outer: sum(_in_network(value, one) for one in outer) == 1,
+    "in_one_network": lambda value, outer: (
+        sum(_in_network(value, network) for network in outer) == 1
+    ),
     "ip": _of_network(),
-    "ip_address": _of_address(lambda _one: True),
+    "ip_address": _of_address(lambda _ip: True),
     "ipv4": _of_network(4),
-    "ipv4_address": _of_address(lambda _one: True, 4),
+    "ipv4_address": _of_address(lambda _ip: True, 4),
     "ipv4_hostmask": lambda value: _mask(value, of_host=True),
     "ipv4_netmask": lambda value: _mask(value, of_host=False),
     "ipv6": _of_network(6),
     "ipv6_address": _of_address(lambda _one: True, 6),
-    "loopback": _of_address(lambda one: one.is_loopback),
+    "loopback": _of_address(lambda ip: ip.is_loopback),
     "mac": lambda value: mac_digits(value) is not None,
-    "multicast": _of_address(lambda one: one.is_multicast),
-    "private": _of_address(lambda one: one.is_private),
+    "multicast": _of_address(lambda ip: ip.is_multicast),
+    "private": _of_address(lambda ip: ip.is_private),
     "public": _of_address(is_global),
-    "reserved": _of_address(lambda one: one.is_reserved),
+    "reserved": _of_address(lambda ip: ip.is_reserved),
     "subnet_of": _in_network,
     "supernet_of": lambda value, inner: _in_network(inner, value),
-    "unspecified": _of_address(lambda one: one.is_unspecified),
+    "unspecified": _of_address(lambda ip: ip.is_unspecified),
 }

@@ -29,7 +29,7 @@ __all__ = ["check_expression", "check_names", "check_template", "names_in"]
 
 _BEFORE: Final = "{{ "
 _CACHED: Final = 4096
-_SYNTAX: Final = "not a template"
+_SYNTAX: Final = "invalid template"
 # Matches templates that only contain variable names. Most do, and they need no parsing.
 _SIMPLE: Final = re.compile(
     r"(?:[^{}]|\{\{ ?(?!(?:and|else|if|in|is|not|or)\b)[A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*"
@@ -40,16 +40,16 @@ _QUOTED: Final = re.compile(r"'[^']*'|\"[^\"]*\"")
 _END: Final = re.compile(r"(?:token )?'end of print statement'")
 _AT: Final = re.compile(r" at \d+$")
 _OPERATORS: Final = {
-    "=": "two values are compared with ==",
-    "&": "write and",
-    "|": "write or",
-    "!": "write not, or != between two values",
+    "=": "use == to compare two values",
+    "&": "use `and`",
+    "|": "use `or`",
+    "!": "use `not`, or != to compare two values",
 }
-_BRACES: Final = "a condition is an expression already: name the variable without braces"
-_INSTEAD: Final = "compute the value with other filters, or in a module of your own"
+_BRACES: Final = "a condition is already an expression: write the variable without braces"
+_NO_PLUGIN_HINT: Final = "compute the value with other filters, or in a module of your own"
 
 
-_Wrong = tuple[str, int, str | None, bool]  # message, index, hint, unsupported
+_Problem = tuple[str, int, str | None, bool]  # message, index, hint, unsupported
 
 
 class _OffsetLexer(Lexer):
@@ -103,12 +103,12 @@ def check_template(text: MarkedStr, *, names: bool = True) -> None:
 
     With ``names``, unknown filters and tests are errors too.
     """
-    _raise(_wrong(str(text), names=names), text, 0)
+    _raise(_first_problem(str(text), names=names), text, 0)
 
 
 def check_expression(text: MarkedStr) -> None:
     """Raise `TemplatingError` at the exact position of an error in a bare expression (`when`)."""
-    _raise(_wrong(f"{_BEFORE}{text} }}}}", names=True), text, len(_BEFORE))
+    _raise(_first_problem(f"{_BEFORE}{text} }}}}", names=True), text, len(_BEFORE))
 
 
 def check_names(text: MarkedStr, known: Collection[str], *, expression: bool = False) -> None:
@@ -133,24 +133,24 @@ def names_in(template: str) -> set[str]:
     return meta.find_undeclared_variables(_environment().parse(template))
 
 
-def _raise(wrong: _Wrong | None, text: MarkedStr, before: int) -> None:
-    if wrong is None:
+def _raise(problem: _Problem | None, text: MarkedStr, before: int) -> None:
+    if problem is None:
         return
-    message, offset, hint, unsupported = wrong
+    message, offset, hint, unsupported = problem
     at = min(max(offset - before, 0), len(text))
     if before and message.startswith(_SYNTAX):
-        message = message.replace(_SYNTAX, "not a condition")
+        message = message.replace(_SYNTAX, "invalid condition")
         hint = _OPERATORS.get(text[at : at + 1])
         bare = _QUOTED.sub(lambda quoted: " " * len(quoted[0]), text)
         if "{{" in bare:
-            message, hint, at = "a template inside a condition", _BRACES, bare.index("{{")
+            message, hint, at = "a condition cannot contain a template", _BRACES, bare.index("{{")
     error = TemplatingError(message, mark_at_offset(text, at), hint=hint)
     error.unsupported = unsupported
     raise error
 
 
 @functools.lru_cache(maxsize=_CACHED)
-def _wrong(text: str, *, names: bool) -> _Wrong | None:
+def _first_problem(text: str, *, names: bool) -> _Problem | None:
     """Return the first problem in a template, or None."""
     if _SIMPLE.fullmatch(text):
         return None
@@ -160,7 +160,7 @@ def _wrong(text: str, *, names: bool) -> _Wrong | None:
     except TemplateSyntaxError as error:
         return f"{_SYNTAX}: {_plain_message(str(error.message))}", error.lineno, None, False
     except RecursionError:
-        return f"{_SYNTAX}: nested too deep", 0, None, False
+        return f"{_SYNTAX}: nested too deeply", 0, None, False
 
 
 def _plain_message(message: str) -> str:
@@ -177,15 +177,15 @@ def _alternative(kind: str, name: str) -> tuple[str, bool]:
     if dot and not name.startswith("ansible.builtin."):
         collection = ".".join(name.split(".")[:2])  # a subdirectory can follow
         install = f"ansible-galaxy collection install {collection}"
-        return f"it works where Ansible has it: {install}", True
+        return f"install Ansible and the collection: {install}", True
     environment = _environment()
     if kind == "filter" and last in environment.tests:
         return f"{last} is a test: write is {last}", False
     close = nearest_spelling(last, environment.filters if kind == "filter" else environment.tests)
-    return (f"did you mean {close}?", False) if close else (_INSTEAD, True)
+    return (f"did you mean {close}?", False) if close else (_NO_PLUGIN_HINT, True)
 
 
-def _unknown_name(parsed: nodes.Template, text: str) -> _Wrong | None:
+def _unknown_name(parsed: nodes.Template, text: str) -> _Problem | None:
     environment = _environment()
     for node in parsed.find_all((nodes.Filter, nodes.Test)):
         kind = "filter" if isinstance(node, nodes.Filter) else "test"

@@ -40,7 +40,10 @@ def first_false(conditions: Iterable[Any], scope: Scope) -> Any:
 def expression(text: str, scope: Scope) -> Any:
     """Evaluate a Jinja expression without braces, as used by `debug: var=` and `until`."""
     if not isinstance(text, MarkedStr):
-        raise TemplatingError(f"{text!r} was not written in a file, so it is not evaluated", None)
+        raise TemplatingError(
+            f"{text!r} does not come from a playbook or variables file, so it is not evaluated",
+            None,
+        )
     return scope.evaluate(MarkedStr("{{ " + text + " }}", text.mark), condition=True)
 
 
@@ -51,7 +54,7 @@ def _holds(condition: Any, scope: Scope) -> bool:
         outcome = _evaluated(condition, scope) if whole else expression(condition, scope)
     if not isinstance(outcome, bool):
         raise TemplatingError(
-            f"the condition {condition!s} gives {_kind(outcome)}, not true or false",
+            f"the condition {condition!s} evaluates to {_kind(outcome)}, not true or false",
             mark_of(condition),
             hint=_hint(outcome),
         )
@@ -60,9 +63,9 @@ def _holds(condition: Any, scope: Scope) -> bool:
 
 def _evaluated(condition: str, scope: Scope) -> Any:
     """Evaluate a conditional that is a single template. Its result can be an expression too."""
-    found = scope.evaluate(MarkedStr(condition.strip(), mark_of(condition)))
-    word = isinstance(found, str) and found.isidentifier() and found not in {"true", "false"}
-    return expression(found, scope) if isinstance(found, MarkedStr) and not word else found
+    value = scope.evaluate(MarkedStr(condition.strip(), mark_of(condition)))
+    word = isinstance(value, str) and value.isidentifier() and value not in {"true", "false"}
+    return expression(value, scope) if isinstance(value, MarkedStr) and not word else value
 
 
 def _whole_template(condition: str) -> bool:
@@ -74,9 +77,9 @@ def _whole_template(condition: str) -> bool:
 
 def _kind(value: Any) -> str:
     if value is None:
-        return "nothing"
+        return "null"
     if isinstance(value, str):
-        return "a text"
+        return "a string"
     if isinstance(value, list | dict):
         return "a list" if isinstance(value, list) else "a mapping"
     return f"a value of type {type(value).__name__}"
@@ -84,9 +87,9 @@ def _kind(value: Any) -> str:
 
 def _hint(value: Any) -> str:
     if isinstance(value, str):
-        return "write x | bool for a text like 'yes', x | length > 0 for any text"
+        return "write x | bool for a string like 'yes', or x | length > 0 for a non-empty string"
     if isinstance(value, list | dict):
         return "write x | length > 0"
     if isinstance(value, int | float):
         return "write x > 0"
-    return "compare it with something, or test it: x is not none"
+    return "use a comparison or a test, such as: x is not none"

@@ -121,7 +121,7 @@ def evaluated(context: Context, text: str) -> Any:
 
 _CACHED = 4096
 _BITWISE = frozenset({"__and__", "__lshift__", "__or__", "__rshift__", "__xor__"})
-_ABOUT_UNDEFINED = frozenset(
+_HANDLE_UNDEFINED = frozenset(
     {"d", "default", "defined", "mandatory", "ternary", "type_debug", "undefined"}
 )
 
@@ -211,7 +211,7 @@ class _Environment(SandboxedEnvironment):
         places: dict[int, TemplateLine | None] = {}
         for value in values:
             if isinstance(value, Missing) and isinstance(values, types.GeneratorType):
-                places[len(parts)] = template_line(_writing(values))
+                places[len(parts)] = template_line(_output_frame(values))
             parts.append(value)
         if sum(part is not None for part in parts) > 1:
             for index, place in places.items():
@@ -219,7 +219,7 @@ class _Environment(SandboxedEnvironment):
         return joined(parts)
 
 
-def _writing(template: types.GeneratorType[Any, Any, Any]) -> types.FrameType | None:
+def _output_frame(template: types.GeneratorType[Any, Any, Any]) -> types.FrameType | None:
     """Return the frame that produced a template's latest output, following includes and extends."""
     while True:
         frame = template.gi_frame
@@ -288,8 +288,8 @@ def _result(
         if isinstance(value, Missing):
             return value
     try:
-        found = work(*arguments, **options)
-        return list(found) if isinstance(found, Iterator) else found
+        result = work(*arguments, **options)
+        return list(result) if isinstance(result, Iterator) else result
     except MissingUsedError as error:
         return error.value
     except Exception:
@@ -299,29 +299,29 @@ def _result(
         return inner
 
 
-def _passing_on(work: Callable[..., Any]) -> Callable[..., Any]:
+def _propagating_undefined(work: Callable[..., Any]) -> Callable[..., Any]:
     """Wrap a filter or test so that it propagates undefined values.
 
     `nosuch | upper | default('x')` then gives `x`, and `nosuch is string` raises when it is used.
     """
 
     @functools.wraps(work)
-    def passing_on(*arguments: Any, **options: Any) -> Any:
+    def wrapper(*arguments: Any, **options: Any) -> Any:
         return _result(work, arguments, options)
 
-    return passing_on
+    return wrapper
 
 
-def _refusing_broken(work: Callable[..., Any]) -> Callable[..., Any]:
+def _raising_on_error(work: Callable[..., Any]) -> Callable[..., Any]:
     """Wrap `default`, `defined` and similar so that they do not hide other template errors."""
 
     @functools.wraps(work)
-    def refusing_broken(value: Any, *arguments: Any, **options: Any) -> Any:
+    def checked(value: Any, *arguments: Any, **options: Any) -> Any:
         if isinstance(value, Missing) and value.broken:
             value.raise_error()
         return work(value, *arguments, **options)
 
-    return refusing_broken
+    return checked
 
 
 def with_full_names(named: Mapping[str, Any]) -> dict[str, Any]:
@@ -335,15 +335,15 @@ def _prepared(environment: _Environment) -> _Environment:
     kinds: tuple[dict[str, Any], ...] = (environment.filters, environment.tests)
     for named in kinds:
         for name, work in named.items():
-            wrapped = _refusing_broken if name in _ABOUT_UNDEFINED else _passing_on
+            wrapped = _raising_on_error if name in _HANDLE_UNDEFINED else _propagating_undefined
             named[name] = wrapped(work)
     environment.globals.update(GLOBALS)
     for named in kinds:
         named.update(with_full_names(named))
     environment.filters[_EVALUATOR] = evaluated
     tables: Any = environment  # Jinja types them as plain dicts
-    tables.filters = WithOthers("filter", tables.filters, _passing_on)
-    tables.tests = WithOthers("test", tables.tests, _passing_on)
+    tables.filters = WithOthers("filter", tables.filters, _propagating_undefined)
+    tables.tests = WithOthers("test", tables.tests, _propagating_undefined)
     return environment
 
 

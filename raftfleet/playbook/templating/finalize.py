@@ -17,9 +17,8 @@ from .values import Omit
 
 __all__ = ["finalize", "joined", "listed"]
 
-_SIMPLE = frozenset(
-    {str, MarkedStr, int, bool, float, type(None)}
-)  # by far the most, and never open
+# The most common types. They can never contain an undefined value.
+_SIMPLE = frozenset({str, MarkedStr, int, bool, float, type(None)})
 _LISTABLE = (Iterator, tuple, range, AbstractSet, ValuesView)  # keys() and items() are sets
 _CALLABLE = (types.BuiltinFunctionType, types.FunctionType, types.MethodType)
 
@@ -54,7 +53,7 @@ def finalize(value: Any) -> Any:
         value.raise_error()
     value = listed(value)
     if isinstance(value, _CALLABLE):
-        raise TemplateRuntimeError("a method is not a value: call it, name()")
+        raise TemplateRuntimeError("the result is a method, not a value: call it with ()")
     if isinstance(value, list):
         return value if _simple(value) else [finalize(item) for item in value]
     if isinstance(value, Mapping):

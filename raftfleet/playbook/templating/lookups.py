@@ -60,10 +60,10 @@ _KEYS: Final = ("start", "end", "count", "stride", "format")
 def sequence(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
     """Implement the `sequence` lookup for terms like `5`, `2-10/2:host%02d` or `start=0 count=3`."""
     del scope
-    found: list[Any] = []
+    values: list[Any] = []
     for term in terms or [""]:
-        found += _numbers(options | _parse_sequence(str(term)))
-    return found
+        values += _numbers(options | _parse_sequence(str(term)))
+    return values
 
 
 def _parse_sequence(term: str) -> dict[str, Any]:
@@ -87,13 +87,15 @@ def _numbers(settings: dict[str, Any]) -> list[str]:
     if not stride or count == 0:
         return []
     if (end - start) * stride < 0:
-        raise TemplatingError(f"sequence: no step of {stride} leads from {start} to {end}", None)
+        raise TemplatingError(
+            f"sequence: cannot count from {start} to {end} with a stride of {stride}", None
+        )
     shape = str(settings.get("format", "%d"))
     try:
         return [shape % number for number in range(start, end + (1 if stride > 0 else -1), stride)]
     except (ValueError, TypeError) as error:
         raise TemplatingError(
-            f"sequence: the format {shape!r} does not fit a number", None
+            f"sequence: the format {shape!r} is not valid for a number", None
         ) from error
 
 
@@ -116,17 +118,17 @@ _SALT: Final = re.compile(r" salt=\S+(?: ident=\S+)?\Z")
 
 def password(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
     """Implement the `password` lookup: read each password file, creating it if it is missing."""
-    found: list[Any] = []
+    passwords: list[Any] = []
     for term in terms:
         name, settings = _split_options("password", term, options, _KNOWN)
         if settings["encrypt"]:
             hint = "hash it where it is used, or keep the hash itself in a file"
             raise TemplatingError("password: encrypt is not supported", None, hint=hint)
         path = Path(str(scope["playbook_dir"])) / Path(name).expanduser()
-        found.append(
+        passwords.append(
             _new_password(settings) if path == _NOWHERE else _stored_password(path, settings)
         )
-    return found
+    return passwords
 
 
 def _stored_password(path: Path, settings: dict[str, Any]) -> str:
@@ -135,13 +137,13 @@ def _stored_password(path: Path, settings: dict[str, Any]) -> str:
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         with os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT, 0o600), "r+") as file:
             fcntl.flock(file, fcntl.LOCK_EX)
-            known = _SALT.sub("", file.read().rstrip())
-            if known:
-                return known
-            made = _new_password(settings)
+            stored = _SALT.sub("", file.read().rstrip())
+            if stored:
+                return stored
+            generated = _new_password(settings)
             file.seek(0)
-            file.write(f"{made}\n")
-            return made
+            file.write(f"{generated}\n")
+            return generated
     except (OSError, UnicodeDecodeError) as error:
         raise TemplatingError(f"password: cannot read or write {path}: {error}", None) from error
 
@@ -152,10 +154,10 @@ def _new_password(settings: dict[str, Any]) -> str:
         length = int(settings["length"])
     except ValueError:
         raise TemplatingError(
-            f"password: length is {settings['length']!r}, no number", None
+            f"password: length must be a number, not {settings['length']!r}", None
         ) from None
-    chance = random.SystemRandom() if settings["seed"] is None else random.Random(settings["seed"])  # noqa: S311 - a seed requests a reproducible password
-    return "".join(chance.choice(letters) for _ in range(length))
+    rng = random.SystemRandom() if settings["seed"] is None else random.Random(settings["seed"])  # noqa: S311 - a seed requests a reproducible password
+    return "".join(rng.choice(letters) for _ in range(length))
 
 
 def _letters(chars: Any) -> Iterable[str]:
@@ -163,8 +165,8 @@ def _letters(chars: Any) -> Iterable[str]:
     if isinstance(chars, str):
         comma = [","] if ",," in chars else []
         chars = [part for part in chars.replace(",,", ",").split(",") if part] + comma
-    for one in chars or _USUAL:
-        yield getattr(string, one) if one in _SETS else str(one)
+    for entry in chars or _USUAL:
+        yield getattr(string, entry) if entry in _SETS else str(entry)
 
 
 _INI: Final = {
@@ -180,7 +182,7 @@ _PROPERTIES: Final = "java_properties"
 
 def ini(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
     """Implement the `ini` lookup: return each key's value, or with `re` all matching values."""
-    found: list[Any] = []
+    values: list[Any] = []
     for term in terms:
         key, settings = _split_options("ini", term, options, _INI)
         section = settings["section"]
@@ -204,18 +206,18 @@ def ini(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> 
                 )
             if settings["re"]:
                 entries = parser.items(section)
-                found += [value for name, value in entries if re.match(key, name)]
+                values += [value for name, value in entries if re.match(key, name)]
             else:
-                found.append(parser.get(section, key, fallback=settings["default"]))
+                values.append(parser.get(section, key, fallback=settings["default"]))
         except configparser.Error as error:
-            what = " ".join(str(error).split())
-            raise TemplatingError(f"ini: {settings['file']}: {what}", None) from error
-    return found
+            reason = " ".join(str(error).split())
+            raise TemplatingError(f"ini: {settings['file']}: {reason}", None) from error
+    return values
 
 
 def csvfile(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
     """Implement the `csvfile` lookup: return a column of the key's first row, or the default."""
-    found: list[Any] = []
+    values: list[Any] = []
     for term in terms:
         key, settings = _split_options("csvfile", term, options, _CSV)
         if not key:
@@ -224,15 +226,15 @@ def csvfile(scope: TemplateVariables, terms: list[Any], options: dict[str, Any])
         text = _data_text(scope, settings["file"], settings["encoding"])
         if text.strip() and delimiter not in text:
             message = f"csvfile: {settings['file']}: no line contains the delimiter {delimiter!r}"
-            raise TemplatingError(message, None, hint="name the delimiter: delimiter=';'")
+            raise TemplatingError(message, None, hint="set the delimiter: delimiter=';'")
         try:
             rows = csv.reader(io.StringIO(text, newline=""), delimiter=delimiter)
             row = next((row for row in rows if row and row[int(settings["keycol"])] == key), None)
             value = settings["default"] if row is None else row[int(settings["col"])]
-            found += [] if value is None else [value]
+            values += [] if value is None else [value]
         except (csv.Error, TypeError, ValueError, IndexError) as error:
             raise TemplatingError(f"csvfile: {settings['file']}: {error}", None) from error
-    return found
+    return values
 
 
 _TRUE = frozenset({"yes", "true", "on", "1"})
@@ -274,7 +276,7 @@ def _data_text(scope: TemplateVariables, name: str, encoding: str) -> str:
 
 _ABSENT = object()
 _NOT_SUPPORTED = {
-    "url": "fetch it with a task: uri",
+    "url": "fetch it with the uri module",
     "config": "pass the value with -e",
     "unvault": "vault is not supported: pass secrets with -e @FILE or lookup('env', ...)",
 }
@@ -288,7 +290,7 @@ def _env(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) ->
 
 def _word(term: Any, lookup: str) -> str:
     if not isinstance(term, str):
-        raise TemplatingError(f"{lookup} needs texts, not {type(term).__name__}", None)
+        raise TemplatingError(f"{lookup} needs strings, not {type(term).__name__}", None)
     return str(term)
 
 
@@ -297,8 +299,10 @@ def _file(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -
 
 
 _MARKS: Final = (
-    *("variable_start_string", "variable_end_string"),
-    *("comment_start_string", "comment_end_string"),
+    "variable_start_string",
+    "variable_end_string",
+    "comment_start_string",
+    "comment_end_string",
 )
 
 
@@ -308,7 +312,7 @@ def _template(scope: TemplateVariables, terms: list[Any], options: dict[str, Any
     syntax: dict[str, Any] = {name: str(options[name]) for name in _MARKS if name in options}
     if "trim_blocks" in options:
         syntax["trim_blocks"] = bool(to_bool(options["trim_blocks"]))
-    found = []
+    rendered = []
     for term in terms:
         path = scope.find("templates", str(term))
         text = read_text(path, str(path))
@@ -316,8 +320,8 @@ def _template(scope: TemplateVariables, terms: list[Any], options: dict[str, Any
         body = text.removesuffix("\n")
         file = TemplateFile(body, tuple(syntax.items()), folders=(str(path.parent),), mark=mark)
         value = inner.evaluate(file, of_file=True)
-        found.append(with_line_ends(value, text) if isinstance(value, str) else value)
-    return found
+        rendered.append(with_line_ends(value, text) if isinstance(value, str) else value)
+    return rendered
 
 
 def _vars(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
@@ -353,23 +357,23 @@ def _candidates(terms: list[Any], options: dict[str, Any]) -> tuple[list[str], b
     return names, skip
 
 
-def _several(settings: Any, separators: str) -> list[str]:
+def _several(value: Any, separators: str) -> list[str]:
     """Return the names in a list or in a string with separators."""
-    parts = settings if isinstance(settings, list | tuple) else [settings]
-    return [one for part in parts if part for one in re.split(f"[{separators}]", str(part))]
+    parts = value if isinstance(value, list | tuple) else [value]
+    return [name for part in parts if part for name in re.split(f"[{separators}]", str(part))]
 
 
 def _fileglob(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
     del options
-    found: list[Any] = []
+    paths: list[Any] = []
     for term in terms:
         folder, _, pattern = _word(term, "fileglob").rpartition("/")
         try:
             base = scope.find("files", folder or ".")
         except RaftfleetError:
             continue
-        found += sorted(p for p in glob.glob(str(base / pattern)) if Path(p).is_file())  # noqa: PTH207
-    return found
+        paths += sorted(p for p in glob.glob(str(base / pattern)) if Path(p).is_file())  # noqa: PTH207
+    return paths
 
 
 def _pipe(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
@@ -380,7 +384,7 @@ def _pipe(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -
 
 def _output(command: str, scope: TemplateVariables) -> str:
     folder = scope.read("playbook_dir") if "playbook_dir" in scope else None
-    done = subprocess.run(  # noqa: S602 - the `pipe` lookup is defined to use a shell
+    process = subprocess.run(  # noqa: S602 - the `pipe` lookup is defined to use a shell
         command.encode("utf-8", "surrogateescape"),
         shell=True,
         check=False,
@@ -388,11 +392,13 @@ def _output(command: str, scope: TemplateVariables) -> str:
         capture_output=True,
         cwd=folder,
     )
-    if done.returncode:
-        settings = done.stderr.decode("utf-8", "replace").strip()
-        raise TemplatingError(f"{command!r} ended with {done.returncode}: {settings}", None)
+    if process.returncode:
+        stderr = process.stderr.decode("utf-8", "replace").strip()
+        raise TemplatingError(
+            f"{command!r} failed with exit code {process.returncode}: {stderr}", None
+        )
     try:
-        return done.stdout.decode().rstrip()
+        return process.stdout.decode().rstrip()
     except UnicodeDecodeError as error:
         raise TemplatingError(f"the output of {command!r} is not UTF-8 text", None) from error
 
@@ -426,7 +432,9 @@ def _subelements(scope: TemplateVariables, terms: list[Any], options: dict[str, 
     skip = bool(flags and to_bool(flags[0].get("skip_missing", False)))
     if isinstance(elements, Mapping):
         elements = [] if elements.get("skipped", False) else list(elements.values())
-    given = [one for one in elements if not (isinstance(one, Mapping) and one.get("skipped"))]
+    given = [
+        entry for entry in elements if not (isinstance(entry, Mapping) and entry.get("skipped"))
+    ]
     return [
         [_without(element, path.split(".")), item]
         for element, item in COLLECTIONS["subelements"](given, path, skip)
@@ -444,7 +452,7 @@ def _without(element: Mapping[str, Any], path: list[str]) -> dict[str, Any]:
 def _nested(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
     """Return the Cartesian product of the lists, flattening each combination by one level."""
     del scope, options
-    return [_flat(list(one)) for one in COLLECTIONS["product"](*_lists(terms))]
+    return [_flat(list(combination)) for combination in COLLECTIONS["product"](*_lists(terms))]
 
 
 def _inventory_hostnames(
@@ -522,17 +530,17 @@ def _variable(scope: TemplateVariables, name: str, default: Any) -> Any:
         return default
     close = nearest(name, scope)
     hint = f"did you mean {close}?" if close else None
-    what = f"{name!r} is undefined"
-    return deferred(TemplatingError(what, None, hint=hint, undefined=True))
+    message = f"{name!r} is undefined"
+    return deferred(TemplatingError(message, None, hint=hint, undefined=True))
 
 
-_OURS_TOO: Final = ("ansible.builtin.", "community.general.")
+_KNOWN_COLLECTIONS: Final = ("ansible.builtin.", "community.general.")
 
 
 def _bare(name: str) -> str:
     """Strip the collection prefix from the name of a built-in lookup."""
     prefix, _, last = name.rpartition(".")
-    return last if last in LOOKUPS and f"{prefix}." in _OURS_TOO else name
+    return last if last in LOOKUPS and f"{prefix}." in _KNOWN_COLLECTIONS else name
 
 
 def look_up(
@@ -542,8 +550,8 @@ def look_up(
     bare = _bare(name)
     if bare in LOOKUPS:
         return LOOKUPS[bare](scope, terms, options)
-    found: list[Any] = call_other("lookup", bare, terms, options)
-    return found
+    results: list[Any] = call_other("lookup", bare, terms, options)
+    return results
 
 
 def _run(
@@ -569,15 +577,15 @@ def _run(
 def _lookup(context: Context, name: str, *terms: Any, **options: Any) -> Any:
     """Implement `lookup()`: return a single result as it is, and join several strings with commas."""
     as_list = options.pop("wantlist", False)
-    found = _run(context, name, terms, options)
-    if found is None:
+    results = _run(context, name, terms, options)
+    if results is None:
         return [] if as_list else None
     if as_list:
-        return found
-    if len(found) == 1:
-        return found[0]
-    texts = bool(found) and all(isinstance(item, str) for item in found)
-    return ",".join(map(str, found)) if texts else found
+        return results
+    if len(results) == 1:
+        return results[0]
+    texts = bool(results) and all(isinstance(item, str) for item in results)
+    return ",".join(map(str, results)) if texts else results
 
 
 @pass_context

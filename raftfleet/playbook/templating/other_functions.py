@@ -51,19 +51,19 @@ def use_others(others: OtherFunctions) -> None:
 
 def close_others() -> None:
     """Stop the external plugin provider's process. It restarts on the next call."""
-    for one in _others:
-        one.close()
+    for provider in _others:
+        provider.close()
 
 
 def add_plugins(folder: Path) -> None:
     """Make the plugins in the directory of a playbook or role available to templates."""
-    for one in _others:
-        one.add_folder(folder)
+    for provider in _others:
+        provider.add_folder(folder)
 
 
 def known_elsewhere(kind: str, name: str) -> bool:
     """Return whether the external provider could have this filter, test or lookup."""
-    return any(one.knows(kind, name) for one in _others)
+    return any(provider.knows(kind, name) for provider in _others)
 
 
 def call_other(kind: str, name: str, arguments: Sequence[Any], options: Mapping[str, Any]) -> Any:
@@ -80,10 +80,10 @@ class WithOthers(dict[str, "Callable[..., Any]"]):
     def __init__(
         self,
         kind: str,
-        own: Mapping[str, Callable[..., Any]],
+        builtin: Mapping[str, Callable[..., Any]],
         prepare: Callable[[Callable[..., Any]], Callable[..., Any]],
     ) -> None:
-        super().__init__(own)
+        super().__init__(builtin)
         self._kind = kind
         self._prepare = prepare
 

@@ -102,7 +102,7 @@ def _translate_error(error: Exception, text: str, scope: TemplateVariables) -> T
     if isinstance(error, TemplateAssertionError):
         return TemplatingError(str(error.message), mark, hint=_other_name(str(error.message)))
     if isinstance(error, TemplateSyntaxError):
-        return TemplatingError(f"not a template: {error.message}", mark)
+        return TemplatingError(f"invalid template: {error.message}", mark)
     if isinstance(error, TemplateNotFound):
         looked = ", ".join(text.folders) if isinstance(text, TemplateFile) else ""
         hint = f"looked in {looked}" if looked else None

@@ -65,8 +65,8 @@ class Scope(TemplateVariables):
             return self._known[name]
         raw = self.raw(name)
         if name in self._open:
-            way = " -> ".join([*self._open[self._open.index(name) :], name])
-            raise TemplatingError(f"a variable refers to itself: {way}", mark_of(raw))
+            cycle = " -> ".join([*self._open[self._open.index(name) :], name])
+            raise TemplatingError(f"a variable refers to itself: {cycle}", mark_of(raw))
         self._open.append(name)
         try:
             value = _resolved(raw, self)

@@ -39,10 +39,10 @@ class TemplateFile(str):
         mark: Mark | None = None,
     ) -> Self:
         """Create the string and attach its syntax options, variables and search directories."""
-        made = super().__new__(cls, text)
-        made.syntax = (*syntax, ("keep_trailing_newline", True))
-        made.variables, made.folders, made.mark = variables, folders, mark
-        return made
+        instance = super().__new__(cls, text)
+        instance.syntax = (*syntax, ("keep_trailing_newline", True))
+        instance.variables, instance.folders, instance.mark = variables, folders, mark
+        return instance
 
 
 def with_line_ends(value: str, text: str) -> str:

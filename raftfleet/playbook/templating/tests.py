@@ -53,8 +53,8 @@ def _reachable(value: Any) -> bool:
 
 def _timed_out(value: Any) -> bool:
     """Return whether a task exceeded its `timeout`."""
-    found = _result(value, "timedout").get("timedout", False)
-    return bool(found.get("period", False) if isinstance(found, Mapping) else found)
+    timedout = _result(value, "timedout").get("timedout", False)
+    return bool(timedout.get("period", False) if isinstance(timedout, Mapping) else timedout)
 
 
 def _regex(
@@ -100,9 +100,9 @@ def _flagged(key: str) -> Callable[[Any], bool]:
     return lambda value: bool(_result(value, key).get(key, True))
 
 
-def _same_file(one: Any, other: Any) -> bool:
+def _same_file(path: Any, other: Any) -> bool:
     try:
-        return Path(one).samefile(other)
+        return Path(path).samefile(other)
     except OSError:
         return False
 

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 from jinja2 import StrictUndefined
 from jinja2.exceptions import UndefinedError
 from jinja2.utils import missing
+
+from raftfleet.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -18,7 +20,7 @@ if TYPE_CHECKING:
 __all__ = ["Missing", "MissingUsedError", "TemplateLine", "deferred", "first_missing"]
 
 
-class TemplateLine(NamedTuple):
+class TemplateLine(Record, frozen=True):
     """A line number in a template. ``file`` is set for an included or imported template."""
 
     line: int

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from ipaddress import IPv4Network, IPv6Network
 
-__all__ = ["ADDRESSES", "Given", "ipcut", "is_global", "mac_digits", "read"]
+__all__ = ["ADDRESSES", "ParsedAddress", "ipcut", "is_global", "mac_digits", "parse_address"]
 
 Network: TypeAlias = "IPv4Network | IPv6Network"
 _HIGHEST_IPV4: Final = 2**32 - 1
@@ -27,7 +27,7 @@ def shown(ip: IPv4Address | IPv6Address) -> str:
     return str(ip) if mapped is None else f"::ffff:{mapped}"
 
 
-class Given(Record, frozen=True):
+class ParsedAddress(Record, frozen=True):
     """A parsed IP address or network.
 
     ``original`` is the input text. ``alone`` is true if the input had no prefix length.
@@ -82,7 +82,7 @@ class Given(Record, frozen=True):
         return self.at(number) if self.size > 1 and first <= number <= last else None
 
 
-def read(value: Any) -> Given | None:
+def parse_address(value: Any) -> ParsedAddress | None:
     """Parse an IP address, network or integer. Return None for any other value."""
     if isinstance(value, bool) or not isinstance(value, int | str):
         return None
@@ -95,10 +95,10 @@ def read(value: Any) -> Given | None:
             whole = int(number[1])
             address = (IPv4Address if whole <= _HIGHEST_IPV4 else IPv6Address)(whole)
             text = f"{address}{number[2] or ''}"
-        found = ipaddress.ip_interface(text)
+        interface = ipaddress.ip_interface(text)
     except ValueError:
         return None
-    return Given(found.ip, found.network, "/" not in text, text)
+    return ParsedAddress(interface.ip, interface.network, "/" not in text, text)
 
 
 def is_global(ip: IPv4Address | IPv6Address) -> bool:
@@ -107,146 +107,154 @@ def is_global(ip: IPv4Address | IPv6Address) -> bool:
     return ip.is_global and not mapped
 
 
-def _range(one: Given) -> str | None:
-    first, last = one.usable
-    return f"{one.at(first)}-{one.at(last)}" if one.size > 1 else None
+def _range(parsed: ParsedAddress) -> str | None:
+    first, last = parsed.usable
+    return f"{parsed.at(first)}-{parsed.at(last)}" if parsed.size > 1 else None
 
 
-def _peer(one: Given) -> str:
-    first, last = one.usable
-    if one.size not in {2, 4}:
-        raise ValueError(f"{one.cidr} is not a point-to-point network")
-    if not first <= int(one.ip) <= last:
-        raise ValueError(f"{one.cidr} is no machine's address, so it has no peer")
-    return one.at(first + last - int(one.ip))
+def _peer(parsed: ParsedAddress) -> str:
+    first, last = parsed.usable
+    if parsed.size not in {2, 4}:
+        raise ValueError(f"{parsed.cidr} is not a point-to-point network")
+    if not first <= int(parsed.ip) <= last:
+        raise ValueError(f"{parsed.cidr} is not a usable host address, so it has no peer")
+    return parsed.at(first + last - int(parsed.ip))
 
 
-def _machine(one: Given) -> str | bool:
+def _host_cidr(parsed: ParsedAddress) -> str | bool:
     """Return the address in CIDR notation, or False for a network or broadcast address."""
-    ends = {one.network[0], one.network[-1]} if one.size > 2 else set()
-    return one.ip not in ends and one.cidr
+    ends = {parsed.network[0], parsed.network[-1]} if parsed.size > 2 else set()
+    return parsed.ip not in ends and parsed.cidr
 
 
-def _inside(one: Given, text: str) -> str | None:
-    return text if one.size == 2 or (one.size > 2 and not one.is_network) else None
+def _inside(parsed: ParsedAddress, text: str) -> str | None:
+    return text if parsed.size == 2 or (parsed.size > 2 and not parsed.is_network) else None
 
 
-def _end(one: Given, which: int) -> str | None:
-    number = one.usable[which]
-    return one.at(number) if one.size > 1 else None
+def _end(parsed: ParsedAddress, which: int) -> str | None:
+    number = parsed.usable[which]
+    return parsed.at(number) if parsed.size > 1 else None
 
 
-def _int(one: Given) -> int | str:
-    return int(one.ip) if one.alone else f"{int(one.ip)}/{one.network.prefixlen}"
+def _int(parsed: ParsedAddress) -> int | str:
+    return int(parsed.ip) if parsed.alone else f"{int(parsed.ip)}/{parsed.network.prefixlen}"
 
 
-def _to_ipv4(one: Given) -> str | bool:
-    if one.ip.version == 4:
-        return one.original
-    number = int(one.ip) & _HIGHEST_IPV4
-    if int(one.ip) >> 32 not in {0, 0xFFFF} or one.network.prefixlen < 96:
+def _to_ipv4(parsed: ParsedAddress) -> str | bool:
+    if parsed.ip.version == 4:
+        return parsed.original
+    number = int(parsed.ip) & _HIGHEST_IPV4
+    if int(parsed.ip) >> 32 not in {0, 0xFFFF} or parsed.network.prefixlen < 96:
         return False
-    return f"{IPv4Address(number)}/{one.network.prefixlen - 96}"
+    return f"{IPv4Address(number)}/{parsed.network.prefixlen - 96}"
 
 
-def _to_ipv6(one: Given) -> str:
-    if one.ip.version == 6:
-        return one.original
-    return f"::ffff:{one.ip}/{one.network.prefixlen + 96}"
+def _to_ipv6(parsed: ParsedAddress) -> str:
+    if parsed.ip.version == 6:
+        return parsed.original
+    return f"::ffff:{parsed.ip}/{parsed.network.prefixlen + 96}"
 
 
-def _six_to_four(one: Given) -> str | bool:
-    if one.ip.version == 6:
-        return one.ip in _SIX_TO_FOUR and one.original
-    if one.is_network or one.ip.is_multicast:
+def _six_to_four(parsed: ParsedAddress) -> str | bool:
+    if parsed.ip.version == 6:
+        return parsed.ip in _SIX_TO_FOUR and parsed.original
+    if parsed.is_network or parsed.ip.is_multicast:
         return False
-    digits = one.ip.packed.hex()
+    digits = parsed.ip.packed.hex()
     return f"2002:{digits[:4]}:{digits[4:]}::1/48"
 
 
-def _wrap(one: Given) -> str:
-    if one.ip.version == 4:
-        return one.original
-    return f"[{shown(one.ip)}]" if one.alone else f"[{shown(one.ip)}]/{one.network.prefixlen}"
+def _wrap(parsed: ParsedAddress) -> str:
+    if parsed.ip.version == 4:
+        return parsed.original
+    return (
+        f"[{shown(parsed.ip)}]"
+        if parsed.alone
+        else f"[{shown(parsed.ip)}]/{parsed.network.prefixlen}"
+    )
 
 
-def _if(holds: Callable[[Given], bool]) -> Callable[[Given], str | None]:
-    return lambda one: one.original if holds(one) else None
+def _if(predicate: Callable[[ParsedAddress], bool]) -> Callable[[ParsedAddress], str | None]:
+    return lambda parsed: parsed.original if predicate(parsed) else None
 
 
-def _address(one: Given) -> str | None:
-    return None if one.is_network and one.ip.version == 4 and one.size > 2 else shown(one.ip)
+def _address(parsed: ParsedAddress) -> str | None:
+    return (
+        None
+        if parsed.is_network and parsed.ip.version == 4 and parsed.size > 2
+        else shown(parsed.ip)
+    )
 
 
-def _loopback(one: Given) -> bool:
-    return one.ip.is_loopback
+def _loopback(parsed: ParsedAddress) -> bool:
+    return parsed.ip.is_loopback
 
 
-_NETMASK: Final[Callable[[Given], str]] = lambda one: str(one.network.netmask)  # noqa: E731
-_HOSTMASK: Final[Callable[[Given], str]] = lambda one: str(one.network.hostmask)  # noqa: E731
-_START: Final[Callable[[Given], str]] = lambda one: shown(one.network[0])  # noqa: E731
-_QUERIES: Final[dict[str, Callable[[Given], Any]]] = {
-    "": lambda one: one.plain,
+_NETMASK: Final[Callable[[ParsedAddress], str]] = lambda parsed: str(parsed.network.netmask)  # noqa: E731
+_HOSTMASK: Final[Callable[[ParsedAddress], str]] = lambda parsed: str(parsed.network.hostmask)  # noqa: E731
+_START: Final[Callable[[ParsedAddress], str]] = lambda parsed: shown(parsed.network[0])  # noqa: E731
+_QUERIES: Final[dict[str, Callable[[ParsedAddress], Any]]] = {
+    "": lambda parsed: parsed.plain,
     "6to4": _six_to_four,
     **dict.fromkeys(("address", "ip"), _address),
     **dict.fromkeys(
-        ("address/prefix", "gateway", "gw", "host/prefix", "hostnet", "router"), _machine
+        ("address/prefix", "gateway", "gw", "host/prefix", "hostnet", "router"), _host_cidr
     ),
-    "bool": lambda _one: True,
-    "broadcast": lambda one: str(one.network[-1]) if one.size > 2 else None,
-    "cidr": lambda one: one.cidr,
-    "first_usable": lambda one: _end(one, 0),
-    "host": lambda one: None if one.is_network else one.cidr,
+    "bool": lambda _parsed: True,
+    "broadcast": lambda parsed: str(parsed.network[-1]) if parsed.size > 2 else None,
+    "cidr": lambda parsed: parsed.cidr,
+    "first_usable": lambda parsed: _end(parsed, 0),
+    "host": lambda parsed: None if parsed.is_network else parsed.cidr,
     **dict.fromkeys(("hostmask", "wildcard"), _HOSTMASK),
     "int": _int,
-    "ip/prefix": lambda one: _inside(one, one.cidr),
-    "ip_netmask": lambda one: _inside(one, f"{shown(one.ip)} {_NETMASK(one)}"),
+    "ip/prefix": lambda parsed: _inside(parsed, parsed.cidr),
+    "ip_netmask": lambda parsed: _inside(parsed, f"{shown(parsed.ip)} {_NETMASK(parsed)}"),
     "ipv4": _to_ipv4,
     "ipv6": _to_ipv6,
-    "last_usable": lambda one: _end(one, 1),
-    "link-local": _if(lambda one: one.ip.is_link_local),
+    "last_usable": lambda parsed: _end(parsed, 1),
+    "link-local": _if(lambda parsed: parsed.ip.is_link_local),
     **dict.fromkeys(("loopback", "lo"), _if(_loopback)),
-    "multicast": _if(lambda one: one.ip.is_multicast),
-    "net": lambda one: one.subnet if one.is_network else None,
+    "multicast": _if(lambda parsed: parsed.ip.is_multicast),
+    "net": lambda parsed: parsed.subnet if parsed.is_network else None,
     "netmask": _NETMASK,
     **dict.fromkeys(("network", "network_id"), _START),
-    **dict.fromkeys(("network/prefix", "subnet"), lambda one: one.subnet),
-    "network_netmask": lambda one: f"{_START(one)} {_NETMASK(one)}",
-    "network_wildcard": lambda one: f"{_START(one)} {_HOSTMASK(one)}",
-    "next_usable": lambda one: one.near(1),
+    **dict.fromkeys(("network/prefix", "subnet"), lambda parsed: parsed.subnet),
+    "network_netmask": lambda parsed: f"{_START(parsed)} {_NETMASK(parsed)}",
+    "network_wildcard": lambda parsed: f"{_START(parsed)} {_HOSTMASK(parsed)}",
+    "next_usable": lambda parsed: parsed.near(1),
     "peer": _peer,
-    "prefix": lambda one: one.network.prefixlen,
-    "previous_usable": lambda one: one.near(-1),
-    "private": _if(lambda one: not is_global(one.ip) and not one.ip.is_multicast),
-    "public": _if(lambda one: is_global(one.ip) and not one.ip.is_multicast),
+    "prefix": lambda parsed: parsed.network.prefixlen,
+    "previous_usable": lambda parsed: parsed.near(-1),
+    "private": _if(lambda parsed: not is_global(parsed.ip) and not parsed.ip.is_multicast),
+    "public": _if(lambda parsed: is_global(parsed.ip) and not parsed.ip.is_multicast),
     "range_usable": _range,
-    "revdns": lambda one: f"{one.ip.reverse_pointer}.",
-    "size": lambda one: one.size,
-    "size_usable": lambda one: {1: 0, 2: 2}.get(one.size, one.size - 2),
-    "type": lambda one: "network" if one.is_network else "address",
-    "unicast": _if(lambda one: not one.ip.is_multicast),
-    "version": lambda one: one.ip.version,
+    "revdns": lambda parsed: f"{parsed.ip.reverse_pointer}.",
+    "size": lambda parsed: parsed.size,
+    "size_usable": lambda parsed: {1: 0, 2: 2}.get(parsed.size, parsed.size - 2),
+    "type": lambda parsed: "network" if parsed.is_network else "address",
+    "unicast": _if(lambda parsed: not parsed.ip.is_multicast),
+    "version": lambda parsed: parsed.ip.version,
     "wrap": _wrap,
 }
 
 
-def _ask(one: Given, query: str) -> Any:
+def _query(parsed: ParsedAddress, query: str) -> Any:
     if query in _QUERIES:
-        return _QUERIES[query](one)
+        return _QUERIES[query](parsed)
     if re.fullmatch(r"-?\d+", query):
-        return one.original if one.size == 1 else _nth(one, int(query))
-    wanted = read(query)
+        return parsed.original if parsed.size == 1 else _nth(parsed, int(query))
+    wanted = parse_address(query)
     if wanted is None:
         raise ValueError(
             f"ipaddr has no query {query!r}; known: {', '.join(filter(None, _QUERIES))}"
         )
-    return one.original if _contains(wanted.network, one.network) else None
+    return parsed.original if _contains(wanted.network, parsed.network) else None
 
 
-def _nth(one: Given, index: int) -> str | bool:
-    if not -one.size <= index < one.size:
+def _nth(parsed: ParsedAddress, index: int) -> str | bool:
+    if not -parsed.size <= index < parsed.size:
         return False
-    return f"{one.network[index]}/{one.network.prefixlen}"
+    return f"{parsed.network[index]}/{parsed.network.prefixlen}"
 
 
 def _contains(outer: Network, inner: Network) -> bool:
@@ -260,73 +268,77 @@ def _filter(version: int | None = None, *, keep: bool = False) -> Callable[..., 
 
     def ipaddr(value: Any, query: Any = "") -> Any:
         if isinstance(value, list | tuple):
-            found = [
-                ipaddr(one, query) if isinstance(one, int | str | list | tuple) else keep and one
-                for one in value
+            results = [
+                ipaddr(item, query) if isinstance(item, int | str | list | tuple) else keep and item
+                for item in value
             ]
             return (
-                found if keep else [one for one in found if one or (one == 0 and one is not False)]
+                results
+                if keep
+                else [item for item in results if item or (item == 0 and item is not False)]
             )
         if value is None or isinstance(value, dict):
             raise TypeError(
-                f"ipaddr needs a text or a list, not a value of type {type(value).__name__}"
+                f"ipaddr needs a string or a list, not a value of type {type(value).__name__}"
             )
-        one = read(value)
-        if one is None:
+        parsed = parse_address(value)
+        if parsed is None:
             return value if keep else False
-        if version is not None and one.ip.version != version:
+        if version is not None and parsed.ip.version != version:
             return False
-        return _ask(one, "wrap" if keep else str(query))
+        return _query(parsed, "wrap" if keep else str(query))
 
     return ipaddr
 
 
-def _known(value: Any, what: str) -> Given:
-    one = read(value)
-    if one is None:
+def _require_address(value: Any, what: str) -> ParsedAddress:
+    parsed = parse_address(value)
+    if parsed is None:
         raise ValueError(f"{what} needs an address or a network, not {value!r}")
-    return one
+    return parsed
 
 
 def _ipsubnet(value: Any, query: Any = "", index: Any = None) -> Any:
     """Implement `ipsubnet`: return the network, a subnet count, a subnet, or a subnet's index."""
-    one = read(value)
-    if one is None:
+    parsed = parse_address(value)
+    if parsed is None:
         return False
     if query == "":
-        return str(one.network)
+        return str(parsed.network)
     if not str(query).isdecimal():
-        return _rank(one, _known(query, "ipsubnet"))
-    prefix, own = int(query), one.network.prefixlen
-    if one.size == 1 and own != prefix:
+        return _rank(parsed, _require_address(query, "ipsubnet"))
+    prefix, current_prefix = int(query), parsed.network.prefixlen
+    if parsed.size == 1 and current_prefix != prefix:
         if index is None:
-            return str(one.network.supernet(new_prefix=prefix))
-        prefixes = range(prefix, own)
+            return str(parsed.network.supernet(new_prefix=prefix))
+        prefixes = range(prefix, current_prefix)
         at = int(index)
         inside = -len(prefixes) <= at < len(prefixes)
-        return str(one.network.supernet(new_prefix=prefixes[at])) if inside else False
-    if prefix < own:
+        return str(parsed.network.supernet(new_prefix=prefixes[at])) if inside else False
+    if prefix < current_prefix:
         if index is None:
-            raise ValueError(f"{one.network} has no subnets with the prefix {prefix}")
-        return str(one.network.supernet(new_prefix=prefix)) if int(index) == 0 else False
-    count = 1 << (prefix - own)
+            raise ValueError(f"{parsed.network} has no subnets with the prefix {prefix}")
+        return str(parsed.network.supernet(new_prefix=prefix)) if int(index) == 0 else False
+    count = 1 << (prefix - current_prefix)
     if index is None:
         return str(count)
     if not -count <= int(index) < count:
         return False
-    start = int(one.network[0]) + int(index) % count * (1 << (one.network.max_prefixlen - prefix))
-    return f"{one.at(start)}/{prefix}"
+    start = int(parsed.network[0]) + int(index) % count * (
+        1 << (parsed.network.max_prefixlen - prefix)
+    )
+    return f"{parsed.at(start)}/{prefix}"
 
 
-def _rank(one: Given, outer: Given) -> str:
-    if not _contains(outer.network, one.network):
-        raise ValueError(f"{one.network} is not in the network {outer.network}")
-    return str((int(one.network[0]) - int(outer.network[0])) // one.size + 1)
+def _rank(parsed: ParsedAddress, outer: ParsedAddress) -> str:
+    if not _contains(outer.network, parsed.network):
+        raise ValueError(f"{parsed.network} is not in the network {outer.network}")
+    return str((int(parsed.network[0]) - int(outer.network[0])) // parsed.size + 1)
 
 
 def _ipmath(value: Any, amount: int) -> str:
-    one = _known(value, "ipmath")
-    return one.at(int(one.ip) + int(amount))
+    parsed = _require_address(value, "ipmath")
+    return parsed.at(int(parsed.ip) + int(amount))
 
 
 def ipcut(value: Any, amount: int) -> str:
@@ -340,34 +352,37 @@ def ipcut(value: Any, amount: int) -> str:
 
 
 def _nthhost(value: Any, query: Any = "") -> str | bool:
-    one = read(value)
-    if one is None or query == "" or not -one.size <= int(query) < one.size:
+    parsed = parse_address(value)
+    if parsed is None or query == "" or not -parsed.size <= int(query) < parsed.size:
         return False
-    return str(one.network[int(query)])
+    return str(parsed.network[int(query)])
 
 
 def _in_usable(value: Any, test: Any) -> bool:
-    outer, one = _known(value, "network_in_usable"), _known(test, "network_in_usable")
+    outer, parsed = (
+        _require_address(value, "network_in_usable"),
+        _require_address(test, "network_in_usable"),
+    )
     first, last = outer.usable
-    return first <= int(one.network[0]) and int(one.network[-1]) <= last
+    return first <= int(parsed.network[0]) and int(parsed.network[-1]) <= last
 
 
 def _in_network(value: Any, test: Any) -> bool:
-    outer, one = (_known(each, "network_in_network") for each in (value, test))
-    return _contains(outer.network, one.network)
+    outer, parsed = (_require_address(each, "network_in_network") for each in (value, test))
+    return _contains(outer.network, parsed.network)
 
 
 def _cidr_merge(values: Any, action: str = "merge") -> Any:
     """Merge networks into the fewest equivalent networks, or (`span`) into one supernet."""
-    networks: list[Any] = [_known(value, "cidr_merge").network for value in values]
+    networks: list[Any] = [_require_address(value, "cidr_merge").network for value in values]
     if action == "merge":
-        return [str(one) for one in ipaddress.collapse_addresses(networks)]
+        return [str(network) for network in ipaddress.collapse_addresses(networks)]
     if action != "span":
-        raise ValueError(f"cidr_merge: the action is merge or span, not {action!r}")
+        raise ValueError(f"cidr_merge: the action must be merge or span, not {action!r}")
     if not networks:
         return None
     spanning = min(networks)
-    while not all(_contains(spanning, one) for one in networks):
+    while not all(_contains(spanning, network) for network in networks):
         spanning = spanning.supernet()
     return str(spanning)
 
@@ -416,19 +431,19 @@ def _hwaddr(value: Any, query: str = "") -> Any:
 
 def _slaac(value: Any, mac: Any) -> str:
     """Return the IPv6 SLAAC address for a MAC address in a network."""
-    one, digits = _known(value, "slaac"), mac_digits(mac)
+    parsed, digits = _require_address(value, "slaac"), mac_digits(mac)
     if digits is None:
         raise ValueError(f"slaac needs a MAC address, not {mac!r}")
     number = int(digits[:6] + "fffe" + digits[6:], 16) ^ (1 << 57)
-    return one.at(int(one.network[0]) + number)
+    return parsed.at(int(parsed.network[0]) + number)
 
 
 def _ipv6form(value: Any, query: str = "") -> str:
-    one = _known(value, "ipv6form").ip
-    groups = one.exploded.split(":")
+    ip = _require_address(value, "ipv6form").ip
+    groups = ip.exploded.split(":")
     forms = {
-        "compress": str(one),
-        "expand": one.exploded,
+        "compress": str(ip),
+        "expand": ip.exploded,
         "x509": ":".join(f"{int(g, 16):x}" for g in groups),
     }
     if query not in forms:
@@ -438,14 +453,14 @@ def _ipv6form(value: Any, query: str = "") -> str:
 
 def _usable_range(value: Any) -> dict[str, Any]:
     network = ipaddress.ip_network(str(value))
-    return {"usable_ips": [str(one) for one in network], "number_of_ips": network.num_addresses}
+    return {"usable_ips": [str(ip) for ip in network], "number_of_ips": network.num_addresses}
 
 
 ADDRESSES: dict[str, Callable[..., Any]] = {
     "cidr_merge": _cidr_merge,
     "hwaddr": _hwaddr,
     "ip4_hex": lambda value, delimiter="": _grouped(
-        _known(value, "ip4_hex").ip.packed.hex(), 2, delimiter
+        _require_address(value, "ip4_hex").ip.packed.hex(), 2, delimiter
     ),
     "ipaddr": _filter(),
     "ipmath": _ipmath,
@@ -457,11 +472,13 @@ ADDRESSES: dict[str, Callable[..., Any]] = {
     "macaddr": _hwaddr,
     "network_in_network": _in_network,
     "network_in_usable": _in_usable,
-    "next_nth_usable": lambda value, offset: _known(value, "next_nth_usable").near(int(offset)),
-    "nthhost": _nthhost,
-    "previous_nth_usable": lambda value, offset: _known(value, "previous_nth_usable").near(
-        -int(offset)
+    "next_nth_usable": lambda value, offset: _require_address(value, "next_nth_usable").near(
+        int(offset)
     ),
+    "nthhost": _nthhost,
+    "previous_nth_usable": lambda value, offset: _require_address(
+        value, "previous_nth_usable"
+    ).near(-int(offset)),
     "reduce_on_network": lambda values, network: [
         value for value in values if _in_network(network, value)
     ],

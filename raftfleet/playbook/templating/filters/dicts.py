@@ -18,9 +18,9 @@ _MERGES = ("replace", "keep", "append", "prepend", "append_rp", "prepend_rp")
 def _combine(*mappings: Any, recursive: bool = False, list_merge: str = "replace") -> Any:
     """Merge dicts, with later dicts winning. A single argument is returned unchanged."""
     if list_merge not in _MERGES:
-        raise ValueError(f"list_merge is one of {', '.join(_MERGES)}, not {list_merge!r}")
+        raise ValueError(f"list_merge must be one of {', '.join(_MERGES)}, not {list_merge!r}")
     combined: Any = {}
-    given = [one for one in _flat(mappings) if one is not None]
+    given = [mapping for mapping in _flat(mappings) if mapping is not None]
     if len(given) == 1:
         return given[0]
     for mapping in given:
@@ -31,10 +31,10 @@ def _combine(*mappings: Any, recursive: bool = False, list_merge: str = "replace
 
 
 def _flat(values: Any) -> list[Any]:
-    found = []
+    flattened = []
     for value in values:
-        found += _flat(value) if isinstance(value, list | tuple) else [value]
-    return found
+        flattened += _flat(value) if isinstance(value, list | tuple) else [value]
+    return flattened
 
 
 def merge_mappings(
@@ -81,7 +81,7 @@ def _items2dict(items: Any, key_name: str = "key", value_name: str = "value") ->
 def _rekey_on_member(items: Any, key: str, duplicates: str = "error") -> dict[Any, Any]:
     """Index a list of dicts, or the values of a dict, by each item's value for ``key``."""
     if duplicates not in ("error", "overwrite"):
-        raise ValueError(f"duplicates is one of error, overwrite, not {duplicates!r}")
+        raise ValueError(f"duplicates must be one of error, overwrite, not {duplicates!r}")
     if not isinstance(items, Mapping | list | tuple):
         raise TypeError(
             f"rekey_on_member needs a list or a mapping, not a value of type {type(items).__name__}"
@@ -91,7 +91,7 @@ def _rekey_on_member(items: Any, key: str, duplicates: str = "error") -> dict[An
         if not isinstance(item, Mapping) or key not in item:
             raise ValueError(f"rekey_on_member: an item has no {key!r}: {item!r}")
         if duplicates == "error" and item[key] in rekeyed:
-            raise ValueError(f"rekey_on_member: {item[key]!r} is the {key!r} of two items")
+            raise ValueError(f"rekey_on_member: two items have the same {key!r}: {item[key]!r}")
         rekeyed[item[key]] = item
     return rekeyed
 

@@ -77,7 +77,7 @@ def _to_nice_yaml(value: Any, indent: int = 4, **options: Any) -> str:
 def _from_json(text: Any, profile: str | None = None) -> Any:
     del profile  # only affects Ansible's internal tagging
     if not isinstance(text, str):
-        raise TypeError(f"from_json needs a text, not a value of type {type(text).__name__}")
+        raise TypeError(f"from_json needs a string, not a value of type {type(text).__name__}")
     return json.loads(text)
 
 

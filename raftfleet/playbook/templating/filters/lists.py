@@ -53,22 +53,22 @@ def _unique(
         return _distinct(_list(value, "unique"))
 
 
-def _union(one: Any, other: Any) -> list[Any]:
-    return _distinct([*_list(one, "union"), *_list(other, "union")])
+def _union(first: Any, second: Any) -> list[Any]:
+    return _distinct([*_list(first, "union"), *_list(second, "union")])
 
 
-def _difference(one: Any, other: Any) -> list[Any]:
-    removed = _list(other, "difference")
-    return _distinct(item for item in _list(one, "difference") if item not in removed)
+def _difference(first: Any, second: Any) -> list[Any]:
+    removed = _list(second, "difference")
+    return _distinct(item for item in _list(first, "difference") if item not in removed)
 
 
-def _intersect(one: Any, other: Any) -> list[Any]:
-    kept = _list(other, "intersect")
-    return _distinct(item for item in _list(one, "intersect") if item in kept)
+def _intersect(first: Any, second: Any) -> list[Any]:
+    kept = _list(second, "intersect")
+    return _distinct(item for item in _list(first, "intersect") if item in kept)
 
 
-def _symmetric_difference(one: Any, other: Any) -> list[Any]:
-    return [*_difference(one, other), *_difference(other, one)]
+def _symmetric_difference(first: Any, second: Any) -> list[Any]:
+    return [*_difference(first, second), *_difference(second, first)]
 
 
 def _flatten(value: Any, levels: int | None = None, skip_nulls: bool = True) -> list[Any]:  # noqa: FBT001, FBT002
@@ -109,11 +109,11 @@ def _permutations(value: Any, size: int | None = None) -> list[tuple[Any, ...]]:
 @pass_environment
 def _extract(environment: Environment, key: Any, container: Any, morekeys: Any = None) -> Any:
     """Look up a key in a container, then each of ``morekeys`` in the result."""
-    found = environment.getitem(container, key)
+    value = environment.getitem(container, key)
     steps = morekeys if isinstance(morekeys, list) else [morekeys]
     for step in [] if morekeys is None else steps:
-        found = environment.getitem(found, step)
-    return found
+        value = environment.getitem(value, step)
+    return value
 
 
 def _subelements(value: Any, path: Any, skip_missing: bool = False) -> list[tuple[Any, Any]]:  # noqa: FBT001, FBT002
@@ -127,17 +127,17 @@ def _subelements(value: Any, path: Any, skip_missing: bool = False) -> list[tupl
         if not isinstance(element, Mapping):
             kind = type(element).__name__
             raise TypeError(f"subelements needs mappings, not a value of type {kind}")
-        found: Any = element
+        nested: Any = element
         for step in steps:
-            if skip_missing and step not in found:
-                found = []
+            if skip_missing and step not in nested:
+                nested = []
                 break
-            found = found[step]
-        if not isinstance(found, list | tuple):
+            nested = nested[step]
+        if not isinstance(nested, list | tuple):
             raise TypeError(
-                f"subelements: {path} is no list but a value of type {type(found).__name__}"
+                f"subelements: {path} must be a list, not a value of type {type(nested).__name__}"
             )
-        pairs += [(element, item) for item in found]
+        pairs += [(element, item) for item in nested]
     return pairs
 
 

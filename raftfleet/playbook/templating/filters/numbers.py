@@ -56,10 +56,10 @@ def _human_readable(size: Any, isbits: bool = False, unit: str | None = None) ->
 
 
 def _human_to_bytes(size: Any, default_unit: str | None = None, isbits: bool = False) -> int:  # noqa: FBT001, FBT002
-    found = _SIZE.match(str(size))
-    if found is None or not found[1]:
+    match = _SIZE.match(str(size))
+    if match is None or not match[1]:
         raise ValueError(f"{size!r} is not a size")
-    unit = found[2] or default_unit or "B"
+    unit = match[2] or default_unit or "B"
     prefix = unit[0].upper()
     if prefix not in _UNITS:
         raise ValueError(f"{size!r} has an unknown unit")
@@ -67,7 +67,7 @@ def _human_to_bytes(size: Any, default_unit: str | None = None, isbits: bool = F
     names = {letter, word} if prefix == "B" else {prefix + letter}
     if len(unit) > 1 and unit not in names and unit.lower() != _WORDS.get(prefix, "") + word:
         raise ValueError(f"{size!r}: expected {' or '.join(sorted({prefix, *names}))}")
-    return round(float(found[1]) * (1 << (10 * _UNITS.index(prefix))))
+    return round(float(match[1]) * (1 << (10 * _UNITS.index(prefix))))
 
 
 def _strftime(pattern: str, second: Any = None, utc: bool = False) -> str:  # noqa: FBT001, FBT002

@@ -57,9 +57,11 @@ _MATCHES: Final[dict[str, Callable[[str, str], bool]]] = {
 def _finder(targets: Any, how: str) -> Callable[[Any], str | None]:
     """Return a function that gives the first target that a key matches, or None."""
     if how not in _MATCHES:
-        raise ValueError(f"matching_parameter is one of {', '.join(_MATCHES)}, not {how!r}")
-    known = [str(one) for one in (targets if isinstance(targets, list | tuple) else [targets])]
-    return lambda key: next((one for one in known if _MATCHES[how](str(key), one)), None)
+        raise ValueError(f"matching_parameter must be one of {', '.join(_MATCHES)}, not {how!r}")
+    known = [
+        str(target) for target in (targets if isinstance(targets, list | tuple) else [targets])
+    ]
+    return lambda key: next((target for target in known if _MATCHES[how](str(key), target)), None)
 
 
 def _keep_keys(items: Any, target: Any, matching_parameter: str = "equal") -> list[Any]:
@@ -79,7 +81,9 @@ def _remove_keys(items: Any, target: Any, matching_parameter: str = "equal") -> 
 
 
 def _replace_keys(items: Any, target: Any, matching_parameter: str = "equal") -> list[Any]:
-    names = {str(one["before"]): one["after"] for one in _list(target, "replace_keys: target")}
+    names = {
+        str(entry["before"]): entry["after"] for entry in _list(target, "replace_keys: target")
+    }
     find = _finder([*names], matching_parameter)
     return [
         {names.get(find(key) or "", key): value for key, value in item.items()}
@@ -91,12 +95,12 @@ def _over_lists(name: str) -> Callable[..., list[Any]]:
     """Extend a set filter for two lists, such as `union`, to any number of lists."""
 
     def over_lists(*lists: Any, flatten: bool = False) -> list[Any]:
-        given = [item for one in lists for item in one] if flatten else lists
-        first, *others = (_list(one, f"lists_{name}") for one in given)
-        found: list[Any] = LISTS["union"](first, [])
+        given = [item for items in lists for item in items] if flatten else lists
+        first, *others = (_list(items, f"lists_{name}") for items in given)
+        result: list[Any] = LISTS["union"](first, [])
         for other in others:
-            found = LISTS[name](found, other)
-        return found
+            result = LISTS[name](result, other)
+        return result
 
     return over_lists
 
@@ -107,21 +111,23 @@ def _lists_mergeby(
     """Merge the dicts that have the same value for the index key, and sort by that value."""
     if index is None:
         lists, index = lists[:-1], lists[-1]
-    found: dict[Any, Any] = {}
-    for item in (item for one in lists for item in _list(one, "lists_mergeby")):
+    by_index: dict[Any, Any] = {}
+    for item in (item for items in lists for item in _list(items, "lists_mergeby")):
         if index in item:
-            before = found.get(item[index], {})
-            found[item[index]] = merge_mappings(before, item, recursive=recursive, lists=list_merge)
-    return [found[key] for key in sorted(found)]
+            before = by_index.get(item[index], {})
+            by_index[item[index]] = merge_mappings(
+                before, item, recursive=recursive, lists=list_merge
+            )
+    return [by_index[key] for key in sorted(by_index)]
 
 
 def _groupby_as_dict(items: Any, attribute: str) -> dict[Any, Any]:
-    found: dict[Any, Any] = {}
+    by_attribute: dict[Any, Any] = {}
     for item in _list(items, "groupby_as_dict"):
-        if item[attribute] in found:
+        if item[attribute] in by_attribute:
             raise ValueError(f"groupby_as_dict: several items have {item[attribute]!r}")
-        found[item[attribute]] = item
-    return found
+        by_attribute[item[attribute]] = item
+    return by_attribute
 
 
 def _from_csv(
@@ -155,7 +161,7 @@ def _to_ini(sections: Any) -> str:
 
 def _counter(items: Any) -> dict[Any, int]:
     if not isinstance(items, list | tuple | str):
-        raise TypeError(f"counter needs a list or a text, not {items!r}")
+        raise TypeError(f"counter needs a list or a string, not {items!r}")
     return dict(Counter(items))
 
 
@@ -180,21 +186,23 @@ def _to_unit(text: Any, unit: str = "ms", *, year: float = 365, month: float = 3
         raise ValueError(f"there is no unit {unit!r}; known: {', '.join(_UNITS)}")
     total = 0.0
     for word in str(text).split():
-        found = _DURATION.fullmatch(word)
-        if found is None or found[2] not in _UNITS:
+        match = _DURATION.fullmatch(word)
+        if match is None or match[2] not in _UNITS:
             raise ValueError(f"{word!r} is not a duration such as 90min")
-        total += int(found[1]) * seconds[_UNITS[found[2]]]
+        total += int(match[1]) * seconds[_UNITS[match[2]]]
     return round(total / seconds[_UNITS[unit]], 12)
 
 
 def _random_mac(prefix: Any, seed: Any = None) -> str:
     """Complete a MAC address prefix with random bytes. The same seed gives the same address."""
-    known = str(prefix).lower().split(":")
-    if len(known) > 5 or not all(re.fullmatch(r"[0-9a-f]{2}", one) for one in known):
+    prefix_bytes = str(prefix).lower().split(":")
+    if len(prefix_bytes) > 5 or not all(
+        re.fullmatch(r"[0-9a-f]{2}", byte) for byte in prefix_bytes
+    ):
         raise ValueError(f"random_mac needs the first one to five bytes, not {prefix!r}")
-    chance = random.SystemRandom() if seed is None else random.Random(seed)  # noqa: S311 - not a secret
-    more = f"{chance.randint(0x1000000000, 0xFFFFFFFFFF):x}"
-    return ":".join([*known, *(more[at : at + 2] for at in range(0, 10, 2))][:6])
+    rng = random.SystemRandom() if seed is None else random.Random(seed)  # noqa: S311 - not a secret
+    digits = f"{rng.randint(0x1000000000, 0xFFFFFFFFFF):x}"
+    return ":".join([*prefix_bytes, *(digits[at : at + 2] for at in range(0, 10, 2))][:6])
 
 
 GENERAL: dict[str, Callable[..., Any]] = {
@@ -221,8 +229,14 @@ GENERAL: dict[str, Callable[..., Any]] = {
     **{
         f"to_{name}": partial(_to_unit, unit=name)
         for name in (
-            *("milliseconds", "seconds", "minutes", "hours"),
-            *("days", "weeks", "months", "years"),
+            "milliseconds",
+            "seconds",
+            "minutes",
+            "hours",
+            "days",
+            "weeks",
+            "months",
+            "years",
         )
     },
     "unicode_normalize": lambda text, form="NFC": unicodedata.normalize(form, str(text)),
@@ -238,8 +252,8 @@ def _get_path(environment: Environment, value: Any, path: str, wantlist: bool = 
     """Return the value at a path in Jinja syntax, such as `a.b[0]['c.d']`."""
     dot = "" if path.startswith("[") else "."
     (output,) = environment.parse(f"{{{{ value{dot}{path} }}}}").body
-    found = _at(environment, output.nodes[0], value)  # type: ignore[attr-defined]
-    return [found] if wantlist else found
+    result = _at(environment, output.nodes[0], value)  # type: ignore[attr-defined]
+    return [result] if wantlist else result
 
 
 def _at(environment: Environment, node: nodes.Node, value: Any) -> Any:
@@ -254,8 +268,8 @@ def _at(environment: Environment, node: nodes.Node, value: Any) -> Any:
 
 def _to_paths(value: Any, prepend: str | None = None, wantlist: bool = False) -> Any:  # noqa: FBT001, FBT002
     """Flatten a value into a dict from paths to leaf values."""
-    found = dict(_paths(value, prepend or ""))
-    return [found] if wantlist else found
+    paths = dict(_paths(value, prepend or ""))
+    return [paths] if wantlist else paths
 
 
 def _paths(value: Any, path: str) -> Iterator[tuple[str, Any]]:
@@ -284,7 +298,7 @@ def _index_of(
     """Return the indexes of the items that pass a test. A single index is not wrapped in a list."""
     name = test.removeprefix("not ")
     arguments = [] if value is None else [value]
-    found = []
+    indexes = []
     for index, item in enumerate(_list(items, "index_of")):
         if key is not None and key not in item:
             if fail_on_missing:
@@ -292,8 +306,8 @@ def _index_of(
             continue
         passes = environment.call_test(name, item if key is None else item[key], arguments)
         if bool(passes) is (name == test):
-            found.append(index)
-    return found[0] if len(found) == 1 and not wantlist else found
+            indexes.append(index)
+    return indexes[0] if len(indexes) == 1 and not wantlist else indexes
 
 
 _EMPTY: Final[tuple[Any, ...]] = ([], {})
@@ -312,20 +326,24 @@ def _deep_keep_keys(data: Any, target: list[str], matching_parameter: str = "equ
             return [kept(item) for item in value]
         if not isinstance(value, Mapping):
             return value
-        found = {}
+        result = {}
         for key, item in value.items():
             if not isinstance(item, list | Mapping):
-                if any(key == one or matches(key, one) for one in target):
-                    found[key] = item
+                if any(key == candidate or matches(key, candidate) for candidate in target):
+                    result[key] = item
                 continue
             inner = kept(item)
-            full = [one for one in inner if one not in _EMPTY] if isinstance(item, list) else inner
+            full = (
+                [candidate for candidate in inner if candidate not in _EMPTY]
+                if isinstance(item, list)
+                else inner
+            )
             # The last target is treated specially, to match the behaviour of Ansible's filter.
             if [key] == target[-1:] or (key in target and full in _EMPTY):
-                found[key] = item
+                result[key] = item
             elif full not in _EMPTY or inner not in _EMPTY:
-                found[key] = inner if full in _EMPTY else full
-        return found
+                result[key] = inner if full in _EMPTY else full
+        return result
 
     return kept(_container(data))
 
@@ -342,7 +360,7 @@ def _deep_remove_keys(data: Any, target: list[str], matching_parameter: str = "e
         return {
             key: left(item)
             for key, item in value.items()
-            if not any(matches(key, one) for one in target)
+            if not any(matches(key, pattern) for pattern in target)
         }
 
     return left(_container(data))
@@ -359,12 +377,12 @@ def _deep_replace_keys(
             return [renamed(item) for item in value]
         if not isinstance(value, Mapping):
             return value
-        found = dict(value)
-        for one in target:
-            for key in [*found]:
-                if matches(key, one["before"]):
-                    found[one["after"]] = found.pop(key)
-        return {key: renamed(item) for key, item in found.items()}
+        result = dict(value)
+        for rule in target:
+            for key in [*result]:
+                if matches(key, rule["before"]):
+                    result[rule["after"]] = result.pop(key)
+        return {key: renamed(item) for key, item in result.items()}
 
     return renamed(_container(data))
 

@@ -28,7 +28,7 @@ def flags(*, ignorecase: bool, multiline: bool) -> re.RegexFlag:
 
 def _text(value: Any, name: str) -> str:
     if not isinstance(value, str):
-        raise TypeError(f"{name} needs a text, not a value of type {type(value).__name__}")
+        raise TypeError(f"{name} needs a string, not a value of type {type(value).__name__}")
     return str(value)
 
 
@@ -52,11 +52,11 @@ def _regex_search(
     value: Any, regex: str, *groups: str, ignorecase: bool = False, multiline: bool = False
 ) -> Any:
     r"""Return the first match or its requested groups (`\1`, `\g<name>`), or None."""
-    found = re.search(regex, str(value), flags(ignorecase=ignorecase, multiline=multiline))
+    match = re.search(regex, str(value), flags(ignorecase=ignorecase, multiline=multiline))
     wanted = [_group(group) for group in groups]
-    if found is None:
+    if match is None:
         return None
-    return [found.group(group) for group in wanted] if wanted else found.group()
+    return [match.group(group) for group in wanted] if wanted else match.group()
 
 
 def _group(reference: str) -> int | str:
@@ -83,7 +83,7 @@ _POSIX_BASIC = re.compile(r"([].[^$*\\])")
 
 def _regex_escape(value: Any, re_type: str = "python") -> str:
     if re_type not in {"python", "posix_basic"}:
-        raise ValueError(f"{re_type!r} is not a kind of pattern; known: python, posix_basic")
+        raise ValueError(f"{re_type!r} is not a valid re_type; known: python, posix_basic")
     if re_type == "posix_basic":
         return _POSIX_BASIC.sub(r"\\\1", str(value))
     return re.escape(str(value))
@@ -126,7 +126,7 @@ def _urlsplit(value: Any, query: str = "") -> Any:
     names = (*split._fields, "hostname", "password", "port", "username")
     parts = {name: getattr(split, name) for name in sorted(names)}
     if query and query not in parts:
-        raise ValueError(f"an address has no part {query!r}; known: {', '.join(parts)}")
+        raise ValueError(f"a URL has no component {query!r}; known: {', '.join(parts)}")
     return parts[query] if query else parts
 
 

@@ -39,23 +39,23 @@ _Parts: TypeAlias = list[Any]
 
 
 def _strict(text: str) -> _Parts:
-    found = _STRICT.fullmatch(text)
-    if found is None:
+    match = _STRICT.fullmatch(text)
+    if match is None:
         raise ValueError(f"{text!r} is not a strict version, such as 1.2, 1.2.3 or 1.2b1")
-    numbers = [int(found[group] or 0) for group in (1, 2, 3)]
-    return [*numbers, (found[4] or "z", int(found[5] or 0))]
+    numbers = [int(match[group] or 0) for group in (1, 2, 3)]
+    return [*numbers, (match[4] or "z", int(match[5] or 0))]
 
 
 def _semantic(text: str) -> _Parts:
-    found = _SEMANTIC.fullmatch(text)
-    if found is None:
+    match = _SEMANTIC.fullmatch(text)
+    if match is None:
         raise ValueError(f"{text!r} is not a semantic version, such as 1.2.3 or 1.2.3-rc.1")
-    before = [
+    prerelease = [
         (0, int(part), "") if part.isdecimal() else (1, 0, part)
-        for part in (found[4] or "").split(".")
+        for part in (match[4] or "").split(".")
         if part
     ]
-    return [*(int(found[group]) for group in (1, 2, 3)), (not before, before)]
+    return [*(int(match[group]) for group in (1, 2, 3)), (not prerelease, prerelease)]
 
 
 _KINDS: dict[str, Callable[[str], Any]] = {
@@ -64,9 +64,9 @@ _KINDS: dict[str, Callable[[str], Any]] = {
 }  # fmt: skip
 
 
-def _order(one: Any, other: Any) -> int:
+def _order(left: Any, right: Any) -> int:
     """Return -1, 0 or 1. Raise for versions that cannot be ordered, whatever the operator."""
-    return 0 if one == other else -1 if one < other else 1
+    return 0 if left == right else -1 if left < right else 1
 
 
 def compare_versions(
@@ -81,13 +81,13 @@ def compare_versions(
         raise ValueError("the version to compare is empty")
     if operator not in _OPERATORS:
         raise ValueError(
-            f"{operator!r} is not a comparison of versions; known: {', '.join(_OPERATORS)}"
+            f"{operator!r} is not a version comparison operator; known: {', '.join(_OPERATORS)}"
         )
     if strict is not None and version_type is not None:
         raise ValueError("version takes strict or version_type, not both")
     kind = "strict" if strict else version_type or "loose"
     if kind not in _KINDS:
-        raise ValueError(f"{kind!r} is not a kind of version; known: {', '.join(_KINDS)}")
+        raise ValueError(f"{kind!r} is not a valid version_type; known: {', '.join(_KINDS)}")
     return _OPERATORS[operator](_order(_KINDS[kind](str(value)), _KINDS[kind](str(version))), 0)
 
 

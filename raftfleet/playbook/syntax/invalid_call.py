@@ -13,14 +13,14 @@ if TYPE_CHECKING:
 
     from raftfleet.playbook.module import ModuleContext, Result
 
-__all__ = ["ArgumentsError", "WrongCall"]
+__all__ = ["ArgumentsError", "InvalidCall"]
 
 
 class ArgumentsError(SourceError):
     """A task's arguments do not match its module's specification."""
 
 
-class WrongCall:
+class InvalidCall:
     """A placeholder module for a task with invalid arguments or templates. It fails when run."""
 
     arguments: Mapping[str, Argument] = MappingProxyType({"*": Argument("raw")})
