@@ -115,32 +115,32 @@ class TestGroups:
 
     def test_one_name_for_a_group_and_a_host_is_warned_about(self, load: Write) -> None:
         assert load("db: {hosts: {db: }}").warnings == (
-            "'db' is the name of a group and of a host",
+            "'db' is the name of both a group and a host",
         )
         assert load("db: {hosts: {d: }}").warnings == ()
 
 
 REFUSED = [
-    ("all:\n  host:\n    n1:\n", (2, 3), "'host' is not known", "did you mean `hosts`?"),
+    ("all:\n  host:\n    n1:\n", (2, 3), "unknown key 'host'", "did you mean `hosts`?"),
     ("all:\n  childrens:\n    n1:\n", (2, 3), "'childrens'", "did you mean `children`?"),
     ("all:\n  east: {hosts: {}}\n", (2, 3), "'east'", "below `children:`"),
     ("all:\n  port: 5\n", (2, 3), "'port'", "below `vars:`"),
-    ("hosts:\n  n1:\n", (1, 1), "'hosts' is in the place of a group", "below `all:`"),
+    ("hosts:\n  n1:\n", (1, 1), "'hosts' is at the top level", "below `all:`"),
     ("all:\n  hosts:\n    - n1\n", (3, 5), "must be a mapping", "not `- name`"),
     ("all:\n  vars: x\n", (2, 9), "must be a mapping", "`name: value`"),
     ("all:\n  hosts:\n    n1: 5\n", (3, 9), "'n1' must be a mapping", None),
-    ("all:\n  hosts:\n    5:\n", (3, 5), "host's name must be a text", "quote it"),
-    ("all:\n  hosts:\n    n1: {yes: 1}\n", (3, 10), "variable's name", "quote it"),
+    ("all:\n  hosts:\n    5:\n", (3, 5), "host name must be a string", "quote it"),
+    ("all:\n  hosts:\n    n1: {yes: 1}\n", (3, 10), "variable name", "quote it"),
     (
         "all:\n  hosts:\n    n1: x=1\n",
         (3, 9),
         "'n1' must be a mapping",
-        "below it, indented further",
+        "indent the variables",
     ),
     ("all:\n  hosts:\n    n 1:\n", (3, 5), "not a host name: it contains ' '", None),
     ("all:\n  hosts:\n    n[1:3:\n", (3, 5), "is not closed", "n[01:10]"),
     ("- hosts: all\n", (1, 1), "looks like a playbook", "-i is for"),
-    ('{"_meta": {}, "all": {}}', (1, 2), "prints, not an inventory file", "--yaml"),
+    ('{"_meta": {}, "all": {}}', (1, 2), "dynamic inventory script", "--yaml"),
     (
         "e:\n  hosts: {n: }\n  vars:\n    ansible_group_priority: high\n",
         (4, 29),
@@ -177,7 +177,7 @@ class TestRefusals:
     def test_a_program_is_no_inventory(self, load: Write, tmp_path: Path) -> None:
         load({"hosts.py": "#!/bin/sh\necho '{}'\n", "hosts.yml": "a:"})
         (tmp_path / "hosts.py").chmod(0o755)
-        with pytest.raises(SourceError, match="programs are not supported"):
+        with pytest.raises(SourceError, match="scripts are not supported"):
             load_inventory([tmp_path / "hosts.py"])
 
     def test_toml_is_no_inventory(self, load: Write) -> None:

@@ -49,7 +49,7 @@ def test_a_subscript_past_the_end_says_how_many_there_are() -> None:
 
 def test_a_class_at_the_end_of_a_name_is_refused_as_ansible_takes_it_for_a_subscript() -> None:
     for pattern in ("e[1-3]", "all:!e[1-3]", "east[0-]"):
-        with pytest.raises(UsageError, match="neither a subscript") as caught:
+        with pytest.raises(UsageError, match="neither a valid subscript") as caught:
             names(pattern)
         assert ":" in str(caught.value.hint)
     assert names("e[1-3]*") == ["e1", "e2", "e3"]

@@ -125,7 +125,7 @@ class TestValues:
         found = read("\n".join(lines[:5]))
         assert found["a4"][0] is found["a4"][9] is found["a3"]
         error = refusal("\n".join(lines))
-        assert "aliases make more than 1000000 values" in error.message
+        assert "aliases expand this file to more than 1000000 values" in error.message
         assert place(error.mark) == (6, 45)
 
     def test_aliases_do_not_hide_how_deep_a_value_is(self) -> None:
@@ -213,12 +213,12 @@ REFUSED = [
     ('a: "\\d"', (1, 5), "backslash", "single quotes"),
     ("a: 1\n---\nb: 2", (2, 1), "second document", None),
     ("é: 1\na: \x01", (2, 4), "U+0001", "remove"),
-    ("a: &x [*x]", (1, 8), "inside the value", None),
+    ("a: &x [*x]", (1, 8), "a value that contains it", None),
     ("<<: 1", (1, 1), "'<<'", None),
     ("? [1]\n: 2", (1, 3), "key must be", None),
     ("a: !!int x", (1, 4), "'x'", None),
     ("a: !!bool maybe", (1, 4), "'maybe'", None),
-    ('sh: "x" > /tmp/y', (1, 11), "block of text", "quotes"),
+    ('sh: "x" > /tmp/y', (1, 11), "block scalar", "quotes"),
     ("- a\nb: 1", (2, 1), "'- '", "compare the indentation"),
 ]
 

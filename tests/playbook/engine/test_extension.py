@@ -90,7 +90,11 @@ def test_what_it_raises_ends_the_run(stage: Stage) -> None:
     ("play", "place", "message"),
     [
         ("- hosts: e1\n  drill: nonsense\n", "2:10", "drill: must be a mapping"),
-        ("- hosts: e1\n  drill: {id: a}\n  serial: 1\n", "3:3", "serial: does not go with drill:"),
+        (
+            "- hosts: e1\n  drill: {id: a}\n  serial: 1\n",
+            "3:3",
+            "serial: cannot be combined with drill:",
+        ),
         ("- hosts: e1\n  dril: {id: a}\n", "2:3", "'dril' is not a keyword of a play"),
     ],
 )

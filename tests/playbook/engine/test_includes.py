@@ -135,7 +135,7 @@ class TestTasks:
 
     def test_an_import_inside_itself_is_refused_and_an_include_may_end(self, stage: Stage) -> None:
         stage.write("loop.yml", "- import_tasks: loop.yml")
-        with pytest.raises(SourceError, match="imported inside itself"):
+        with pytest.raises(SourceError, match="imports itself"):
             stage.tasks("- import_tasks: loop.yml")
         stage.write(
             "down.yml",
@@ -171,7 +171,7 @@ class TestPlaybooks:
         assert stage.run(play, tags=["t"]).trace == ["w1 passed weaker", "w1 found beside it"]
 
     def test_a_playbook_inside_itself_is_refused(self, stage: Stage) -> None:
-        with pytest.raises(SourceError, match="imported inside itself"):
+        with pytest.raises(SourceError, match="imports itself"):
             stage.run("- import_playbook: play.yml")
 
 

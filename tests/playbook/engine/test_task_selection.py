@@ -140,7 +140,7 @@ class TestTemplates:
         assert ran.recap["e1"] == {"failed": 1}
 
     def test_a_mapping_is_no_tag(self, stage: Stage) -> None:
-        with pytest.raises(SourceError, match="tags: must be a text or a list of texts"):
+        with pytest.raises(SourceError, match="tags: must be a string or a list of strings"):
             stage.tasks('- {say: never, tags: "{{ m }}"}', extra_vars={"m": {"a": 1}})
 
     def test_of_handlers_are_not_looked_at(self, stage: Stage) -> None:

@@ -75,7 +75,7 @@ def test_it_is_no_condition(stage: Stage) -> None:
     """)
     assert ran.of("e1") == []
     assert [e.status for e in ran.results()] == ["changed", "failed", "failed", "failed", "ok"]
-    assert all("gives a text" in message for message in ran.failures())
+    assert all("evaluates to a string" in message for message in ran.failures())
 
 
 def test_facts_that_a_module_returns_from_a_host_are_data(stage: Stage) -> None:

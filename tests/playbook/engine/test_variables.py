@@ -105,7 +105,7 @@ class TestPrecedence:
     def test_a_missing_vars_file_gives_a_warning_with_its_place(self, stage: Stage) -> None:
         play = "- {hosts: e1, vars_files: [nowhere.yml, [no.yml, nor.yml]], tasks: [{say: x}]}"
         (warning,) = stage.load(play).warnings
-        assert "play.yml:1:28: vars_files: there is no nowhere.yml" in warning
+        assert "play.yml:1:28: vars_files: nowhere.yml was not found" in warning
         assert stage.run(play).of("e1") == ["x"]
 
     def test_role_variables_are_seen_by_the_whole_play(self, stage: Stage) -> None:

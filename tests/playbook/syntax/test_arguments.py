@@ -84,7 +84,10 @@ def test_a_mode_that_is_a_decimal_number_is_taken_as_by_ansible_with_a_warning(
 ) -> None:
     playbook = stage.load("- hosts: e1\n  tasks:\n    - typed: {mode: 644}\n")
     (warning,) = playbook.warnings
-    assert ":3:21: typed: mode: 644 without a zero before it is 1204" in warning
+    assert (
+        ":3:21: typed: mode: 644 without a leading zero is decimal, which means mode 1204"
+        in warning
+    )
     assert "write 0644" in warning
     assert not stage.load("- hosts: e1\n  tasks:\n    - typed: {mode: 0644}\n").warnings
     assert convert(644, Argument("mode")) == "1204"
@@ -102,7 +105,7 @@ def test_a_mode_that_is_a_decimal_number_is_taken_as_by_ansible_with_a_warning(
             "typed: path is the same argument as dest, and both are given",
             "",
         ),
-        ("text", "3:14", "typed: takes no plain text", "mapping"),
+        ("text", "3:14", "typed: does not accept a free-form string", "mapping"),
         ("[1]", "3:14", "typed: must be a mapping of arguments", ""),
     ],
 )

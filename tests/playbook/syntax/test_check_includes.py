@@ -97,7 +97,7 @@ def test_what_is_not_supported_behind_a_condition_is_left_to_the_run(
     playbook = stage.load(f"- {{hosts: e1, {play}}}")
     (warning,) = playbook.warnings
     assert warning.startswith(f"{stage.folder}/apt.yml:2:3: there is no module 'community.general")
-    assert warning.endswith("a condition may skip it, so the playbook runs up to there")
+    assert warning.endswith("a condition may skip the task")
 
 
 @pytest.mark.parametrize(
@@ -201,8 +201,8 @@ def test_a_task_with_wrong_arguments_fails_where_it_is_reached(stage: Stage) -> 
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("- a\n", "vars/v.yml:1:1: a file of variables is a mapping"),
-        ("42\n", "vars/v.yml:1:1: a file of variables is a mapping"),
+        ("- a\n", "vars/v.yml:1:1: a variables file must contain a mapping"),
+        ("42\n", "vars/v.yml:1:1: a variables file must contain a mapping"),
         ("a: 1\nb: [\n", "vars/v.yml:2:5: expected a value here"),
     ],
 )

@@ -48,7 +48,7 @@ if TYPE_CHECKING:
 )  # fmt: skip
 def test_wherever_it_stands(stage: Stage, text: str, place: str) -> None:
     stage.write("roles/r/tasks/main.yml", "[]")
-    with pytest.raises(SourceError, match=r": not a (template|condition): expected") as caught:
+    with pytest.raises(SourceError, match=r": invalid (template|condition): expected") as caught:
         stage.load(text)
     error = caught.value
     assert error.mark is not None
@@ -57,7 +57,7 @@ def test_wherever_it_stands(stage: Stage, text: str, place: str) -> None:
 
 def test_inside_the_files_of_a_role(stage: Stage) -> None:
     stage.write("roles/r/tasks/main.yml", "- say: |\n    one\n    {{ a b }}\n")
-    with pytest.raises(SourceError, match=r"roles/r/tasks/main.yml:3:10: not a template"):
+    with pytest.raises(SourceError, match=r"roles/r/tasks/main.yml:3:10: invalid template"):
         stage.load("- {hosts: e1, roles: [r]}")
 
 
@@ -108,7 +108,7 @@ def test_a_variable_that_nobody_may_read_is_accepted_with_a_warning(
     stage.write("v.yml", "a: '{{ b | nobody }}'\n")
     (warning,) = stage.load(f"{play}\n").warnings
     assert f"{place}: there is no filter 'nobody' (" in warning
-    assert warning.endswith("; a variable with it fails where it is used")
+    assert warning.endswith("; any task that uses this variable will fail")
 
 
 def test_what_is_wrong_in_many_variables_is_said_once(stage: Stage) -> None:
@@ -118,5 +118,5 @@ def test_what_is_wrong_in_many_variables_is_said_once(stage: Stage) -> None:
     warnings = stage.load("- {hosts: e1, roles: [d]}\n").warnings
     assert [w.partition("roles/d/")[2].partition(":")[2][:24] for w in warnings] == [
         "1:12: there is no filter",
-        "3:10: not a template: ex",
+        "3:10: invalid template: ex",
     ]

@@ -19,8 +19,8 @@ if TYPE_CHECKING:
         ("import_role: {name: r}", "a role cannot be a handler"),
         ("meta: flush_handlers", "meta: flush_handlers cannot be a handler"),
         ("meta: end_role", "meta: end_role cannot be a handler"),
-        ("block: [{say: x}]\n      rescue: []", "rescue: is not possible here"),
-        ("block: [{block: []}]", "block: is not possible here"),
+        ("block: [{say: x}]\n      rescue: []", "rescue: is not allowed in a block of handlers"),
+        ("block: [{block: []}]", "block: is not allowed in a block of handlers"),
     ],
 )
 def test_what_ansible_refuses_too_is_refused_before_the_run(
@@ -49,6 +49,6 @@ def test_other_handlers_are_read(stage: Stage, handler: str) -> None:
 )
 def test_a_missing_handler_is_refused_only_without_a_condition(stage: Stage, task: str) -> None:
     (warning,) = stage.load(f"- {{hosts: e1, tasks: [{task}]}}").warnings
-    assert "there is no handler 'h' (handlers: none); a condition may skip it" in warning
+    assert "there is no handler 'h' (handlers: none); this is only a warning" in warning
     with pytest.raises(SourceError, match="there is no handler 'h'"):
         stage.load(f"- {{hosts: e1, tasks: [{task.replace(', when: false', '')}]}}")

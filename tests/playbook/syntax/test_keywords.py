@@ -222,7 +222,7 @@ def test_the_files_of_a_role_that_import_each_other_end(stage: Stage) -> None:
     assert stage.run("- {hosts: e1, roles: [s]}").of("e1") == ["more"]
     stage.write("a.yml", "- import_playbook: b.yml\n")
     stage.write("b.yml", "- import_playbook: a.yml\n")
-    with pytest.raises(SourceError, match=r"b.yml:1:20: a.yml is imported inside itself"):
+    with pytest.raises(SourceError, match=r"b.yml:1:20: a.yml imports itself"):
         stage.load("- import_playbook: a.yml\n")
 
 
@@ -230,9 +230,9 @@ def test_the_files_of_a_role_that_import_each_other_end(stage: Stage) -> None:
     ("task", "place", "message", "hint"),
     [
         ("say:\ntext: x", "4:7", "'text' is not a keyword of a task", "indent it, so that it is below say:"),
-        ("typed:\n  count: 1\n  register: r", "5:9", "typed has no argument 'register'", "write it beside typed:, not below it"),
+        ("typed:\n  count: 1\n  register: r", "5:9", "typed has no argument 'register'", "indent it like typed:, not below it"),
         ("say: x\nmore: y", "4:7", "'more' is not a keyword of a task", "write it below args:"),
-        ("say: x\napt: {name: y}", "4:7", "a task has one module, not say and apt", "two tasks"),
+        ("say: x\napt: {name: y}", "4:7", "a task can only have one module, but this one has say and apt", "two tasks"),
         ("say: x\n7: y", "4:7", "'7' is not a keyword of a task", ""),
         ("typed: {state: upp}", "3:22", "typed: state must be one of up, down, not 'upp'", "did you mean up?"),
         ("typed: {of: [1]}", "3:19", "typed: of must be a mapping", ""),
@@ -242,7 +242,7 @@ def test_the_files_of_a_role_that_import_each_other_end(stage: Stage) -> None:
         ("say: !vault x", "3:12", "vault-encrypted values are not supported", "lookup('env', 'NAME')"),
         ("say: !!set {a, b}", "3:12", "the tag '!!set' is not known", "must be quoted"),
         ("say: x\nsay: y", "4:7", "the key say appears twice in one mapping; first at 3:7", "remove one"),
-        ("say: {{ x }}", "3:12", "a template starts this value, and no quote before it", 'must be quoted: "{{ ... }}"'),
+        ("say: {{ x }}", "3:12", "this value starts with an unquoted template", 'must be quoted: "{{ ... }}"'),
         ('say: "x', "3:12", "this quote is never closed", ""),
         ("say: [x", "3:12", "this '[' is never closed", ""),
         ("say: {x: y", "3:12", "this '{' is never closed", ""),
@@ -286,7 +286,7 @@ def test_values_that_were_merged_keep_their_places(stage: Stage) -> None:
     ("text", "message"),
     [
         ("- {hosts: e1, strategy: fast}", "the strategy fast is not supported"),
-        ("- {hosts: e1, become_method: doas}", "become_method: must be sudo, not the text doas"),
+        ("- {hosts: e1, become_method: doas}", "become_method: must be sudo, not the string doas"),
         ("- {hosts: e1, connection: winrm}", "connection: must be ssh or local"),
         ("- {hosts: e1, roles: [a.b.c]}", "roles of collections are not supported: a.b.c"),
         ("- {hosts: e1, tasks: [{import_role: {name: r, tasks_from: '{{ x }}'}}]}", "tasks_from: the name cannot"),

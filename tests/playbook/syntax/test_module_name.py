@@ -61,7 +61,7 @@ def test_a_module_of_a_collection_goes_by_its_short_name_too(tmp_path: Path, wor
     ("task", "place", "message", "hint"),
     [
         ("copy: {dest: /x, attributes: i}", "3:24", "copy: attributes is not supported", "chattr"),
-        ("add_host: '{{ it }}'", "3:17", "add_host: arguments out of a template are not supported", "add_host: {name: ...}"),
+        ("add_host: '{{ it }}'", "3:17", "add_host: a template for the whole argument string is not supported", "add_host: {name: ...}"),
     ],
 )  # fmt: skip
 def test_an_argument_that_only_ansible_takes(

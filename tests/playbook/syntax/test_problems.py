@@ -102,4 +102,4 @@ def test_errors_of_several_files_keep_their_order() -> None:
 def test_a_space_that_yaml_takes_for_a_letter_is_named(stage: Stage, play: str, line: int) -> None:
     ((_, at, message), *_) = told(stage, play)
     assert at == line
-    assert "which YAML takes for a letter" in message
+    assert "which YAML does not treat as whitespace" in message

@@ -91,7 +91,7 @@ def test_a_code_page_is_named_or_refused_with_the_line(files: Path) -> None:
         ("lookup('ini', 'port', fil='a.ini')", "no option 'fil'"),
         ("lookup('ini', 'port', file='racks.csv')", "ini: racks.csv: File contains no section"),
         ("lookup('password', 'p', encrypt='md5_crypt')", "encrypt is not supported"),
-        ("lookup('password', 'p', length='many')", "length is 'many', no number"),
+        ("lookup('password', 'p', length='many')", "length must be a number, not 'many'"),
     ],
 )
 def test_what_cannot_be_found_out_is_said(files: Path, expression: str, message: str) -> None:

@@ -112,7 +112,7 @@ class TestLaziness:
         assert template("\"{{ table.bad | default('caught') }}\"", of) == "caught"
         with pytest.raises(TemplatingError, match="'nope' is undefined"):
             template('"{{ table }}"', of)
-        with pytest.raises(TemplatingError, match="not a template"):
+        with pytest.raises(TemplatingError, match="invalid template"):
             template('"{{ table.worse }}"', of)
 
     def test_nested_values_are_templated(self) -> None:
