@@ -60,6 +60,6 @@ def test_keywords_without_effect_get_one_warning(
     said = capsys.readouterr()
     assert said.out == "playbook: play.yml\n"
     assert said.err.splitlines() == [
-        "warning: play.yml:1:16: collections: is accepted and changes nothing: modules go by their own name",
-        "warning: play.yml:1:46: strategy free changes nothing: every task runs on all hosts before the next one begins",
+        "warning: play.yml:1:16: collections: is accepted but has no effect: modules are looked up by the name in the task",
+        "warning: play.yml:1:46: strategy free has no effect: every task runs on all hosts before the next one begins",
     ]

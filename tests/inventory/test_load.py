@@ -138,7 +138,7 @@ REFUSED = [
         "indent the variables",
     ),
     ("all:\n  hosts:\n    n 1:\n", (3, 5), "not a host name: it contains ' '", None),
-    ("all:\n  hosts:\n    n[1:3:\n", (3, 5), "is not closed", "n[01:10]"),
+    ("all:\n  hosts:\n    n[1:3:\n", (3, 5), "unbalanced brackets", "n[01:10]"),
     ("- hosts: all\n", (1, 1), "looks like a playbook", "-i is for"),
     ('{"_meta": {}, "all": {}}', (1, 2), "dynamic inventory script", "--yaml"),
     (

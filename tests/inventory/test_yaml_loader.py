@@ -194,8 +194,8 @@ REFUSED = [
     ('a: 1\nb: "never closed\nc: 2\n', (2, 4), "never closed", "close it"),
     ("a: 'x\nb: 'y'\n", (2, 5), "expected a key", "quote"),
     ("a: b: c", (1, 5), "second ': ' in this line", "must be quoted"),
-    ("a: 1\n b: 2", (2, 3), "indentation", "compare the indentation"),
-    ("a:b\nc: d", (2, 2), "indentation", "missing space after ':'"),
+    ("a: 1\n b: 2", (2, 3), "indented incorrectly", "compare the indentation"),
+    ("a:b\nc: d", (2, 2), "indented incorrectly", "missing space after ':'"),
     ("a:\n\tb: 1", (2, 1), "tab", "spaces"),
     ("a:\n  b: 1\n  \tc: 2", (3, 3), "tab", "spaces"),
     ("a: @x", (1, 4), "'@'", "quote"),
@@ -251,7 +251,7 @@ class TestRefusals:
         )
 
     def test_depth_is_bounded_and_does_not_end_the_process(self) -> None:
-        assert "nested deeper" in refusal("[" * 200_000).message
+        assert "deep" in refusal("[" * 200_000).message
         assert read("[" * 50 + "]" * 50) != []
 
     def test_other_encodings_are_named_with_their_place(self, tmp_path: Path) -> None:

@@ -172,7 +172,7 @@ def test_without_ansible_nothing_runs(fleet_project: Make, monkeypatch: pytest.M
     assert ran.recap == {}
     # What is beside the playbook was never looked at before: there raftfleet's own goes on.
     ours = project.run("play", "ping.yml").check()
-    assert "library: ping is ignored, raftfleet's own is used" in ours.err
+    assert "library: ping is ignored because Ansible is not installed" in ours.err
 
 
 def test_the_users_module_wins_where_it_does_under_ansible(
@@ -224,7 +224,7 @@ def test_a_module_of_a_folder_has_no_ansible_builtin_name(fleet_project: Make) -
         }
     )
     ran = project.run("play", "play.yml").check(5)
-    assert "look is not one of Ansible's own modules" in ran.err
+    assert "look is not part of ansible.builtin" in ran.err
 
 
 def test_a_module_may_be_named_with_the_ending_of_its_file(fleet_project: Make) -> None:

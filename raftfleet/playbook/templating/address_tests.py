@@ -74,7 +74,7 @@ ADDRESS_TESTS: dict[str, Callable[..., bool]] = {
     "ipv4_hostmask": lambda value: _mask(value, of_host=True),
     "ipv4_netmask": lambda value: _mask(value, of_host=False),
     "ipv6": _of_network(6),
-    "ipv6_address": _of_address(lambda _one: True, 6),
+    "ipv6_address": _of_address(lambda _ip: True, 6),
     "loopback": _of_address(lambda ip: ip.is_loopback),
     "mac": lambda value: mac_digits(value) is not None,
     "multicast": _of_address(lambda ip: ip.is_multicast),

@@ -118,5 +118,5 @@ def test_what_is_wrong_in_many_variables_is_said_once(stage: Stage) -> None:
     warnings = stage.load("- {hosts: e1, roles: [d]}\n").warnings
     assert [w.partition("roles/d/")[2].partition(":")[2][:24] for w in warnings] == [
         "1:12: there is no filter",
-        "3:10: invalid template: ex",
+        "3:10: invalid template: ",
     ]

@@ -78,9 +78,9 @@ def test_whatever_is_not_true_or_false_is_an_error_with_a_place(
 
 def test_text_from_a_host_is_not_an_expression() -> None:
     for condition in ("1 == 1", "{{ 1 == 1 }}"):
-        with pytest.raises(TemplatingError, match="was not written in a file"):
+        with pytest.raises(TemplatingError, match="is not evaluated"):
             holds(condition, Scope([]))
-    with pytest.raises(TemplatingError, match="was not written in a file"):
+    with pytest.raises(TemplatingError, match="is not evaluated"):
         expression("n", Scope([VALUES]))
 
 

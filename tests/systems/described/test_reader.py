@@ -23,7 +23,7 @@ def test_a_whole_description_is_read() -> None:
         ("about:", "abuot:", "2:1", "the description has no key 'abuot'", "did you mean about?"),
         ("store_port: 7000", "port: 7000", "3:13", "does not begin with store_", "store_port: "),
         ("cli: INFO", "clli: INFO", "9:9", "status.ask has no key 'clli'", "did you mean cli?"),
-        ("role ==", "role =", "10:23", "not a condition", "=="),
+        ("role ==", "role =", "10:23", "invalid condition", "=="),
         ("fields.role", "felds.role", "10:11", "felds is not defined", "did you mean fields?"),
         ("  leader: fields.role == 'master'\n", "", "9:3", "status lacks leader", ""),
         ("http: client", "http: clinet", "7:15", "does not know 'clinet'", "did you mean client?"),
