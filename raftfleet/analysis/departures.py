@@ -39,10 +39,12 @@ class Departure(Record):
     isolated: bool = False
     unseen: bool = False
     leads: dict[str, int] = field(default_factory=dict)
+    restart_unseen: bool = False
+    """Its next process was not started by raftfleet, so ``back`` is only a lower bound."""
 
     def is_back(self, event: ev.StatusSeen) -> bool:
         """Whether the node said this after it came back, not before or meanwhile."""
-        if self.back is not None and event.t >= self.back:
+        if self.back is not None and event.t >= self.back and not self.restart_unseen:
             return True
         return not self.isolated and event.since >= self.gone.hi
 
@@ -72,16 +74,29 @@ def _following(window: Window, process: NodeProcess) -> list[NodeProcess]:
 def _ended(process: NodeProcess, following: list[NodeProcess]) -> Departure:
     assert process.exited is not None  # noqa: S101 - the caller asks only for those
     back = following[0].began if following else None
+    restart_unseen = bool(following) and following[0].started is None
     signalled = process.ending_signal
     if signalled is None:
         cause = "removal" if process.ended_by_removal else "crash"
-        return Departure(process.node, process.exited.at.lo, process.exited.at, cause, back)
+        return Departure(
+            process.node,
+            process.exited.at.lo,
+            process.exited.at,
+            cause,
+            back,
+            restart_unseen=restart_unseen,
+        )
     cause = "kill" if plain_signal(signalled.signal) == "KILL" else "stop"
     # A signal that it survived is a separate episode: it may have led for long afterwards.
     outlived = sum(signal.not_exited is not None for signal in process.signals)
     first = min(outlived, len(process.signals) - 1)
     return Departure(
-        process.node, process.signals[first].sent.at.lo, process.exited.at, cause, back
+        process.node,
+        process.signals[first].sent.at.lo,
+        process.exited.at,
+        cause,
+        back,
+        restart_unseen=restart_unseen,
     )
 
 

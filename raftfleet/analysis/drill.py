@@ -11,6 +11,7 @@ from raftfleet.journal.fold import fold
 from .allowed_losses import AllowedLosses
 from .data_resets import Emptied, emptied, unrecorded_generations
 from .failovers import leadership_changes
+from .failsafe import FailsafeOutage, failsafe_outages
 from .kubernetes_writes import AppliedChanges, applied_changes
 from .log_lines import LogLines, log_lines
 from .lost_writes import StoresChecked, check_stores
@@ -46,6 +47,16 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
     def outages(self) -> tuple[Outage, ...]:
         """When no write was acknowledged, through each node and through any."""
         return tuple(outages(self, self.blind_spots))
+
+    @cached_property
+    def failsafe_outages(self) -> tuple[FailsafeOutage, ...]:
+        """The DCS outages during which the leader had to keep accepting writes."""
+        return tuple(failsafe_outages(self, self.blind_spots))
+
+    def excluded_from_limits(self, lo: float, hi: float) -> float:
+        """Return how many seconds between two moments do not count against a time limit."""
+        tolerated = [outage.fault for outage in self.failsafe_outages]
+        return self.without_quorum(lo, hi, tolerated=tolerated)
 
     @cached_property
     def applied_changes(self) -> tuple[AppliedChanges, ...]:

@@ -19,7 +19,7 @@ from raftfleet.journal.values import Interval, Role, reaction_of
 from raftfleet.record import Record
 
 from .departures import Departure, departures
-from .spans import overlapping
+from .spans import overlapping, within
 
 if TYPE_CHECKING:
     from raftfleet.journal.cluster_state import ClusterState
@@ -98,15 +98,20 @@ class Failover(Record, frozen=True):
     """Nobody saw the old leader leave, so its duration violates no limit."""
     elections: int = 0
     """How many it took: more than one means split votes."""
+    unobserved: bool = False
+    """An observation gap widened ``elected``, or hid whether another node was elected at all."""
 
     @property
     def versus_promise(self) -> str:
-        """Where the time lies: below, inside or above the prediction, or empty without one."""
+        """Where the time lies: below, inside or above the expected range; empty if that is unknown."""
         if self.elected is None or self.predicted is None or self.outcome is not Outcome.ELECTED:
             return ""
         if self.elected.hi < self.predicted.lo:
-            return "below"
-        return "above" if self.elected.lo > self.predicted.hi else "inside"
+            return "" if self.cause == LOST else "below"  # it may have been a planned handover
+        if self.elected.lo > self.predicted.hi:
+            return "above"
+        contained = self.elected.lo in self.predicted and self.elected.hi in self.predicted
+        return "inside" if contained or not self.unobserved else ""
 
 
 class Move(Record, frozen=True):
@@ -181,6 +186,8 @@ class LeadershipChanges(Record):
 
 
 _NO_VOTE = (-1, 0, "")
+_POLL_GAP = 1.0
+"""Seconds between two status responses from which on an election counts as not observed."""
 
 
 class _PendingFailover(Record):
@@ -228,6 +235,7 @@ class _Tracker:
         self._agreeing: list[int] = []
         self._leaders: dict[str, tuple[str, int]] = {}
         self._left: set[tuple[str, str]] = set()
+        self._holes = [(hole.lo, hole.hi) for hole in window.holes]
 
     @property
     def _cluster_timing(self) -> Timing | None:
@@ -324,13 +332,16 @@ class _Tracker:
     ) -> bool:
         departure, gone = one.departure, one.departure.gone
         if event.node == departure.node:
-            back = departure.is_back(event)
+            back = departure.is_back(event) or (departure.restart_unseen and term > one.term)
             if back and term >= one.term and not self._went_on(one, event.since):
                 self._found.failovers.append(self._returned(one, event, term))
             return back and term >= one.term
         if before.vote(event.node, term) <= before.vote(departure.node, one.term):
             return False
-        elected = Interval(event.since, event.t).minus(gone)
+        earliest = self._earliest_election(one, event, term)
+        elected = Interval(earliest, event.t).minus(gone)
+        if departure.cause == LOST:  # it may have remained leader until just before the election
+            elected = Interval(0.0, elected.hi)
         timing = self._cluster_timing
         self._agreeing.append(len(self._found.failovers))
         self._found.failovers.append(
@@ -344,9 +355,21 @@ class _Tracker:
                 predicted=self._predicted(term - one.term, one, event.t),
                 elections=timing.elections(term - one.term) if timing else max(1, term - one.term),
                 t=event.t,
+                unobserved=earliest < event.since
+                or event.t - event.since > _POLL_GAP
+                or departure.cause == LOST,
             )
         )
         return True
+
+    def _earliest_election(self, one: _PendingFailover, event: ev.StatusSeen, term: int) -> float:
+        """Return when the first successor was elected at the earliest: it may have gone unobserved."""
+        gaps = self._holes
+        if term > one.term + 1:
+            nodes = self._blind_spots.nodes
+            others = nodes.keys() - {event.node, one.departure.node}
+            gaps = [*gaps, *(span for name in others for span in nodes[name])]
+        return min([event.since, *(lo for lo, _ in within(gaps, one.departure.gone.lo, event.t))])
 
     def _went_on(self, one: _PendingFailover, until: float) -> bool:
         """Whether a leader kept its lead though the other nodes could not reach it, and note that.
@@ -374,8 +397,10 @@ class _Tracker:
         if one.out_of_quorum:
             return self._record(one, Outcome.NO_QUORUM)
         longest = predicted.hi if predicted else reaction_of(None)
-        if away <= longest or unseen:
-            return self._record(one, Outcome.NOT_EXERCISED)
+        hidden = bool(unseen or within(self._holes, gone.lo, event.t))
+        if away <= longest or hidden:
+            unobserved = hidden and term > one.term
+            return replace(self._record(one, Outcome.NOT_EXERCISED), unobserved=unobserved)
         elected = Interval(away, float("inf"))
         return replace(self._record(one, Outcome.CENSORED), elected=elected, predicted=predicted)
 
@@ -493,7 +518,8 @@ class _Tracker:
         node, unseen = departure.node, self._blind_spots
         started = [e.t for e in self._window.of(ev.NodeStartIntent) if e.node == node]
         back = [t for t in started if t >= departure.gone.lo and unseen.at_end(node)]
-        return min([unseen.last_full_view(but=node), *back])
+        holes = [lo for lo, _ in within(self._holes, departure.gone.lo, self._window.end)]
+        return min([unseen.last_full_view(but=node), *back, *holes])
 
     def _close(self, one: _PendingFailover, end: float) -> None:
         """Record a failover that nobody had completed when the others were last seen."""
@@ -505,6 +531,7 @@ class _Tracker:
                 self._record(one, outcome),
                 elected=Interval(max(0.0, end - gone.hi), float("inf")),
                 predicted=self._predicted(elections, one, end),
+                unobserved=end < self._window.end,
             )
         )
 

@@ -8,6 +8,8 @@ unseen.
 from __future__ import annotations
 
 import math
+import re
+from bisect import bisect_left, bisect_right
 from functools import cached_property
 from itertools import pairwise
 from typing import TYPE_CHECKING
@@ -17,7 +19,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.values import WriteRequest, majority
 
-from .spans import TimeSpan, longer, overlapping, without
+from .spans import TimeSpan, joined, longer, overlapping, without
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -34,6 +36,11 @@ TICKS_LATE = 3.0
 """Seconds without a tick after which the observer itself did not run."""
 _SAMPLES_LATE = 1.5
 """Seconds without a sample of a process, which come each second, after which its host is silent."""
+_WRITE_LATE = 0.1
+"""Seconds by which a write has to miss its slot to indicate that the controller was stalled."""
+_SUSPENDED = re.compile(r"controller was suspended for ([\d.]+) s")
+_NOTICED_WITHIN = 1.25
+"""Seconds within which the observer's next tick notices that the controller was suspended."""
 
 
 class ObservationGaps:
@@ -57,6 +64,48 @@ class ObservationGaps:
     def hosts(self) -> Mapping[str, list[TimeSpan]]:
         """Of that, when its host said nothing of its process either: it may be our own link."""
         return self._unexplained(self._silent_hosts, self._window.after.silence)
+
+    def silent(self, lo: float, hi: float, *, least: float = 0.0) -> list[str]:
+        """Return the running nodes that missed polls for more than ``least`` seconds around this time.
+
+        Unlike `nodes`, this includes nodes that were under a fault.
+        """
+        return overlapping({n: longer(least, spans) for n, spans in self._silent.items()}, lo, hi)
+
+    @cached_property
+    def late_ticks(self) -> list[TimeSpan]:
+        """When the observer itself did not run."""
+        ticks = [self._window.start, *(tick.t for tick in self._window.of(ev.CoverageSampled))]
+        return longer(TICKS_LATE, pairwise(ticks))
+
+    @cached_property
+    def suspensions(self) -> Mapping[TimeSpan, float]:
+        """The seconds for which the controller was suspended, by the time in which that happened.
+
+        The controller's clock stops during a suspension, so the journal's times do not include them.
+        """
+        seconds: dict[TimeSpan, float] = {}
+        for miss in self._window.of(ev.StatusMissed):
+            match = _SUSPENDED.search(miss.reason)
+            if match and not any(lo < miss.t - _NOTICED_WITHIN / 2 < hi for lo, hi in seconds):
+                seconds[miss.t - _NOTICED_WITHIN, miss.t] = float(match[1])
+        return seconds
+
+    def stalls(self, least: float) -> list[TimeSpan]:
+        """Return when the controller was too late to send any write for more than ``least`` seconds."""
+        writes = self._window.of(ev.WriteEnded)
+        late = [
+            (write.intended - least / 2, write.sent)  # the stall began some time before the slot
+            for write in writes
+            if write.intended and write.sent - write.intended > _WRITE_LATE
+        ]
+        suspects = joined([*late, *self.late_ticks])
+        sent = sorted(write.sent for write in writes) if suspects else []
+        stalls: list[TimeSpan] = []
+        for lo, hi in suspects:
+            between = sent[bisect_right(sent, lo) : bisect_left(sent, hi)]
+            stalls += longer(least, pairwise([lo, *between, hi]))
+        return stalls
 
     def _unexplained(self, spans: _Spans, least: float) -> _Spans:
         return {n: longer(least, without(own, self._away[n])) for n, own in spans.items()}

@@ -1,8 +1,10 @@
 """Outages: from the last acknowledged write to the next, through each node and through any.
 
-A slow write counts from the slot it was due in, and a slot that could not be sent is part of an
-outage, so a writer that was delayed itself cannot hide one. The writers take turns, so that together
-they see shorter outages than each alone.
+The writers take turns, so together they detect shorter outages than each of them alone.
+
+An outage can overlap an observation gap: the controller was stalled, it could not reach the hosts,
+or the journal is missing events. Its duration is then a range. The lower bound is the longest part
+in which writes were seen to fail, and the upper bound is the whole time between two acknowledgements.
 """
 
 from __future__ import annotations
@@ -15,14 +17,16 @@ from itertools import accumulate, chain
 from operator import attrgetter, sub
 from typing import TYPE_CHECKING, NamedTuple, Self
 
+from msgspec.structs import replace
+
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
 from raftfleet.record import Record
 
-from .spans import without
+from .spans import longest_of, total, within, without
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from .observation_gaps import ObservationGaps
     from .spans import TimeSpan
@@ -33,6 +37,7 @@ __all__ = [
     "SHORTEST_SEEN",
     "Outage",
     "Writing",
+    "longest_bounds",
     "outages",
     "seen_throughout",
     "shortest_seen",
@@ -56,7 +61,7 @@ _PERIODS = 4
 
 
 class Outage(Record, frozen=True):
-    """No write was acknowledged between ``start`` and ``end``, though some were tried.
+    """No write was acknowledged between ``start`` and ``end``.
 
     ``via`` is the node written through, empty for all of them together. ``ended`` is false when
     the writers stopped before a write was acknowledged again. ``cause`` is the absence it is
@@ -74,11 +79,38 @@ class Outage(Record, frozen=True):
     cause: str = ""
     ended: bool = True
     storeless: float = 0.0
+    gaps: tuple[TimeSpan, ...] = ()
+    """The observation gaps in it, during which the cluster may or may not have accepted writes."""
+    fragments: tuple[TimeSpan, ...] = ()
+    """If it has ``gaps``: the parts between them in which writes were seen to fail."""
+    hidden: float = 0.0
+    """By how many seconds it may exceed ``seconds``, because the controller was late or suspended."""
 
     @property
     def seconds(self) -> float:
-        """How long it lasted, at least."""
+        """The time without an acknowledged write, including observation gaps."""
         return self.end - self.start
+
+    @property
+    def confirmed(self) -> tuple[TimeSpan, ...]:
+        """The parts in which writes were seen to fail."""
+        return self.fragments if self.gaps else ((self.start, self.end),)
+
+    @property
+    def bounds(self) -> Interval:
+        """The range of its duration: a single value if it ended and was observed throughout."""
+        lo = max((hi - lo for lo, hi in self.confirmed), default=0.0)
+        return Interval(lo, self.seconds + self.hidden if self.ended else math.inf)
+
+    @property
+    def unobserved(self) -> float:
+        """How many of its seconds were not observed."""
+        return total(within(self.gaps, self.start, self.end))
+
+    @property
+    def lasted_to_the_end(self) -> bool:
+        """Whether writes were seen to fail until the writers stopped."""
+        return not self.ended and any(hi >= self.end for _, hi in self.confirmed)
 
     @property
     def store_in_words(self) -> str:
@@ -110,13 +142,29 @@ def outages(window: Window, blind_spots: ObservationGaps) -> list[Outage]:
     vias = {event.via for event in window.of(ev.WriteSkipped)}
     writers = {event.via for event in window.run.journal.of(ev.WriterStarted)}
     writes = window.writes_via
-    unsent = {name: blind_spots.unsent(name) for name in {"", *vias, *writes, *writers}}
+    blind = [
+        *blind_spots.stalls(shortest_seen(window) or math.inf),
+        *blind_spots.suspensions,
+        *((hole.lo, hole.hi) for hole in window.holes),
+    ]
+    unsent = {name: blind_spots.unsent(name) + blind for name in {"", *vias, *writes, *writers}}
     nodes = {via: _ThroughNode.of(_arrived(own, unsent[via])) for via, own in writes.items()}
     found: list[Outage] = []
-    for via in sorted({*vias, *writes}):
-        own = {via: nodes[via]} if via in nodes else {}
-        found += _through(window, via, _Tried(own), unsent)
-    return [*found, *_through(window, "", _Tried(nodes), unsent)]
+    for via in [*sorted({*vias, *writes}), ""]:
+        tried = _Tried({name: node for name, node in nodes.items() if via in {"", name}})
+        seen = _seen_writing(window, via, unsent)
+        observed = list(_through(window, via, tried, seen))
+        gaps = without(
+            [(span.lo, span.hi) for span in writing(window, via)],
+            [(span.lo, span.hi) for span in seen],
+        )
+        found += _widened(window, via, tried, observed, gaps, blind_spots) if gaps else observed
+    return found
+
+
+def longest_bounds(outages: Iterable[Outage]) -> Interval | None:
+    """Return the range in which the duration of the longest outage lies; None without outages."""
+    return longest_of(outage.bounds for outage in outages)
 
 
 def shortest_seen(window: Window) -> float:
@@ -169,13 +217,11 @@ def _joined(spans: list[Writing]) -> list[Writing]:
     return joined
 
 
-def _through(
-    window: Window, via: str, tried: _Tried, unsent: Mapping[str, Sequence[TimeSpan]]
-) -> Iterator[Outage]:
+def _through(window: Window, via: str, tried: _Tried, seen: Sequence[Writing]) -> Iterator[Outage]:
+    """Yield the outages within the times at which writes were observed."""
     skipped = [e for e in window.of(ev.WriteSkipped) if via in {"", e.via}]
     each = [] if via else _written(window)
-    leaderless = window.storeless
-    for span in _seen_writing(window, via, unsent):
+    for span in seen:
         acked = [
             times[bisect_left(times, span.lo) : bisect_right(times, span.hi)]
             for times in tried.taken
@@ -199,12 +245,89 @@ def _through(
                 ended = position < len(points) - 2
                 cause = _cause(window, start, end)
                 lasted = tried.lasted(start, end if ended else math.inf)
-                storeless = sum(
-                    min(hi, end) - max(lo, start)
-                    for lo, hi in leaderless
-                    if lo < end and hi > start
-                )
+                storeless = total(within(window.storeless, start, end))
                 yield Outage(via, start, end, failed, lasted, cause, ended, storeless)
+
+
+def _widened(
+    window: Window,
+    via: str,
+    tried: _Tried,
+    observed: Sequence[Outage],
+    gaps: Sequence[TimeSpan],
+    blind_spots: ObservationGaps,
+) -> list[Outage]:
+    """Extend outages over observation gaps, and add the outages that the gaps could hide."""
+    each, widened = _written(window, via), list[Outage]()
+    for earliest, start, end, ended in _between_acks(window, via, gaps, blind_spots.suspensions):
+        overlaps = tuple(within(gaps, earliest, end))
+        if not overlaps:
+            continue
+        parts = [outage for outage in observed if start <= outage.start and outage.end <= end]
+        periods = (_PERIODS if via else PERIODS_SEEN) * max(
+            _period(each, start), _period(each, end)
+        )
+        shortest = max(_LONG if via else SHORTEST_SEEN, periods)
+        slept = sum(s for (lo, hi), s in blind_spots.suspensions.items() if lo < end and hi > start)
+        longest = end - earliest + slept
+        if not parts and longest <= shortest:
+            continue
+        if (
+            not (parts or slept)
+            and end - start <= shortest
+            and widened
+            and widened[-1].end > earliest
+        ):
+            # The acknowledgements that ended the previous outage were all recorded late.
+            previous = widened[-1]
+            hidden = max(previous.hidden, longest - previous.seconds)
+            lasted = Interval(previous.lasted.lo, max(previous.lasted.hi, longest))
+            widened[-1] = replace(previous, hidden=hidden, lasted=lasted)
+            continue
+        during_fault = any(absence.lo < end and absence.hi > start for absence in window.absences)
+        outage = Outage(
+            via=via,
+            start=start,
+            end=end,
+            failed=sum(part.failed for part in parts),
+            lasted=Interval(
+                max((part.lasted.lo for part in parts), default=0.0),
+                max(longest, tried.lasted(start, end).hi) if ended else math.inf,
+            ),
+            cause=_cause(window, start, end) if parts or during_fault else "",
+            ended=ended,
+            storeless=total(within(window.storeless, start, end)),
+            gaps=overlaps,
+            fragments=tuple((part.start, part.end) for part in parts),
+            hidden=longest - (end - start),
+        )
+        widened.append(outage)
+    whole = [outage for outage in observed if not any(map(outage.overlaps, widened))]
+    return sorted([*whole, *widened], key=attrgetter("start"))
+
+
+def _between_acks(
+    window: Window, via: str, gaps: Sequence[TimeSpan], suspensions: Iterable[TimeSpan]
+) -> Iterator[tuple[float, float, float, bool]]:
+    """Yield (earliest start, start, end, ended) of each time between two acknowledgements.
+
+    A write that was in flight during an observation gap may have been acknowledged at any time after
+    it was sent, so the time that follows it may have started earlier than it was recorded.
+    """
+    writes = window.writes_via.get(via, ()) if via else window.of(ev.WriteEnded)
+    acks = sorted(
+        (write.t, write.sent)
+        for write in writes
+        if write.outcome == "ok" and not within(suspensions, write.t, write.t)
+    )
+    for span in writing(window, via):
+        earliest = start = max(span.lo, window.start)
+        for t, sent in acks:
+            if start < t <= span.hi:
+                yield earliest, start, t, True
+                earliest, start = max(earliest, sent if within(gaps, sent, t) else t), t
+        if start < span.hi:
+            yield earliest, start, span.hi, False
 
 
 def _period(spans: Sequence[Writing], t: float) -> float:
@@ -218,7 +341,7 @@ def _seen_writing(
     """Return when writers were at work whose writes could arrive."""
     vias = [via] if via else sorted(unsent.keys() - {""})
     spans = [span for name in vias for span in _arriving(writing(window, name), unsent[name])]
-    return _joined(spans) if via else _arriving(_joined(spans), unsent[""])
+    return _arriving(_joined(spans), unsent[""])
 
 
 def _arriving(spans: Sequence[Writing], unsent: Sequence[TimeSpan]) -> list[Writing]:

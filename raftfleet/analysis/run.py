@@ -8,6 +8,7 @@ from raftfleet.journal import events as ev
 
 from .absences import downtimes
 from .exits import exits_of
+from .journal_holes import holes_of
 from .log_evidence import LogEvidence
 from .processes import processes_of
 from .write_history import WriteHistory
@@ -31,6 +32,7 @@ class Run:
     def __init__(self, journal: Journal) -> None:
         self.journal = journal
         described = journal.of(ev.ClusterDescribed)
+        self.holes = holes_of(journal)
         self.logs = LogEvidence(journal)
         self.processes = processes_of(journal.notable)
         self.exits = exits_of(self.logs, described[-1] if described else None, self.processes)

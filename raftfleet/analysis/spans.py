@@ -4,10 +4,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, TypeAlias
 
+from raftfleet.journal.values import Interval
+
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-__all__ = ["TimeSpan", "joined", "longer", "overlapping", "without"]
+__all__ = [
+    "TimeSpan",
+    "joined",
+    "longer",
+    "longest_of",
+    "overlapping",
+    "total",
+    "within",
+    "without",
+]
 
 TimeSpan: TypeAlias = tuple[float, float]
 """From when to when, in seconds on the controller's clock."""
@@ -33,9 +44,25 @@ def without(spans: Iterable[TimeSpan], others: Iterable[TimeSpan]) -> list[TimeS
     return left
 
 
+def within(spans: Iterable[TimeSpan], lo: float, hi: float) -> list[TimeSpan]:
+    """Return the parts of spans that lie between two moments."""
+    return [(max(start, lo), min(end, hi)) for start, end in spans if start < hi and end > lo]
+
+
+def total(spans: Iterable[TimeSpan]) -> float:
+    """Return how many seconds the spans cover, counting overlaps once."""
+    return sum(hi - lo for lo, hi in joined(spans))
+
+
 def longer(least: float, spans: Iterable[TimeSpan]) -> list[TimeSpan]:
     """Return the spans that last longer than this."""
     return [(lo, hi) for lo, hi in spans if hi - lo > least]
+
+
+def longest_of(durations: Iterable[Interval | None]) -> Interval | None:
+    """Return the range in which the longest of several durations lies; None if there is none."""
+    known = [duration for duration in durations if duration]
+    return Interval(max(d.lo for d in known), max(d.hi for d in known)) if known else None
 
 
 def overlapping(spans: Mapping[str, Iterable[TimeSpan]], lo: float, hi: float) -> list[str]:

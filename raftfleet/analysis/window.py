@@ -19,13 +19,14 @@ from raftfleet.record import Record
 from .absences import Absence, FaultSpan, absences, fault_spans
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from raftfleet.journal.cluster_state import ClusterState
     from raftfleet.journal.reader import Span
     from raftfleet.journal.values import GroupStatus
 
     from .exits import Exit
+    from .journal_holes import Hole
     from .processes import NodeProcess
     from .run import Run
     from .spans import TimeSpan
@@ -97,6 +98,11 @@ class Window(Record, frozen=True, eq=False, dict=True):
     def cut(self) -> bool:
         """Whether it did not run to its end, so that what is missing proves nothing."""
         return self.ended is None or bool(self.ended.aborted)
+
+    @cached_property
+    def holes(self) -> tuple[Hole, ...]:
+        """The places in or before this drill where the journal is missing events."""
+        return tuple(hole for hole in self.run.holes if hole.index <= self.span.until)
 
     @cached_property
     def last(self) -> int:
@@ -360,9 +366,17 @@ class Window(Record, frozen=True, eq=False, dict=True):
         ends = [*(one.since for one in seen[1:]), self.end]
         return [(one.t, end) for one, end in zip(seen, ends, strict=False) if not one.leader]
 
-    def without_quorum(self, lo: float, hi: float) -> float:
-        """Return the seconds of this time in which what the drill took away left no quorum."""
-        caused_by_drill = [one for one in self.absences if one.kind in _CAUSED_BY_DRILL]
+    def without_quorum(self, lo: float, hi: float, *, tolerated: Iterable[FaultSpan] = ()) -> float:
+        """Return for how many seconds between two moments the drill's faults left no quorum.
+
+        The ``tolerated`` faults do not count, because the cluster is configured to survive them.
+        """
+        ignored = {(fault.kind, fault.lo) for fault in tolerated}
+        caused_by_drill = [
+            absence
+            for absence in self.absences
+            if absence.kind in _CAUSED_BY_DRILL and (absence.kind, absence.lo) not in ignored
+        ]
         ends = {
             lo,
             hi,

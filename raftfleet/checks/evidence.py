@@ -18,10 +18,13 @@ from raftfleet.analysis.exits import ExitClass
 from raftfleet.analysis.failovers import Outcome
 from raftfleet.analysis.member_changes import replacements
 from raftfleet.analysis.observation_gaps import TICKS_LATE
+from raftfleet.analysis.spans import within
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import STANDSTILLS
 
+from .damaged_journal import HINT_COPY
 from .finding import Finding, Severity
+from .missing_evidence import HINT_CONTROLLER, shortfall, silence_hint
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -48,7 +51,8 @@ __all__ = [
 
 _NAME = "evidence"
 _HINT_CUT = "`raftfleet up` starts what stayed down; then run the drill again"
-_HINT_COPY = "copy the run folder again, as a whole, from where it was written"
+_LOCK_SILENCE = 15.0
+"""Seconds without a lock renewal after which a host undoes its faults."""
 _MOVED = frozenset(Outcome) - {Outcome.NOT_EXERCISED}
 
 
@@ -228,10 +232,7 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
             text = f"the nodes logged {have} lines, as they log only warnings and errors"
             yield Finding(_NAME, Severity.NOTE, text)
         elif have < wanted:
-            yield _gap(
-                f"{name}: {have} of the {wanted} that the drill needs",
-                "let the drill do more, or ask for less: evidence:",
-            )
+            yield _gap(*shortfall(window, name, have, wanted))
     if window.cluster is None:
         yield _gap("nothing describes the cluster")
     yield from _missing_parts(window)
@@ -327,7 +328,7 @@ def _cut(window: DrillFacts) -> Iterator[Finding]:
     first, last = window.drill.seq, window.recorded[-1].seq
     for low, high in window.run.journal.holes:
         if low <= last and high >= first:
-            yield _gap(f"events {low} to {high} are missing from the journal", _HINT_COPY)
+            yield _gap(f"events {low} to {high} are missing from the journal", HINT_COPY)
 
 
 def _hint_aborted(why: str) -> str:
@@ -343,7 +344,9 @@ def _hint_aborted(why: str) -> str:
         return "see what kept it from happening, or wait longer: within:"
     if "its effect was not seen" in why:
         return "see on the host what makes it harmless, and run the drill again"
-    return "see the failed task above"
+    if "lock is lost" in why:
+        return "check the connection to the hosts, then run `raftfleet heal`"
+    return "fix the cause that this message names, and run the drill again"
 
 
 def _failed_tasks(window: DrillFacts) -> Iterator[Finding]:
@@ -366,9 +369,12 @@ def _undone_early(window: DrillFacts) -> Iterator[Finding]:
         if fault.undone_by == "deadman":
             text = (
                 f"the {fault.kind} of {', '.join(fault.targets)} ended early: the host undid it, as it "
-                "had not heard of raftfleet for too long"
+                "had received no lock renewal for too long"
             )
-            yield _gap(text, "is this machine or the network too busy? run the drill again")
+            lo, hi = max(fault.lo, fault.hi - _LOCK_SILENCE), fault.hi
+            stalled = within(window.blind_spots.late_ticks, lo, hi)
+            hint = f"check the SSH connection from this machine to {', '.join(fault.targets)}"
+            yield _gap(text, HINT_CONTROLLER if stalled else hint)
 
 
 def _unseen_groups(window: DrillFacts) -> Iterator[Finding]:
@@ -394,7 +400,7 @@ def _watch(window: DrillFacts) -> Iterator[Finding]:
     if watched < window.drill.watch - max(0.1, 0.05 * window.drill.watch):
         yield _gap(
             f"watched for {watched:.1f} s of {window.drill.watch:g} s after the last action",
-            "let the drill watch for longer: watch:",
+            "the observation period was cut short: run the drill again",
         )
 
 
@@ -435,10 +441,8 @@ def coverage_gaps(window: DrillFacts) -> Iterator[Finding]:
             if accountable > max(limit, worst.get(name, (0.0, 0.0))[0]):
                 worst[name] = (accountable, event.t)
     for name, (seconds, t) in sorted(worst.items()):
-        text = (
-            f"{name} was up and not heard for {seconds:.1f} s{_state(window, name, t - seconds, t)}"
-        )
-        hint = "is this machine or the network too busy? run the drill again"
+        text = f"{name} gave no status response for {seconds:.1f} s{_state(window, name, t - seconds, t)}"
+        hint = silence_hint(window, name, t - seconds, t)
         yield Finding(_NAME, Severity.GAP, text, name, t=t, hint=hint)
 
 
@@ -488,9 +492,8 @@ def _missing_ticks(window: DrillFacts) -> Iterator[Finding]:
     ticks = [window.start, *(event.t for event in window.of(ev.CoverageSampled)), window.end]
     for before, after in pairwise(ticks):
         if after - before > TICKS_LATE:
-            text = f"nothing says how the nodes were watched for {after - before:.1f} s"
-            hint = "was this machine asleep? run the drill again"
-            yield Finding(_NAME, Severity.GAP, text, t=before, hint=hint)
+            text = f"the controller recorded no observations for {after - before:.1f} s"
+            yield Finding(_NAME, Severity.GAP, text, t=before, hint=HINT_CONTROLLER)
 
 
 def damage(journal: Journal) -> Iterator[Finding]:
@@ -498,14 +501,14 @@ def damage(journal: Journal) -> Iterator[Finding]:
     if journal.live:
         return
     if not journal.events:
-        yield _gap("the journal is empty: its disk was full, or it was not copied", _HINT_COPY)
+        yield _gap("the journal is empty: its disk was full, or it was not copied", HINT_COPY)
     elif journal.cut_short:
         yield _gap(
             f"run cut short: the journal ends {_end(journal)}; missing is {_what_is_missing(journal)}",
             _HINT_CUT,
         )
     for number in journal.unreadable:
-        yield _gap(f"line {number} of the journal cannot be read", _HINT_COPY)
+        yield _gap(f"line {number} of the journal cannot be read", HINT_COPY)
     yield from _holes(journal)
     if journal.torn:
         text = f"the last line of the journal was never finished ({len(journal.torn)} bytes)"
@@ -520,11 +523,11 @@ def _holes(journal: Journal) -> Iterator[Finding]:
     drills = [(seqs[span.start], seqs[span.until - 1]) for span in journal.spans]
     for low, high in journal.holes:
         if not any(low <= last and high >= first for first, last in drills):
-            yield _gap(f"events {low} to {high} are missing from the journal", _HINT_COPY)
+            yield _gap(f"events {low} to {high} are missing from the journal", HINT_COPY)
     for before, after in pairwise(seqs):
         if after <= before:
             text = f"event {after} follows event {before}: this is more than one journal"
-            yield _gap(text, _HINT_COPY)
+            yield _gap(text, HINT_COPY)
             return
 
 

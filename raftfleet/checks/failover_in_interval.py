@@ -6,12 +6,14 @@ failover takes longer than people promise: `budget: {failover: 40s}`.
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from raftfleet.analysis.cpu_waits import waited_for_a_processor
 from raftfleet.analysis.failovers import Failover, Outcome
+from raftfleet.analysis.spans import longest_of
 from raftfleet.journal.values import Interval
 
 from .finding import Check, Finding, Severity
@@ -25,6 +27,7 @@ if TYPE_CHECKING:
 __all__ = ["FAILOVER_IN_INTERVAL", "slowest_failover"]
 
 _NAME = "failover-in-interval"
+_HINT_GAP = "fix the cause of the observation gap and run the drill again"
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
@@ -48,7 +51,15 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
         return
     promised = f"{failover.predicted.lo:.2f}-{failover.predicted.hi:.2f} s"
     took = f"{failover.elected.lo:.2f}-{failover.elected.hi:.2f} s"
-    if failover.versus_promise != "inside":
+    if not failover.versus_promise:
+        if failover.elected.hi > failover.predicted.hi:
+            text = (
+                f"{failover.group}: {failover.new_leader} was elected {took} after the "
+                f"{failover.counts_from} of {failover.victim}. An observation gap hides whether "
+                f"that was within the expected {promised}"
+            )
+            yield replace(_finding(failover, Severity.GAP, text), hint=_HINT_GAP)
+    elif failover.versus_promise != "inside":
         text = (
             f"{failover.group}: {failover.new_leader} led {took} after the {failover.counts_from} of {failover.victim}, "
             f"{failover.versus_promise} the {promised} that the timing promises"
@@ -83,10 +94,19 @@ def _held_to_limit(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
             who = f"nobody led within {took.lo:.2f} s"
         after = f"after the {failover.counts_from} of {failover.victim}"
         hint = "compare with what the timing promises, above"
-        text = f"{who} {after}, over the limit ({said}); the drill's own share is {share:.1f} s"
+        text = f"{who} {after}, over the limit ({said})"
+        if share:
+            text += f"; {took.lo - share:.1f} s count, without the time in which the drill left no quorum"
     elif failover.outcome is Outcome.CENSORED:
         text = f"watched for only {took.lo:.2f} s of the time that a failover may take ({said})"
         severity = Severity.GAP
+    elif took.hi - share > limit:
+        text = (
+            f"{failover.new_leader} was elected {took.lo:.2f}-{took.hi:.2f} s after the "
+            f"{failover.counts_from} of {failover.victim}, which may or may not be within the "
+            f"limit ({said})"
+        )
+        severity, hint = Severity.GAP, _HINT_GAP if failover.unobserved else "run the drill again"
     else:
         return
     yield replace(_finding(failover, severity, f"{group}: {text}"), stated=True, hint=hint)
@@ -95,7 +115,7 @@ def _held_to_limit(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
 def _own_share(window: DrillFacts, failover: Failover) -> float:
     """Return for how many seconds of a failover the drill itself left no quorum."""
     end = window.end if failover.t is None else failover.t
-    return window.without_quorum(failover.counted_from.hi, end)
+    return window.excluded_from_limits(failover.counted_from.hi, end)
 
 
 def slowest_failover(window: DrillFacts) -> Interval | None:
@@ -109,7 +129,9 @@ def slowest_failover(window: DrillFacts) -> Interval | None:
         if one.elected is not None and one.outcome in {Outcome.ELECTED, Outcome.CENSORED}
         for share in [_own_share(window, one)]
     ]
-    return Interval(max(t.lo for t in took), max(t.hi for t in took)) if took else None
+    if any(one.unobserved and one.elected is None for one in window.leadership_changes.failovers):
+        took.append(Interval(0.0, math.inf))
+    return longest_of(took)
 
 
 def _censored(failover: Failover) -> Finding:

@@ -83,6 +83,12 @@ def not_exercised(check: str, failover: Failover) -> Finding:
         why = f"{failover.victim} was back before anybody else led (term {failover.old_term})"
         hint = "keep the node down until another leads: raft_wait: {for: failover}"
     text = f"{failover.group}: failover not exercised: {why}"
+    if failover.unobserved and failover.outcome is Outcome.NOT_EXERCISED:
+        text = (
+            f"{failover.group}: {failover.victim} is leader again in a later term, and an "
+            "observation gap hides whether another node was leader in between"
+        )
+        hint = "fix the cause of the observation gap and run the drill again"
     t = failover.counted_from.hi
     return Finding(check, Severity.GAP, text, failover.victim, failover.group, t, hint=hint)
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.analysis.failovers import Outcome
 from raftfleet.analysis.outages import seen_throughout, writing
-from raftfleet.analysis.spans import overlapping
+from raftfleet.analysis.spans import overlapping, within, without
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval, reaction_of
 
@@ -32,6 +32,8 @@ __all__ = ["PROGRESS", "longest_outage"]
 _NAME = "progress"
 _HINT_WRITE = "let writers run through the whole drill"
 _HINT_OFTEN = "write more often: write_rate; a greater write_budget lets writers go on as fast"
+_HINT_GAP = "fix the cause of the observation gap and run the drill again"
+_INSTANT = 0.001
 _SLOTS = 4
 _MOST_ROUNDS = 3
 _JUST_BEFORE = 1.0
@@ -41,18 +43,19 @@ _LAG = 0.1
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
+    yield from _demotions(window)
     budget = _budget(window)
-    promised = "outage" in window.drill.budget or _timing(window) is not None
-    found = [
-        outage
-        for outage in window.outages
-        if (outage.seconds > budget and (promised or not outage.ended))
-        or _nobody_took_over(window, outage)
-    ]
-    everywhere = [outage for outage in found if not outage.via]
-    for outage in found:
-        if not outage.via or not any(outage.overlaps(whole) for whole in everywhere):
-            yield _finding(window, outage, budget + _for_faults_in_a_row(window, outage))
+    too_long = [outage for outage in window.outages if _is_too_long(window, outage, budget)]
+    everywhere = [outage for outage in too_long if not outage.via]
+    for outage in window.outages:
+        if outage.via and (outage not in too_long or any(map(outage.overlaps, everywhere))):
+            continue
+        allowed = budget + _for_faults_in_a_row(window, outage)
+        finding = _finding(window, outage, allowed) if outage in too_long else None
+        if finding is None or finding.severity is Severity.NOTE:
+            finding = _undecided(window, outage, allowed) or finding
+        if finding:
+            yield finding
     seen = seen_throughout(window)
     if "outage" in window.drill.stated and seen > budget:
         text = (
@@ -62,26 +65,24 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     yield from _missing_writes(window)
 
 
+def _has_limit(window: DrillFacts) -> bool:
+    return "outage" in window.drill.budget or _timing(window) is not None
+
+
+def _is_too_long(window: DrillFacts, outage: Outage, budget: float) -> bool:
+    over = outage.bounds.lo > budget and (_has_limit(window) or outage.lasted_to_the_end)
+    return over or _nobody_took_over(window, outage)
+
+
 def _finding(window: DrillFacts, outage: Outage, budget: float) -> Finding:
     stated = "outage" in window.drill.stated
     limit = window.drill.stated.get("outage", f"budget {budget:g} s")
     if _nobody_took_over(window, outage):
         limit = "nobody took over in the time that the configuration promises"
-    how = "" if outage.ended else "at least "
-    text = (
-        f"no write through {outage.via or 'any node'} was acknowledged for {how}"
-        f"{outage.seconds:.1f} s ({limit})"
-    )
-    if outage.cause:
-        text += f": {outage.cause}"
-    if store := outage.store_in_words:
-        text += f"; {store}"
-    share = window.without_quorum(outage.start, outage.end)
-    if stated:
-        lasted = (
-            f"{outage.lasted.lo:.1f}-{outage.lasted.hi:.1f} s" if outage.ended else "to the end"
-        )
-        text += f"; nobody took any for {lasted}, and the drill's own share is {share:.1f} s"
+    text = _described(outage, limit)
+    counted = _counted(window, outage)
+    if counted.lo < outage.bounds.lo:
+        text += f"; {counted.lo:.1f} s count, without the time in which the drill left no quorum"
     severity = Severity.WARNING if outage.via else Severity.VIOLATION
     unseen = _no_quorum_seen(window, outage)
     if unseen and not outage.via:
@@ -89,13 +90,96 @@ def _finding(window: DrillFacts, outage: Outage, budget: float) -> Finding:
             f"; {' and '.join(unseen)} could not be reached, and without them there is no quorum"
         )
         severity = Severity.GAP
-    in_time = outage.seconds - share <= budget and not _nobody_took_over(window, outage)
-    # Without a quorum nobody writes, and it may take a while until it is back; but it has to come back.
-    excused = in_time or (window.drill.allow_quorum_loss and outage.ended)
-    if excused or _was_away(window, outage):
+    in_time = counted.lo <= budget and not _nobody_took_over(window, outage)
+    if in_time or _may_take_any_time(window, outage) or _was_away(window, outage):
         severity = Severity.NOTE
     node, cause = outage.via or None, outage.cause
     return Finding(_NAME, severity, text, node, t=outage.start, cause=cause, stated=stated)
+
+
+def _may_take_any_time(window: DrillFacts, outage: Outage) -> bool:
+    """After a planned loss of quorum, writes only have to resume, unless the user set a limit."""
+    drill = window.drill
+    return drill.allow_quorum_loss and "outage" not in drill.stated and not outage.lasted_to_the_end
+
+
+def _undecided(window: DrillFacts, outage: Outage, budget: float) -> Finding | None:
+    """Report an outage of the whole cluster whose upper bound exceeds the limit."""
+    stated = "outage" in window.drill.stated
+    if outage.via or not (outage.gaps or stated) or _counted(window, outage).hi <= budget:
+        return None
+    if outage.ended and (_may_take_any_time(window, outage) or not _has_limit(window)):
+        return None
+    limit = window.drill.stated.get("outage", f"budget {budget:g} s")
+    text = f"{_described(outage, limit)}; it is unknown whether the outage exceeded the limit"
+    hint = _HINT_GAP if outage.gaps else _HINT_WRITE
+    return Finding(
+        _NAME, Severity.GAP, text, t=outage.start, cause=outage.cause, stated=stated, hint=hint
+    )
+
+
+def _described(outage: Outage, limit: str) -> str:
+    text = (
+        f"no write through {outage.via or 'any node'} was acknowledged for "
+        f"{'' if outage.ended else 'at least '}{outage.seconds:.1f} s ({limit})"
+    )
+    if outage.cause:
+        text += f": {outage.cause}"
+    if outage.gaps:
+        text += f"; {outage.unobserved:.1f} s were not observed"
+    if outage.gaps and outage.fragments:
+        text += f", and writes were seen to fail for {outage.bounds.lo:.1f} s in a row"
+    if store := outage.store_in_words:
+        text += f"; {store}"
+    return text
+
+
+def _counted(window: DrillFacts, outage: Outage) -> Interval:
+    """Return an outage's duration without the time in which the drill itself left no quorum."""
+    excluded = window.excluded_from_limits
+    lo = max((hi - lo - excluded(lo, hi) for lo, hi in outage.confirmed), default=0.0)
+    # During an observation gap, the quorum may have returned earlier than the journal shows.
+    observed = without([(outage.start, outage.end)], outage.gaps)
+    hi = outage.seconds + outage.hidden - sum(excluded(*span) for span in observed)
+    left_without_quorum = not outage.gaps and excluded(outage.end - _INSTANT, outage.end) > 0
+    if any(
+        demotion.silent and demotion.fault.lo < outage.end and outage.start < demotion.fault.hi
+        for demotion in window.failsafe_outages
+    ):
+        lo = max((b - a - window.without_quorum(a, b) for a, b in outage.confirmed), default=0.0)
+    return Interval(max(0.0, lo), max(0.0, hi) if outage.ended or left_without_quorum else math.inf)
+
+
+def _demotions(window: DrillFacts) -> Iterator[Finding]:
+    """Report each leader that stopped accepting writes although failsafe mode applied."""
+    for failsafe in window.failsafe_outages:
+        demoted, leader = failsafe.demoted, failsafe.leader
+        if demoted is None:
+            continue
+        outages = [
+            outage
+            for outage in window.outages
+            if not outage.via
+            and within(outage.confirmed, demoted.lo - _JUST_BEFORE, demoted.hi + _JUST_BEFORE)
+        ]
+        if not outages:
+            continue
+        text = (
+            f"{leader} stepped down during the DCS outage, and no write was acknowledged for "
+            f"{outages[0].seconds:.1f} s. In failsafe mode it must stay leader while it reaches "
+            "all other nodes"
+        )
+        if failsafe.inferred:
+            text += ". The mode is inferred: writes continued through an earlier DCS outage"
+        severity, hint = Severity.VIOLATION, f"find the reason for the demotion in logs/{leader}/"
+        if failsafe.silent:
+            severity = Severity.GAP
+            text += f". However, {' and '.join(failsafe.silent)} missed status polls shortly before"
+        cause = f"{failsafe.fault.kind} of {', '.join(failsafe.fault.targets)}"
+        stated = "outage" in window.drill.stated and outages[0].bounds.lo > _budget(window)
+        yield Finding(
+            _NAME, severity, text, leader, t=demoted.hi, cause=cause, stated=stated, hint=hint
+        )
 
 
 def _nobody_took_over(window: DrillFacts, outage: Outage) -> bool:
@@ -108,7 +192,7 @@ def _nobody_took_over(window: DrillFacts, outage: Outage) -> bool:
         and failover.predicted is not None
         and failover.elected is not None
         and failover.elected.lo >= failover.predicted.hi
-        and outage.seconds > failover.predicted.hi
+        and outage.bounds.lo > failover.predicted.hi
         and outage.start < failover.counted_from.hi + failover.predicted.hi < outage.end
         for failover in window.leadership_changes.failovers
     )
@@ -124,9 +208,9 @@ def longest_outage(window: DrillFacts) -> Interval | None:
     low, high = 0.0, seen_throughout(window)
     for outage in window.outages:
         if not outage.via:
-            lasted = outage.seconds - window.without_quorum(outage.start, outage.end)
-            low = low if _no_quorum_seen(window, outage) else max(low, lasted)
-            high = max(high, lasted if outage.ended else math.inf)
+            counted = _counted(window, outage)
+            low = low if _no_quorum_seen(window, outage) else max(low, counted.lo)
+            high = max(high, counted.hi)
     return Interval(low, high)
 
 

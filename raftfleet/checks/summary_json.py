@@ -73,6 +73,7 @@ def series_json(series: Series) -> json.Summary:
                     "verdict": run.judgement.verdict,
                     "failover": _interval(run.longest("failover")),
                     "outage": _interval(run.longest("outage")),
+                    "total_outage": _interval(run.longest("total outage")),
                 }
                 for run in series.runs
             ],
@@ -127,10 +128,20 @@ def _drill(drill: DrillJudgement) -> json.Drill:
             for one in drill.applied_changes
         ],
         "not_exercised": [
-            {"victim": f.victim, "group": f.group, "term": f.old_term, "why": str(f.outcome)}
+            {
+                "victim": f.victim,
+                "group": f.group,
+                "term": f.old_term,
+                "why": str(f.outcome),
+                "unobserved": f.unobserved,
+            }
             for f in drill.failovers
             if f.outcome in {Outcome.NOT_EXERCISED, Outcome.NO_QUORUM}
         ],
+        "longest_outage": _interval(drill.longest.get("total outage")),
+        "counted_outage": _interval(drill.longest.get("outage")),
+        "counted_failover": _interval(drill.longest.get("failover")),
+        "journal_damaged": drill.damaged,
     }
 
 
@@ -143,6 +154,7 @@ def _upgrade(one: Upgrade) -> json.Upgrade:
         "new_version": one.new or None,
         "seconds": None if one.ended is None else _number(one.ended - one.began),
         "outage": _number(one.outage.seconds) if one.outage else None,
+        "outage_bounds": _interval(one.outage.bounds) if one.outage else None,
     }
 
 
@@ -173,6 +185,7 @@ def _failover(failover: Failover, drill: str) -> json.Failover:
         "predicted": _interval(failover.predicted),
         "place": failover.versus_promise or None,
         "censored": failover.outcome is Outcome.CENSORED,
+        "unobserved": failover.unobserved,
     }
 
 
@@ -184,6 +197,8 @@ def _outage(outage: Outage, drill: str) -> json.Outage:
         "to": _number(outage.end) if outage.ended else None,
         "seconds": _number(outage.seconds),
         "lasted": _interval(outage.lasted),
+        "bounds": _interval(outage.bounds),
+        "unobserved_seconds": _number(outage.unobserved),
         "failed_writes": outage.failed,
         "cause": outage.cause or None,
     }

@@ -39,12 +39,16 @@ Terms = Annotated[list[int | None], _PAIR]
 
 
 class NotExercised(TypedDict):
-    """A failover that the drill wanted and that did not come."""
+    """A failover that the drill wanted and that did not come.
+
+    If ``unobserved`` is true, it may have taken place during an observation gap.
+    """
 
     victim: str
     group: str
     term: int
     why: str
+    unobserved: NotRequired[bool]
 
 
 class Drill(TypedDict):
@@ -54,6 +58,10 @@ class Drill(TypedDict):
     no node has any more, as the system's configuration allows; earlier versions did not say it.
     ``mixed_versions_seconds`` is for how long nodes of several versions ran side by side. ``kubectl`` is what
     became of changes through the API servers of Kubernetes.
+
+    ``longest_outage`` is the range of the longest outage, or null if there was none. ``counted_outage``
+    and ``counted_failover`` are what limits are compared with: they exclude the time in which the drill
+    left no quorum. If ``journal_damaged`` is true, measurements may be missing.
     """
 
     drill: str
@@ -67,6 +75,10 @@ class Drill(TypedDict):
     mixed_versions_seconds: NotRequired[float | None]
     kubectl: NotRequired[list[Kubectl]]
     not_exercised: list[NotExercised]
+    longest_outage: NotRequired[Seconds | None]
+    counted_outage: NotRequired[Seconds | None]
+    counted_failover: NotRequired[Seconds | None]
+    journal_damaged: NotRequired[bool]
 
 
 class Kubectl(TypedDict):
@@ -95,6 +107,7 @@ class Upgrade(TypedDict):
     new_version: str | None
     seconds: float | None
     outage: float | None
+    outage_bounds: NotRequired[Seconds | None]
 
 
 class Finding(TypedDict):
@@ -111,7 +124,11 @@ class Finding(TypedDict):
 
 
 class Failover(TypedDict):
-    """A group that got another leader, or did not within the time that was watched (censored)."""
+    """A group that got another leader, or did not within the time that was watched (censored).
+
+    If ``unobserved`` is true, an observation gap widened the range. ``place`` is then null unless the
+    whole range lies below, inside or above the predicted one.
+    """
 
     drill: str
     victim: str
@@ -125,6 +142,7 @@ class Failover(TypedDict):
     predicted: Seconds | None
     place: str | None
     censored: bool
+    unobserved: NotRequired[bool]
 
 
 Exit = TypedDict(
@@ -150,11 +168,17 @@ Outage = TypedDict(
         "to": float | None,
         "seconds": float | None,
         "lasted": Seconds | None,
+        "bounds": NotRequired[Seconds | None],
+        "unobserved_seconds": NotRequired[float | None],
         "failed_writes": int,
         "cause": str | None,
     },
 )
-"""A time without acknowledged writes, through one node or through any (null)."""
+"""A time without acknowledged writes, through one node or through any (null).
+
+``seconds`` includes observation gaps, which cover ``unobserved_seconds``. ``bounds`` is the range of what
+``seconds`` would have been without them.
+"""
 
 
 class Group(TypedDict):
@@ -198,12 +222,16 @@ class Rejoin(TypedDict):
 
 
 class SeriesRun(TypedDict):
-    """A run of a series, with its slowest failover and its longest outage."""
+    """A run of a series, with its slowest failover and its longest outage.
+
+    Only ``total_outage`` includes the time in which the drill left no quorum.
+    """
 
     run: str
     verdict: Verdict
     failover: Seconds | None
     outage: Seconds | None
+    total_outage: NotRequired[Seconds | None]
 
 
 class Percentile(TypedDict):

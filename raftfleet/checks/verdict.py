@@ -16,15 +16,18 @@ from msgspec.structs import replace
 
 from raftfleet.analysis.drill import drills_of
 from raftfleet.analysis.failover_timelines import Timeline, timelines
-from raftfleet.analysis.outages import shortest_seen
+from raftfleet.analysis.failovers import Outcome
+from raftfleet.analysis.outages import longest_bounds, shortest_seen
 from raftfleet.analysis.rejoins import Rejoin, rejoin_times
 from raftfleet.analysis.run import Run
+from raftfleet.analysis.spans import longest_of, overlapping
 from raftfleet.analysis.upgrades import Upgrades
 from raftfleet.errors import ExitCode
 from raftfleet.journal.events import ClusterDescribed
 from raftfleet.record import Record
 
 from .all_checks import CHECKS
+from .damaged_journal import discounted_for_damage
 from .evidence import (
     counted,
     coverage_gaps,
@@ -110,9 +113,16 @@ class DrillJudgement(Record, frozen=True):
     stores: StoresChecked
     shortest_outage: float = 0.0
     longest: Mapping[str, Interval | None] = field(default_factory=dict)
-    """How long the slowest ``failover`` and the longest ``outage`` were, as limits count them."""
+    """How long the slowest ``failover`` and the longest ``outage`` were, as limits count them.
+
+    ``total failover`` and ``total outage`` also include the time in which the drill itself left no quorum.
+    """
     upgrades: Upgrades = Upgrades()
     applied_changes: tuple[AppliedChanges, ...] = ()
+    damaged: bool = False
+    """The journal is missing events on which the measurements of this drill may depend."""
+    lost_contact: tuple[str, ...] = ()
+    """The nodes that were in an observation gap when the drill ended."""
 
     def of(self, severity: Severity) -> tuple[Finding, ...]:
         """Return the findings of one severity."""
@@ -194,7 +204,7 @@ def _without_garbage_collection() -> Iterator[None]:
 
 def _drill(window: DrillFacts) -> DrillJudgement:
     counts = counted(window)
-    checked = tuple(_checked(window))
+    checked = tuple(discounted_for_damage(window, _checked(window)))
     findings = (
         *(*evidence_gaps(window, counts), *coverage_gaps(window)),
         *(*emptied_notes(window), *struck_in_time(window), *checked, *log_hints(window, checked)),
@@ -217,9 +227,20 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         completed=not window.cut,
         stores=window.stores_checked,
         shortest_outage=shortest_seen(window),
-        longest={"failover": slowest_failover(window), "outage": longest_outage(window)},
+        longest={
+            "failover": slowest_failover(window),
+            "outage": longest_outage(window),
+            "total failover": longest_of(
+                failover.elected
+                for failover in window.leadership_changes.failovers
+                if failover.outcome in {Outcome.ELECTED, Outcome.CENSORED}
+            ),
+            "total outage": longest_bounds(outage for outage in window.outages if not outage.via),
+        },
         upgrades=window.upgrades,
         applied_changes=window.applied_changes,
+        damaged=bool(window.holes),
+        lost_contact=tuple(overlapping(window.blind_spots.nodes, window.end - 0.001, window.end)),
     )
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gzip
 import os
+import re
 import zlib
 from array import array
 from bisect import bisect_left, bisect_right
@@ -23,7 +24,7 @@ from .codec import TRAFFIC, Stamps, decode, decode_lines, skim
 from .events import DrillEnded, DrillStarted, Event, RunEnded, RunStarted
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable, Iterator, Mapping
     from pathlib import Path
 
 __all__ = [
@@ -43,6 +44,7 @@ E = TypeVar("E", bound=Event)
 _LARGE = 32 * 2**20
 """Bytes from which on the traffic of a journal is left on the disk until it is asked for."""
 _HEAD = 2**16
+_EVENT_HEAD = re.compile(rb'\{"event":"([a-z_.]+)","seq":(\d{1,12}),')
 _GZIP = b"\x1f\x8b"
 _BLOCK = 8 * 2**20
 """Bytes of a large journal that are read at once; fewer scatter its events in memory, which slows judging."""
@@ -72,6 +74,8 @@ class Journal(Record, frozen=True, dict=True):
     torn: bytes = b""
     live: bool = False
     unreadable: tuple[int, ...] = ()
+    damaged_kinds: Mapping[int, str] = {}
+    """The kind of event by sequence number, for damaged lines whose beginning is still readable."""
 
     @cached_property
     def run(self) -> str:
@@ -303,7 +307,11 @@ class _Lines:
                 hint=f"a run folder holds it as {JOURNAL}",
             )
         torn = self._damaged.popitem()[1] if self._last_is_damaged else b""
-        return Journal(events, torn=torn, live=live, unreadable=tuple(self._damaged))
+        heads = filter(None, map(_EVENT_HEAD.match, self._damaged.values()))
+        kinds = {int(head[2]): head[1].decode() for head in heads}
+        return Journal(
+            events, torn=torn, live=live, unreadable=tuple(self._damaged), damaged_kinds=kinds
+        )
 
 
 def read_journal(path: Path, *, live: bool = False) -> Journal:

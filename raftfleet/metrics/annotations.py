@@ -133,7 +133,7 @@ def _elections(judgement: Judgement, events: Sequence[Event]) -> Iterator[Annota
 
 def _after(failover: Failover | None) -> str:
     """Return how long it took, where that was measured."""
-    if failover is None or failover.elected is None:
+    if failover is None or failover.elected is None or failover.unobserved:
         return ""
     seconds = failover.elected.middle
     return f", {seconds:.2f} s after the {failover.counts_from} of {failover.victim}"

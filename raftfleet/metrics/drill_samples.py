@@ -43,8 +43,12 @@ def drill_samples(
     yield from _outcome(drill, labels, offset)
     for failover in drill.failovers:
         yield from _failover(failover, (*labels, failover.group, failover.cause), offset)
+    unobserved = [failover.counted_from for failover in drill.failovers if failover.unobserved]
+    if drill.failovers:
+        yield Sample("raftfleet_failovers_unobserved", labels, len(unobserved))
     for timeline in drill.timelines:
-        yield from _phases(timeline, labels)
+        if timeline.gone not in unobserved:
+            yield from _phases(timeline, labels)
     yield from _exits(drill, labels, offset)
     yield from _rejoins(drill, labels, offset)
     yield from _outages(drill, labels, offset)
@@ -106,7 +110,7 @@ def _failover(failover: Failover, labels: Labels, offset: float) -> Iterator[Sam
     if failover.predicted is not None:
         for bound, seconds in (("min", failover.predicted.lo), ("max", failover.predicted.hi)):
             yield Sample(f"raftfleet_failover_predicted_{bound}_seconds", labels, seconds)
-    if outcome is not Outcome.ELECTED:
+    if outcome is not Outcome.ELECTED or failover.unobserved:
         return
     at = failover.t + offset if failover.t is not None else 0.0
     for name, lasted in (("", failover.elected), ("agreed_", failover.agreed)):
@@ -188,13 +192,17 @@ def _outages(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[S
     )
     for outage in everywhere:
         yield Sample("raftfleet_outages_censored", labels, not outage.ended)
-        if outage.ended:
+        yield Sample("raftfleet_outages_unobserved", labels, bool(outage.gaps))
+        if outage.ended and not outage.gaps:
             at = outage.end + offset
             yield Sample("raftfleet_outage_seconds", labels, outage.seconds, at)
             yield Sample("raftfleet_outage_last_seconds", labels, outage.seconds, at)
     if everywhere or drill.evidence.get("acknowledged_writes"):
-        longest = max((outage.seconds for outage in everywhere), default=0.0)
+        longest = max((outage.seconds + outage.hidden for outage in everywhere), default=0.0)
         yield Sample("raftfleet_outage_longest_seconds", labels, longest)
+        for name, key in (("longest", "total outage"), ("counted", "outage")):
+            bounds = drill.longest.get(key)
+            yield Sample(f"raftfleet_outage_{name}_min_seconds", labels, bounds.lo if bounds else 0)
 
 
 def _writes(journal: Journal, span: Span, labels: Labels) -> Iterator[Sample]:

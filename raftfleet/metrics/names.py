@@ -180,8 +180,8 @@ TABLE: dict[str, tuple[Metric, ...]] = {
     ),
     "Failovers": (
         Metric("raftfleet_failover_seconds", H, _FAILOVER,
-               help="From the exit of a group's leader to the election of the next; censored ones left "
-                    "out."),
+               help="From the exit of a group's leader to the election of the next; censored and "
+                    "unobserved ones left out."),
         Metric("raftfleet_failover_last_seconds", G, _FAILOVER,
                help="The latest failover of a group (middle of its interval)."),
         Metric("raftfleet_failover_agreed_seconds", H, _FAILOVER,
@@ -208,18 +208,30 @@ TABLE: dict[str, tuple[Metric, ...]] = {
                     "left."),
         Metric("raftfleet_failovers_split", C, _FAILOVER,
                help="Failovers that took more than one election."),
+        Metric("raftfleet_failovers_unobserved", C, _DRILL,
+               help="Failovers that fell into an observation gap. Their durations are not exported."),
     ),
     "Outages": (
         Metric("raftfleet_outage_seconds", H, _DRILL,
-               help="From the last acknowledged write to the next one, through any node."),
+               help="From the last acknowledged write to the next one, through any node; censored "
+                    "and unobserved ones left out."),
         Metric("raftfleet_outage_last_seconds", G, _DRILL,
                help="The latest outage of the drill."),
         Metric("raftfleet_outage_longest_seconds", G, _DRILL,
-               help="The longest outage of the drill's latest run; 0 if there was none."),
+               help="The longest outage of the drill's latest run, including observation gaps; 0 if "
+                    "there was none."),
+        Metric("raftfleet_outage_longest_min_seconds", G, _DRILL,
+               help="The lower bound of the longest outage. It is smaller only if there were "
+                    "observation gaps."),
+        Metric("raftfleet_outage_counted_min_seconds", G, _DRILL,
+               help="The lower bound of the longest outage without the time in which the drill left no "
+                    "quorum. Compare this with the budget."),
         Metric("raftfleet_outage_budget_seconds", G, _DRILL,
                help="How long the drill allows writes to stand still, where it says so."),
         Metric("raftfleet_outages_censored", C, _DRILL,
                help="Outages that had not ended when the writers stopped."),
+        Metric("raftfleet_outages_unobserved", C, _DRILL,
+               help="Outages and possible outages that overlap an observation gap."),
         Metric("raftfleet_writes", C, (*_DRILL, "result"),
                help="Writes, by result: ok, refused, unknown, skipped (could not be sent)."),
     ),

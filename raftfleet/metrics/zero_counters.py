@@ -54,6 +54,8 @@ def _of_drill(drill: Labels, groups: tuple[str, ...]) -> Iterator[Sample]:
         "raftfleet_findings": [(c, str(s)) for c in (*CHECKS, "evidence") for s in COUNTED],
         "raftfleet_evidence": [(kind,) for kind in (*EVIDENCE, *_POLLS) if adds_up(kind)],
         "raftfleet_outages_censored": [()],
+        "raftfleet_outages_unobserved": [()],
+        "raftfleet_failovers_unobserved": [()],
         "raftfleet_writes": [(result,) for result in WRITES],
         "raftfleet_exits": [(str(kind),) for kind in ExitClass],
         "raftfleet_rejoins_censored": [(c,) for c in (*CAUSES, "start") if c not in _LIVED],

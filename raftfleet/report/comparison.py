@@ -126,10 +126,11 @@ def _measured(drills: Sequence[DrillJudgement]) -> dict[str, list[Interval]]:
                 what = f"failover of {failover.group} after {failover.cause}"
                 found.setdefault(what, []).append(failover.elected)
         for outage in drill.outages:
-            if not outage.via:
+            # A short observation gap in which no write failed is no sample of an outage.
+            if not outage.via and (outage.confirmed or outage.cause):
                 # Writes may have been taken again before the next was sent.
-                end = outage.seconds if outage.ended else math.inf
-                seen = Interval(max(0.0, outage.seconds - drill.shortest_outage), end)
+                bounds = outage.bounds
+                seen = Interval(max(0.0, bounds.lo - drill.shortest_outage), bounds.hi)
                 found.setdefault("outage of writes", []).append(seen)
         for one in drill.exits:
             if one.latency:

@@ -37,6 +37,9 @@ def show_run_of_series(series: Series, each: float, out: Terminal) -> None:
     verdict = run.judgement.verdict
     parts = [f"{len(series.runs)} of {series.wanted}", str(verdict)]
     parts += [f"{what} {seconds(run.longest(what))}" for what in ("failover", "outage")]
+    total, counted = run.longest("total outage"), run.longest("outage")
+    if total and counted and total.hi > counted.hi:
+        parts.append(f"total {seconds(total)}")
     if left:
         parts.append(f"{math.ceil(left * each / 60)} min left")
     out.line("  ".join(parts), "" if verdict is Verdict.PASS else _COLOURS[verdict])
@@ -100,6 +103,12 @@ def spread(series: Series, what: str) -> Iterator[Spread]:
         none = len(series.runs) - len(measured)
         others = f"; {none} runs had none" if none else ""
         yield Spread("worst", seconds(worst), f"in {run.judgement.run}{others}")
+        totals = [total for run in series.runs if (total := run.longest(f"total {what}"))]
+        longest = max(totals, key=lambda total: (total.hi, total.lo), default=worst)
+        if longest.hi > worst.hi:
+            yield Spread(
+                "total", seconds(longest), "with the time in which the drill left no quorum"
+            )
 
 
 def _limit(series: Series, what: str, found: Percentile) -> str:

@@ -10,7 +10,7 @@ from raftfleet.journal.events import RunStarted
 
 from .summary_footer import show_closing
 from .terminal import Terminal
-from .text import aligned, one_line, seconds
+from .text import aligned, duration_range, one_line, seconds
 from .verdict_lines import verdict_in_words
 from .verdict_summary import summarize_verdict
 
@@ -189,9 +189,9 @@ def _outage_row(outage: Outage, start: float) -> tuple[str, ...]:
     return (
         outage.via or "any node",
         f"{outage.start - start:.2f} s",
-        f"{'' if outage.ended else '> '}{outage.seconds:.2f} s",
+        duration_range(outage.bounds, digits=2),
         str(outage.failed),
-        outage.cause or "nothing that was done",
+        outage.cause or ("an observation gap" if outage.gaps else "nothing that was done"),
     )
 
 

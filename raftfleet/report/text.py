@@ -12,7 +12,17 @@ if TYPE_CHECKING:
 
     from raftfleet.journal.values import Interval
 
-__all__ = ["aligned", "cells", "cut", "one_line", "plain", "seconds", "shortened", "wrapped"]
+__all__ = [
+    "aligned",
+    "cells",
+    "cut",
+    "duration_range",
+    "one_line",
+    "plain",
+    "seconds",
+    "shortened",
+    "wrapped",
+]
 
 # C0 and C1 controls but tab and newline, and what reorders or hides text (bidirectional controls,
 # zero-width characters, line separators).
@@ -97,6 +107,21 @@ def seconds(interval: Interval | None) -> str:
         return f"> {low} s"
     high = f"{interval.hi:.{digits}f}"
     return f"{low} s" if low == high else f"{low}-{high} s"
+
+
+def duration_range(bounds: Interval, digits: int = 1) -> str:
+    """Return a duration such as ``2.5 s``, ``2.8-13.9 s``, ``> 2.8 s``, ``< 5.1 s`` or ``unknown``.
+
+    A range is rounded outwards, so that it still contains the true value.
+    """
+    if bounds.lo == bounds.hi:
+        return f"{bounds.lo:.{digits}f} s"
+    scale = 10**digits
+    low = f"{math.floor(bounds.lo * scale + 1e-6) / scale:.{digits}f}"
+    if math.isinf(bounds.hi):
+        return f"> {low} s" if bounds.lo else "unknown"
+    high = f"{math.ceil(bounds.hi * scale - 1e-6) / scale:.{digits}f}"
+    return f"{low}-{high} s" if bounds.lo else f"< {high} s"
 
 
 def aligned(rows: Sequence[Sequence[str]]) -> list[str]:

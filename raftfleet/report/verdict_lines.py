@@ -2,23 +2,26 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
+from raftfleet.analysis.outages import longest_bounds
 from raftfleet.checks import ExitClass, Outcome, Verdict
 from raftfleet.errors import ExitCode
 
-from .text import one_line, seconds
+from .text import duration_range, one_line, seconds
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from raftfleet.checks import AppliedChanges, Exit, Outage, Upgrades
+    from raftfleet.checks import AppliedChanges, Exit, Upgrades
 
     from .verdict_summary import DrillAnswers, Limit, VerdictSummary
 
 __all__ = ["Answer", "answers_in_words", "headline", "row_in_words", "verdict_in_words"]
 
+_ROUNDING = 0.05
 _EXITS = {
     ExitClass.GRACEFUL: "ended cleanly",
     ExitClass.SLOW: "ended slowly",
@@ -73,8 +76,7 @@ def headline(glance: VerdictSummary) -> str:
 def answers_in_words(glance: VerdictSummary) -> list[Answer]:
     """Return the answers about a run as a whole, in words."""
     whole = glance.whole
-    return [
-        *_simulated(glance),
+    answers = [
         *_upgrade(whole.upgrades),
         *_failover(glance),
         Answer("outage", *_outage(whole)),
@@ -82,6 +84,13 @@ def answers_in_words(glance: VerdictSummary) -> list[Answer]:
         Answer("lost", *_lost(whole)),
         Answer("exits", *_exits(whole)),
     ]
+    return [*_simulated(glance), *(map(_unconfirmed, answers) if whole.damaged else answers)]
+
+
+def _unconfirmed(answer: Answer) -> Answer:
+    return Answer(
+        answer.about, f"unconfirmed (damaged journal): {answer.text}", Verdict.INCONCLUSIVE
+    )
 
 
 def _simulated(glance: VerdictSummary) -> Iterator[Answer]:
@@ -99,10 +108,10 @@ def _upgrade(upgrades: Upgrades) -> Iterator[Answer]:
     there, back = ([one for one in steps if one.back is way] for way in (False, True))
     text = f"{sum(one.ended is not None for one in there)} of {len(there)} nodes upgraded"
     text += f", {sum(one.ended is not None for one in back)} went back" if back else ""
-    outages = [(one.outage.seconds, one) for one in steps if one.outage]
-    if outages:
-        longest, one = max(outages, key=lambda pair: pair[0])
-        text += f"; the longest outage of a step was {longest:.1f} s, with {one.node}"
+    costly = [(step.outage, step.node) for step in steps if step.outage]
+    if bounds := longest_bounds(outage for outage, _ in costly):
+        _, node = max(costly, key=lambda pair: pair[0].seconds)
+        text += f"; the longest outage of a step was {duration_range(bounds)}, with {node}"
     else:
         text += "; no step cost an outage"
     if upgrades.mixed:
@@ -113,6 +122,12 @@ def _upgrade(upgrades: Upgrades) -> Iterator[Answer]:
 
 def _failover(glance: VerdictSummary) -> Iterator[Answer]:
     whole, slowest = glance.whole, glance.whole.slowest
+    if hidden := _hidden_failover(whole):
+        text = f"not known: {hidden}"
+        if slowest:
+            text += f"; the slowest observed took {seconds(slowest.elected)}"
+        yield Answer("failover", text, Verdict.INCONCLUSIVE)
+        return
     if slowest is None:
         yield Answer("failover", f"none: {_why_none(whole)}")
         return
@@ -122,6 +137,16 @@ def _failover(glance: VerdictSummary) -> Iterator[Answer]:
         text += f" in {next(one.drill for one in glance.drills if one.slowest is slowest)}"
     yield Answer("failover", f"{text})")
     yield Answer("expected", *_expected(whole))
+
+
+def _hidden_failover(drill: DrillAnswers) -> str:
+    """Return why a failover may have gone unobserved; empty if none can have."""
+    for failover in drill.not_replaced:
+        if failover.unobserved:
+            return f"an observation gap hides whether another node replaced {failover.victim}"
+    if drill.slowest is None and drill.lost_contact:
+        return f"{', '.join(drill.lost_contact)} stopped responding before the drill ended"
+    return ""
 
 
 def _why_none(whole: DrillAnswers) -> str:
@@ -148,6 +173,11 @@ def _expected(whole: DrillAnswers) -> tuple[str, Verdict]:
         late = slowest.elected is not None and slowest.elected.lo > slowest.predicted.hi
         text = f"{'no' if late else 'not known, watching ended first'}: {promised}"
         verdict = Verdict.FAIL if late else Verdict.INCONCLUSIVE
+    elif not slowest.versus_promise:
+        text, verdict = (
+            f"not known, the election was not observed: {promised}",
+            Verdict.INCONCLUSIVE,
+        )
     elif slowest.versus_promise == "inside":
         text, verdict = f"yes: {promised}", Verdict.PASS
     else:
@@ -161,6 +191,7 @@ def _expected(whole: DrillAnswers) -> tuple[str, Verdict]:
 
 
 def _with_limit(text: str, verdict: Verdict, limit: Limit | None) -> tuple[str, Verdict]:
+    """Append how the user's limit fared, and the counted duration if time was excluded."""
     if limit is None:
         return text, verdict
     how = {
@@ -169,19 +200,36 @@ def _with_limit(text: str, verdict: Verdict, limit: Limit | None) -> tuple[str, 
         Verdict.INCONCLUSIVE: "could not be checked",
     }
     text += f"; your limit of {limit.seconds:g} s {how[limit.verdict]}"
+    if limit.total and limit.counted and limit.counted.hi < limit.total.hi - _ROUNDING:
+        text += (
+            f" (it counts {duration_range(limit.counted)}: the drill left no quorum for the rest)"
+        )
     return text, Verdict.worst([verdict, limit.verdict])
 
 
 def _outage(one: DrillAnswers) -> tuple[str, Verdict]:
     if not one.acknowledged and one.outage is None:
         return "not known: no write was acknowledged", Verdict.INCONCLUSIVE
-    none = f"none above {one.shortest_outage:.2g} s" if one.shortest_outage else "none"
-    text = f"{_lasted(one.outage)} without a write" if one.outage else none
+    bounds, verdict = one.outage_bounds, Verdict.PASS
+    if bounds is None:
+        text = f"none above {one.shortest_outage:.2g} s" if one.shortest_outage else "none"
+    elif not bounds.lo:
+        text, verdict = "not known", Verdict.INCONCLUSIVE
+        if math.isfinite(bounds.hi):
+            text += f", {duration_range(bounds)}"
+    else:
+        text = f"{duration_range(bounds)} without a write"
+    if bounds and (gap := one.unobserved_outage) and bounds.width:
+        text += (
+            f" ({gap.unobserved:.1f} s of a {gap.seconds:.1f} s gap in writes were not observed)"
+        )
+        verdict = Verdict.INCONCLUSIVE
     if one.outage and (store := one.outage.store_in_words):
         text += f": {store}"
-    text, verdict = _with_limit(text, Verdict.PASS, one.outage_limit)
+    text, verdict = _with_limit(text, verdict, one.outage_limit)
     if one.outage_of_one:
-        text += f"; through {one.outage_of_one.via} alone {_lasted(one.outage_of_one)}"
+        alone = duration_range(one.outage_of_one.bounds)
+        text += f"; through {one.outage_of_one.via} alone {alone}"
     return text, verdict
 
 
@@ -199,10 +247,6 @@ def _kubectl(servers: Sequence[AppliedChanges]) -> Iterator[Answer]:
     text += f"; the slowest took {slowest:.1f} s" if slowest >= 1 else ""
     verdict = Verdict.PASS if all(one.recovered for one in servers) else Verdict.INCONCLUSIVE
     yield Answer("kubectl", text, verdict)
-
-
-def _lasted(outage: Outage) -> str:
-    return f"{'' if outage.ended else '> '}{outage.seconds:.1f} s"
 
 
 def _lost(one: DrillAnswers) -> tuple[str, Verdict]:
@@ -230,6 +274,11 @@ def _lost(one: DrillAnswers) -> tuple[str, Verdict]:
 
 
 def _exits(one: DrillAnswers) -> tuple[str, Verdict]:
+    if not one.exits and one.lost_contact:
+        return (
+            f"none observed, but {', '.join(one.lost_contact)} stopped responding",
+            Verdict.INCONCLUSIVE,
+        )
     if not one.exits:
         return "none: every process went on", Verdict.PASS
     if one.unclean:
@@ -266,8 +315,12 @@ def row_in_words(drill: DrillAnswers) -> dict[str, str]:
         took = drill.slowest.elected
         open_end = drill.slowest.outcome is Outcome.CENSORED
         failover = f"> {took.lo:.1f} s" if open_end else f"{took.hi:.1f} s"
-    if drill.outage:
-        outage = _lasted(drill.outage)
+        if drill.slowest.unobserved:
+            failover = duration_range(took)
+    elif _hidden_failover(drill):
+        failover = "unknown"
+    if drill.outage_bounds:
+        outage = duration_range(drill.outage_bounds)
     lost = "?" if drill.unread or not drill.lost else "none"
     if any(drill.lost.values()):
         lost = str(max(drill.lost.values()))
@@ -275,6 +328,8 @@ def row_in_words(drill: DrillAnswers) -> dict[str, str]:
         lost = f"{drill.lost_as_configured} as configured"
     if drill.exits:
         exits = f"{len(drill.unclean)} not clean" if drill.unclean else "clean"
+    if drill.damaged:
+        expected, lost, exits = "?", "?", "?"
     return {
         "drill": one_line(drill.drill),
         "verdict": str(drill.verdict),

@@ -38,6 +38,8 @@ _COMMAND = 3
 _LOOK_AT = 4
 """Lines that are kept for what to look at."""
 _FINDINGS = 3
+_ANSWER = 3
+"""Lines for one answer, so that a range, its explanation and the limit all fit."""
 
 
 def show_end(
@@ -65,7 +67,7 @@ def show_verdict_screen(out: Terminal, glance: VerdictSummary, folder: Path | No
             for one in answers
             if one.about in {"simulated", "upgrade", "failover", "expected", "kubectl"}
         ]
-    above = [line for answer in answers for line in _lines(answer)]
+    above = [line for answer in answers for line in _lines(answer, most=_ANSWER)]
     below = [Answer("report", str(_report(folder)))] if folder else []
     below += _again(glance.argv)
     room = _HEIGHT - 2 - len(above) - sum(-(-(_LABEL + cells(one.text)) // _WIDTH) for one in below)

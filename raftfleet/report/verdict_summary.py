@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from raftfleet.analysis.outages import longest_bounds
+from raftfleet.analysis.spans import longest_of
 from raftfleet.checks import ExitClass, Finding, Outcome, Severity, Upgrades, Verdict
 from raftfleet.journal.events import ClusterDescribed, DrillStarted, RunEnded, RunStarted
 from raftfleet.record import Record
@@ -16,6 +18,7 @@ if TYPE_CHECKING:
 
     from raftfleet.checks import AppliedChanges, DrillJudgement, Exit, Failover, Judgement, Outage
     from raftfleet.journal import Journal
+    from raftfleet.journal.values import Interval
 
 __all__ = [
     "DrillAnswers",
@@ -46,6 +49,10 @@ class Limit(Record, frozen=True):
 
     seconds: float
     verdict: Verdict
+    counted: Interval | None = None
+    """The longest duration as the limit counts it: without the time in which the drill left no quorum."""
+    total: Interval | None = None
+    """The longest duration including that time."""
 
 
 class DrillAnswers(Record, frozen=True):
@@ -85,6 +92,14 @@ class DrillAnswers(Record, frozen=True):
     upgrades: Upgrades
     applied_changes: tuple[AppliedChanges, ...]
     """Through the API servers of Kubernetes, for each the worst."""
+    outage_bounds: Interval | None
+    """The range in which the longest outage lies. It is wide if there were observation gaps."""
+    unobserved_outage: Outage | None
+    """The longest time without an acknowledged write that overlaps an observation gap."""
+    damaged: bool
+    """The journal is missing events, so these answers may be incomplete."""
+    lost_contact: tuple[str, ...]
+    """The nodes that were in an observation gap when the drill ended."""
 
 
 class VerdictSummary(Record, frozen=True):
@@ -158,6 +173,10 @@ def answers(drill: DrillJudgement, declared: DrillStarted) -> DrillAnswers:
         look_at=_by_weight(drill.findings if drill.completed else _without_followers(drill)),
         upgrades=drill.upgrades,
         applied_changes=drill.applied_changes,
+        outage_bounds=longest_bounds(outage for outage in drill.outages if not outage.via),
+        unobserved_outage=_longest(one for one in drill.outages if one.gaps and not one.via),
+        damaged=drill.damaged,
+        lost_contact=drill.lost_contact,
     )
 
 
@@ -202,6 +221,12 @@ def _together(judgement: Judgement, drills: Sequence[DrillAnswers]) -> DrillAnsw
             seconds=sum(drill.upgrades.seconds for drill in drills),
         ),
         applied_changes=_worst_changes(drills),
+        outage_bounds=longest_bounds(
+            outage for drill in judgement.drills for outage in drill.outages if not outage.via
+        ),
+        unobserved_outage=_longest(drill.unobserved_outage for drill in drills),
+        damaged=any(drill.damaged for drill in drills),
+        lost_contact=tuple(dict.fromkeys(node for drill in drills for node in drill.lost_contact)),
     )
 
 
@@ -238,15 +263,23 @@ def _limit(drill: DrillJudgement, declared: DrillStarted, name: str, check: str)
     if name not in declared.stated:
         return None
     about = [one for one in drill.findings if one.stated and one.check == check]
-    return Limit(declared.budget[name], Verdict.of(about))
+    seconds, counted, verdict = declared.budget[name], drill.longest.get(name), Verdict.of(about)
+    if verdict is Verdict.PASS and (drill.damaged or (counted and counted.hi > seconds)):
+        verdict = Verdict.INCONCLUSIVE
+    return Limit(seconds, verdict, counted, drill.longest.get(f"total {name}"))
 
 
 def _worst_limit(limits: Iterable[Limit | None]) -> Limit | None:
-    """Return the limit that came off worst; of those, the lowest."""
-    given = [one for one in limits if one]
-    worst = Verdict.worst(one.verdict for one in given)
-    return min(
-        (one for one in given if one.verdict is worst), key=lambda one: one.seconds, default=None
+    """Return the lowest of the limits with the worst verdict, with the longest durations of all."""
+    given = [limit for limit in limits if limit]
+    if not given:
+        return None
+    worst = Verdict.worst(limit.verdict for limit in given)
+    return Limit(
+        seconds=min(limit.seconds for limit in given if limit.verdict is worst),
+        verdict=worst,
+        counted=longest_of(limit.counted for limit in given),
+        total=longest_of(limit.total for limit in given),
     )
 
 

@@ -289,7 +289,7 @@ def test_a_failover_beyond_what_was_promised_fails_any_drill() -> None:
     ((severity, text),) = broken(limited(cluster, 8))
     assert severity is Severity.VIOLATION
     assert "n2 led 8.98-9.00 s after the exit of n1, over the limit (--max-failover 8s)" in text
-    assert "the drill's own share is 0.0 s" in text
+    assert "no quorum" not in text
     assert broken(limited(cluster, 9.1)) == []
 
 
@@ -298,7 +298,7 @@ def test_the_time_without_a_quorum_is_the_drills_own_share() -> None:
     cluster.start("n3").let(3).elect("n2", term=2).let(1)
     assert broken(limited(cluster, 5)) == [], "nobody could have been elected for most of 8.7 s"
     ((_, text),) = broken(limited(cluster, 3.5))
-    assert "the drill's own share is 4.7 s" in text
+    assert "4.0 s count, without the time in which the drill left no quorum" in text
 
 
 def test_a_failover_that_was_not_watched_for_its_limit_is_a_gap() -> None:

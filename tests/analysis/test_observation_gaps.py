@@ -163,7 +163,7 @@ def test_a_cut_link_never_fails_a_healthy_drill(
 
 
 @pytest.mark.parametrize("seconds", [3, 15, 60])
-def test_a_cut_link_to_all_is_named_and_is_no_outage(seconds: int) -> None:
+def test_a_cut_link_to_all_is_named_and_leaves_the_outage_unknown(seconds: int) -> None:
     journal = leader_stopped(watch=70)
     back = next(event for event in journal.events if isinstance(event, ev.NodeReady))
     cut = Cut(back.t + 2, back.t + 2 + seconds, NODES)
@@ -171,8 +171,10 @@ def test_a_cut_link_to_all_is_named_and_is_no_outage(seconds: int) -> None:
     assert drill.verdict is Verdict.INCONCLUSIVE
     for name in NODES:
         said = [f.message for f in drill.of(Severity.GAP) if f.node == name]
-        assert any(f"{name} was up and not heard for " in text for text in said), said
-    assert not [one for one in drill.outages if not one.via and one.end > cut.lo + 0.1]
+        assert any(f"{name} gave no status response for " in text for text in said), said
+    (hidden,) = (one for one in drill.outages if not one.via and one.end > cut.lo + 0.1)
+    assert hidden.bounds.lo == 0
+    assert hidden.bounds.hi >= seconds
 
 
 def test_a_writer_that_cannot_be_ended_in_time_is_no_outage() -> None:
@@ -341,7 +343,7 @@ def test_a_host_that_never_comes_back_is_away_and_not_wrong() -> None:
     (failover,) = drill.failovers
     assert (failover.new_leader, failover.counts_from) == ("n2", "last contact")
     assert failover.elected is not None
-    assert (failover.elected.lo, failover.elected.hi) == pytest.approx((4, 5), abs=0.1)
+    assert (failover.elected.lo, failover.elected.hi) == pytest.approx((0, 5), abs=0.1)
 
 
 def _said_by_host_of(event: ev.Event, node: str, since: float) -> bool:

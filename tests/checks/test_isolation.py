@@ -140,13 +140,13 @@ def test_a_leader_that_is_deposed_for_no_reason_is_a_violation(ask: Ask) -> None
 def test_a_paused_node_need_not_answer_and_one_that_was_not_paused_must() -> None:
     cluster = story("membership-agrees").fault("pause", "n2").let(10).undo("pause", "n2").let(2)
     (drill,) = judge(cluster.end().journal()).drills
-    assert [f for f in drill.findings if "not heard" in f.message] == []
+    assert [f for f in drill.findings if "no status response" in f.message] == []
     cluster = story("membership-agrees")
     cluster.silent.add("n2")
     cluster.let(10)
     cluster.silent.clear()
     (drill,) = judge(cluster.say("n2").let(2).end().journal()).drills
-    assert [f.node for f in drill.findings if "not heard" in f.message] == ["n2"]
+    assert [f.node for f in drill.findings if "no status response" in f.message] == ["n2"]
 
 
 def test_watching_has_to_go_on_after_the_last_undo() -> None:

@@ -75,7 +75,7 @@ def test_a_node_that_was_replaced_by_its_old_version_later_is_found(ask: Ask) ->
 def test_the_same_version_again_is_no_change() -> None:
     journal = upgrade(told(evidence={"version_changes": 1}), "n2", "1.0").end().journal()
     (drill,) = judge(journal).drills
-    assert any("version_changes: 0 of the 1" in one.message for one in drill.of(Severity.GAP))
+    assert any("requires version_changes: 1" in one.message for one in drill.of(Severity.GAP))
     assert drill.upgrades.seconds == 0
 
 

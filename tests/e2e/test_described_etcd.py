@@ -78,7 +78,10 @@ def seen_by_the_adapter(run: Journal, seen: Journal) -> Journal:
 
 def passes(drill: DrillJudgement) -> bool:
     """Whether a drill passes, or was not watched whole because this machine was too busy."""
-    unwatched = any("too busy?" in finding.hint for finding in drill.findings)
+    unwatched = any(
+        "no status response" in finding.message or "no lock renewal" in finding.message
+        for finding in drill.findings
+    )
     return drill.verdict is Verdict.PASS or (drill.verdict is Verdict.INCONCLUSIVE and unwatched)
 
 

@@ -56,7 +56,7 @@ def test_a_lost_link_is_never_blamed_on_the_cluster(
     assert process.returncode in {0, 6}, out
     if seconds > 3:
         assert "verdict: INCONCLUSIVE" in out, "nobody watched this long"
-        unseen = re.findall(r"n3 was up and not heard for (\S+) s", out)
+        unseen = re.findall(r"n3 gave no status response for (\S+) s", out)
         assert max(map(float, unseen)) >= seconds, out
     assert "run.ended" in kinds(run), "what was gathered is kept"
     healed(cluster)

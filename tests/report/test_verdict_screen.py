@@ -112,7 +112,7 @@ def test_what_is_not_known_is_said_to_be_so(show: Show) -> None:
     assert answer(said, "exits").startswith(
         "n1 ended in a way that cannot be told: status 0 proves"
     )
-    assert answer(said, "look at").startswith("evidence: stops: 1 of the 2 that the drill needs")
+    assert answer(said, "look at").startswith("evidence: too few stops: 1 ")
 
 
 def test_a_leader_that_was_back_too_early_is_named(show: Show) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
+from unittest.mock import ANY
 
 from raftfleet.checks import Verdict, judge
 from raftfleet.report.verdict_summary import Limit, summarize_verdict
@@ -31,7 +32,7 @@ def test_a_drill_that_stops_a_leader() -> None:
     assert drill.slowest is not None
     assert (drill.slowest.group, drill.slowest.new_leader) == ("b", "n3")
     assert drill.unexpected == ()
-    assert drill.failover_limit == Limit(9.0, Verdict.PASS)
+    assert drill.failover_limit == Limit(9.0, Verdict.PASS, ANY, ANY)
     assert drill.outage_limit is None
     assert drill.outage is not None
     assert 5.8 < drill.outage.seconds < 6.3
@@ -47,7 +48,7 @@ def test_a_limit_that_was_broken_and_a_promise_that_was_not_kept() -> None:
     story.drill("leader-moves", budget={"failover": 6.0}, stated={"failover": "-e max_failover=6"})
     drill = seen(story.stop("n1").let(8).elect("n2", term=2).let(1).end()).whole
     assert drill.verdict is Verdict.FAIL
-    assert drill.failover_limit == Limit(6.0, Verdict.FAIL)
+    assert drill.failover_limit == Limit(6.0, Verdict.FAIL, ANY, ANY)
     assert drill.unexpected == drill.failovers
     assert drill.look_at[0].check == "failover-in-interval"
 

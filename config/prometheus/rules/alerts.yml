@@ -35,7 +35,10 @@ groups:
       - alert: RaftfleetFailoverBudgetBroken
         expr: |
           label_replace(
-            max without (instance, job) (raftfleet_outage_longest_seconds)
+            (
+              max without (instance, job) (raftfleet_outage_counted_min_seconds)
+              or max without (instance, job) (raftfleet_outage_longest_seconds)
+            )
             > max without (instance, job) (raftfleet_outage_budget_seconds),
             "budget", "outage", "", ""
           )

@@ -10,6 +10,7 @@ import msgspec
 from raftfleet.checks import Outcome
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
+from raftfleet.report.text import duration_range
 
 from .marks import Lane, Mark, in_rows
 from .node_states import NodeStates
@@ -143,17 +144,17 @@ def _failover(one: Failover, drill_end: float) -> Iterator[Mark]:
         took, end = one.elected, _later(one.counted_from, one.elected)
         place = f", which is {one.versus_promise} the promise" if one.versus_promise else ""
         text = f"{one.group} had no leader for {took.lo:.3f} to {took.hi:.3f} s after the {cause}{place}"
-        yield Mark(
-            "leaderless", one.counted_from, end, text, *_length(took.middle), group=one.group
-        )
+        label = (duration_range(took),) * 2 if one.unobserved else _length(took.middle)
+        yield Mark("leaderless", one.counted_from, end, text, *label, group=one.group)
     else:
-        text = f"{one.group} after the {cause}: {one.outcome}"
+        outcome = "not observed" if one.unobserved else str(one.outcome)
+        text = f"{one.group} after the {cause}: {outcome}"
         yield Mark(
             "leaderless",
             one.counted_from,
             Interval(drill_end, math.inf),
             text,
-            str(one.outcome),
+            outcome,
             group=one.group,
         )
     if one.predicted is not None and math.isfinite(one.predicted.hi):
@@ -178,9 +179,17 @@ def _outage(one: Outage) -> Mark:
     via = f"through {one.via}" if one.via else "through any node"
     cause = f", put down to: {one.cause}" if one.cause else ""
     text = f"no write {via} was acknowledged; {one.failed} were tried in vain{cause}"
-    end = Interval(one.end, one.end if one.ended else math.inf)
-    label = ("", "") if one.via else _length(one.seconds)
-    return Mark("outage", Interval(one.start, one.start), end, text, *label)
+    label = _length(one.seconds)
+    first, last = one.start, one.end
+    if one.gaps:  # only the longest confirmed part is drawn solid
+        middle = (one.start + one.end) / 2
+        first, last = max(
+            one.fragments, key=lambda part: part[1] - part[0], default=(middle, middle)
+        )
+        label = (duration_range(one.bounds),) * 2
+        text += f"; {one.unobserved:.1f} s were not observed, so the outage was {label[0]}"
+    end = Interval(last, one.end if one.ended else math.inf)
+    return Mark("outage", Interval(one.start, first), end, text, *(("", "") if one.via else label))
 
 
 def _placed(judgement: Judgement) -> Iterator[Finding]:

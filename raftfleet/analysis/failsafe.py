@@ -1,0 +1,102 @@
+"""Find the DCS outages that a leader in failsafe mode must survive, and whether it did.
+
+In failsafe mode, a leader that cannot reach the DCS keeps accepting writes as long as it reaches
+all other nodes. It is allowed to step down as soon as one of them is unreachable.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.journal import events as ev
+from raftfleet.journal.cluster_state import ProcessState
+from raftfleet.journal.values import Chooser, Interval, Role, reaction_of
+from raftfleet.record import Record
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from .absences import FaultSpan
+    from .observation_gaps import ObservationGaps
+    from .window import Window
+
+__all__ = ["FailsafeOutage", "failsafe_outages"]
+
+_LOSE_DCS: Final = "lose-store"
+_UNREACHABLE: Final = 2.0
+"""Seconds without a response after which a leader may consider another node unreachable."""
+
+
+class FailsafeOutage(Record, frozen=True):
+    """A DCS outage during which ``leader`` had to keep accepting writes."""
+
+    fault: FaultSpan
+    leader: str
+    demoted: Interval | None
+    """When the leader stepped down; None if it did not."""
+    silent: tuple[str, ...]
+    """Other nodes that gave no status response shortly before, so the leader may have lost them too."""
+    inferred: bool
+    """The journal does not record the setting, but a leader survived an earlier DCS outage."""
+
+
+def failsafe_outages(window: Window, gaps: ObservationGaps) -> Iterator[FailsafeOutage]:
+    """Yield the DCS outages of a drill to which failsafe mode applied."""
+    votes = window.after.votes
+    if votes.failsafe is False or votes.chosen_by is not Chooser.STORE:
+        return
+    reaction = reaction_of(window.cluster.timing if window.cluster else None)
+    enabled = bool(votes.failsafe)
+    for fault, leader in _leaders_without_dcs(window):
+        demoted = _demotion(window, fault, leader)
+        if enabled and not _other_fault(window, fault.lo, demoted.hi if demoted else fault.hi):
+            silent = []
+            if demoted:
+                since = max(fault.lo, demoted.lo - reaction)
+                silent = gaps.silent(since, demoted.hi, least=_UNREACHABLE)
+            others = tuple(node for node in silent if node != leader)
+            yield FailsafeOutage(fault, leader, demoted, others, inferred=not votes.failsafe)
+        enabled = enabled or (demoted is None and _wrote_after(window, fault, reaction))
+
+
+def _leaders_without_dcs(window: Window) -> Iterator[tuple[FaultSpan, str]]:
+    """Yield each fault that cut a leader off from the DCS while all nodes were up."""
+    faults = {
+        fault.fault: fault for fault in window.faults if fault.kind == _LOSE_DCS and fault.confirmed
+    }
+    for event, before, _, _ in window.notable_steps if faults else ():
+        if not isinstance(event, ev.FaultIntent) or event.fault not in faults:
+            continue
+        if any(node.process is ProcessState.DOWN for node in before.nodes.values()):
+            continue
+        for node in event.targets:
+            statuses = (before.status(node, group) for group in before.groups)
+            if any(status and status.role is Role.LEADER for status in statuses):
+                yield faults[event.fault], node
+
+
+def _demotion(window: Window, fault: FaultSpan, leader: str) -> Interval | None:
+    end = fault.undone.lo if fault.undone else window.end
+    for view in window.views_from(fault.lo):
+        stepped_down = view.status.role not in {None, Role.LEADER}
+        if view.node == leader and stepped_down and view.since < end:
+            return Interval(view.since, view.t)
+    return None
+
+
+def _other_fault(window: Window, lo: float, hi: float) -> bool:
+    """Return whether a node was down or under another fault at some time between two moments."""
+    spans = [(absence.lo, absence.hi) for absence in window.absences if absence.kind != _LOSE_DCS]
+    spans += [(fault.lo, fault.hi) for fault in window.strains]
+    return any(start < hi and end > lo for start, end in spans)
+
+
+def _wrote_after(window: Window, fault: FaultSpan, seconds: float) -> bool:
+    """Return whether a write was acknowledged when the fault had already lasted this long."""
+    if fault.confirmed is None or fault.undone is None:
+        return False
+    lo, hi = fault.confirmed.hi + seconds, fault.undone.lo
+    return any(
+        write.outcome == "ok" and lo < write.sent and write.t < hi
+        for write in window.of(ev.WriteEnded)
+    )

@@ -1,0 +1,46 @@
+"""Turn findings that a damaged journal's missing events could explain into evidence gaps."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from .finding import Finding, Severity
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+    from raftfleet.analysis.window import Window
+
+__all__ = ["HINT_COPY", "discounted_for_damage"]
+
+HINT_COPY: Final = "copy the whole run directory again from the machine that ran the drill"
+
+_PROVEN_WHEN_SEEN: Final = frozenset({"applied-within-log", "no-alarms", "one-leader-per-term"})
+"""Checks whose findings follow from the events up to the time of the finding.
+
+The other checks also rely on later events, such as a node becoming ready, a write's result or a log.
+"""
+
+
+def discounted_for_damage(window: Window, findings: Iterable[Finding]) -> Iterator[Finding]:
+    """Yield the findings of a drill; those that missing events could explain become gaps."""
+    for finding in findings:
+        if finding.severity in {Severity.VIOLATION, Severity.WARNING} and _in_doubt(
+            window, finding
+        ):
+            yield replace(
+                finding,
+                severity=Severity.GAP,
+                message=f"unconfirmed, because the journal is missing events: {finding.message}",
+                hint=HINT_COPY,
+            )
+        else:
+            yield finding
+
+
+def _in_doubt(window: Window, finding: Finding) -> bool:
+    if finding.check in _PROVEN_WHEN_SEEN and finding.t is not None:
+        return any(hole.lo <= finding.t for hole in window.holes)
+    return bool(window.holes)

@@ -1,0 +1,76 @@
+"""Explain why a drill has less evidence than it requires, and what to do about it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.analysis.spans import overlapping, total, within
+
+if TYPE_CHECKING:
+    from raftfleet.analysis.drill import DrillFacts
+
+__all__ = ["HINT_CONTROLLER", "shortfall", "silence_hint"]
+
+HINT_CONTROLLER: Final = "raftfleet itself did not run: repeat the drill from a machine that is not overloaded or suspended"
+_HINT_WRITES: Final = "`raftfleet analyze` shows the outages; if there are none, raise write_rate or lengthen the drill"
+_HINT_TASKS: Final = "check in the task output why the drill's tasks were skipped or had no effect"
+_HINT_STATUS: Final = "`raftfleet status` shows why nodes do not respond"
+
+_SHORTFALLS: Final = {
+    "acknowledged_writes": ("acknowledged writes", _HINT_WRITES),
+    "acknowledged_before": ("writes acknowledged before the first fault", _HINT_WRITES),
+    "acknowledged_during": ("writes acknowledged during the faults", _HINT_WRITES),
+    "acknowledged_after": ("writes acknowledged after the last fault ended", _HINT_WRITES),
+    "failovers": (
+        "observed failovers",
+        "target the leader (-e victim=leader) and keep it down until another node is elected",
+    ),
+    "follower_stops": ("stopped followers", "target a follower: -e victim=follower"),
+    "leader_stops": ("stopped leaders", "target the leader: -e victim=leader"),
+    "leader_returns": (
+        "leaders that restarted before an election",
+        "the restart must take less than the election timeout: check how long the node needs to start",
+    ),
+    "groups_seen": ("Raft groups in status responses", _HINT_STATUS),
+    "nodes_seen": ("nodes that responded to status requests", _HINT_STATUS),
+    "nodes_read": (
+        "nodes whose data was read back",
+        "`raftfleet analyze` shows why each node could not be read",
+    ),
+    "log_lines": (
+        "collected log lines",
+        "check that the nodes log, and that the login user can read their logs",
+    ),
+    "starts": ("nodes that were started and became ready", "read the nodes' logs in logs/"),
+    "strikes": ("injected faults and stops", _HINT_TASKS),
+    "version_changes": (
+        "upgrades that changed the version",
+        "pass a binary or package that differs from the installed one",
+    ),
+}
+"""What each kind of evidence counts, and the next action if there is too little of it."""
+
+
+def shortfall(window: DrillFacts, name: str, have: int, wanted: int) -> tuple[str, str]:
+    """Return the message and the next action for a kind of evidence of which there is too little."""
+    if name == "watched_percent":
+        text = f"nodes were observed for only {have}% of the drill ({wanted}% required)"
+        if stalled := total(window.blind_spots.late_ticks):
+            text += f". The controller was stalled for {stalled:.1f} s"
+        return text, HINT_CONTROLLER
+    counted, hint = _SHORTFALLS.get(name, (name.replace("_", " "), _HINT_TASKS))
+    return f"too few {counted}: {have} (the drill requires {name}: {wanted})", hint
+
+
+def silence_hint(window: DrillFacts, node: str, lo: float, hi: float) -> str:
+    """Return the next action for a node that did not respond: blame the controller, link or node."""
+    gaps, half = window.blind_spots, (hi - lo) / 2
+    if total(within([*gaps.late_ticks, *gaps.stalls(half), *gaps.suspensions], lo, hi)) > half:
+        return HINT_CONTROLLER
+    middle = lo + half
+    others = [name for name in window.after.nodes if name != node and not window.away(name, middle)]
+    if others and set(others) <= set(gaps.silent(middle, middle)):
+        return "no node responded: check this machine's load and its network path to the hosts"
+    if overlapping(gaps.hosts, middle, middle).count(node):
+        return f"the host of {node} did not respond either: check it and the network path to it"
+    return f"{node} itself was stalled: check its log, and the CPU and disk load of its host"

@@ -1,0 +1,54 @@
+"""Change a journal as if the controller had been stalled for a while.
+
+The cluster did the same as before, but every observation from that time arrives when the stall ends.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from raftfleet.journal import events as ev
+from raftfleet.journal.reader import Journal
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+__all__ = ["with_stall"]
+
+_ANSWER_TIME = 0.01
+
+
+def with_stall(journal: Journal, lo: float, hi: float) -> Journal:
+    """Return the journal that a controller would have written if it had not run from ``lo`` to ``hi``."""
+    events = sorted(_delayed(journal.events, lo, hi), key=lambda event: event.t)
+    return Journal(tuple(replace(event, seq=seq) for seq, event in enumerate(events, 1)))
+
+
+def _delayed(events: Sequence[ev.Event], lo: float, hi: float) -> Iterator[ev.Event]:
+    statuses: dict[str, ev.StatusSeen] = {}
+    for event in events:
+        if isinstance(event, ev.WriteEnded) and lo < event.sent < hi:
+            # It would have been sent after the stall, and the journal does not show with what result.
+            t = max(event.t, hi + _ANSWER_TIME)
+            yield replace(event, sent=hi, t=t, outcome="unknown", legs=())
+        elif not lo < event.t < hi:
+            yield event
+        elif isinstance(event, ev.WriteEnded):
+            yield replace(event, t=hi)
+        elif isinstance(event, ev.StatusSeen):
+            earlier = statuses.get(event.node, event)
+            groups = earlier.groups | event.groups
+            statuses[event.node] = replace(event, since=min(earlier.since, lo), t=hi, groups=groups)
+        elif isinstance(event, ev.StatusMissed):
+            statuses.pop(event.node, None)
+            yield event
+        elif isinstance(event, ev.NodeExited | ev.NodeSignalled | ev.NodeStarted):
+            statuses.pop(
+                event.node, None
+            )  # the next poll is answered by another process, or by none
+            yield event
+        elif not isinstance(event, ev.CoverageSampled):
+            yield event
+    yield from statuses.values()
