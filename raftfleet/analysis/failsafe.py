@@ -88,7 +88,7 @@ def _other_fault(window: Window, lo: float, hi: float) -> bool:
     """Return whether a node was down or under another fault at some time between two moments."""
     spans = [(absence.lo, absence.hi) for absence in window.absences if absence.kind != _LOSE_DCS]
     spans += [(fault.lo, fault.hi) for fault in window.strains]
-    return any(start < hi and end > lo for start, end in spans)
+    return any(start <= hi and end > lo for start, end in spans)
 
 
 def _wrote_after(window: Window, fault: FaultSpan, seconds: float) -> bool:

@@ -32,7 +32,14 @@ def _delayed(events: Sequence[ev.Event], lo: float, hi: float) -> Iterator[ev.Ev
         if isinstance(event, ev.WriteEnded) and lo < event.sent < hi:
             # It would have been sent after the stall, and the journal does not show with what result.
             t = max(event.t, hi + _ANSWER_TIME)
-            yield replace(event, sent=hi, t=t, outcome="unknown", legs=())
+            yield replace(
+                event,
+                intended=event.intended or event.sent,
+                sent=hi,
+                t=t,
+                outcome="unknown",
+                legs=(),
+            )
         elif not lo < event.t < hi:
             yield event
         elif isinstance(event, ev.WriteEnded):

@@ -10,10 +10,13 @@ from raftfleet.checks import Verdict, judge
 from raftfleet.clock import FakeClock
 from raftfleet.journal import Recorder, read_journal
 from raftfleet.journal import events as ev
+from raftfleet.journal.values import Role
 from raftfleet.testing.journal import Story
 
 if TYPE_CHECKING:
     from pathlib import Path
+
+    from raftfleet.checks import Judgement
 
 
 @pytest.fixture
@@ -96,3 +99,38 @@ def test_the_command_of_a_cut_run_tells_what_else_was_to_come(tmp_path: Path) ->
         recorder.record(ev.RunStarted(run="r", argv=argv, versions={}, seed=0))
     (run,) = gaps(tmp_path)
     assert "of `raftfleet drill a-remove b-rejoin`" in run
+
+
+def damaged(folder: Path, kind: bytes, *, keep: int = 0) -> Judgement:
+    """Judge a run after damaging its last event of a kind, except for the first bytes."""
+    file = folder / "journal.jsonl"
+    lines = file.read_bytes().splitlines(keepends=True)
+    index = max(index for index, line in enumerate(lines) if kind in line)
+    lines[index] = lines[index][:keep] + b"\0\n"
+    file.write_bytes(b"".join(lines))
+    return judge(read_journal(file))
+
+
+def test_a_finding_that_the_missing_event_explains_is_inconclusive(tmp_path: Path) -> None:
+    cluster = Story(folder=tmp_path).running().drill("starts").stop("n3").start("n3").let(8)
+    assert judge(cluster.end().journal()).verdict is Verdict.PASS
+    judgement = damaged(tmp_path, b"node.ready")
+    assert judgement.verdict is Verdict.INCONCLUSIVE
+    (finding,) = (one for one in judgement.drills[0].findings if one.check == "starts")
+    assert finding.message.startswith("unconfirmed")
+
+
+def test_a_violation_that_was_proven_before_the_damage_still_fails(tmp_path: Path) -> None:
+    cluster = Story(folder=tmp_path).running().drill("one-leader-per-term").let(1)
+    cluster.say("n3", role=Role.LEADER, leader="n3").let(8).end().journal()
+    assert damaged(tmp_path, b"status.coverage").verdict is Verdict.FAIL
+
+
+@pytest.mark.parametrize(("keep", "verdict"), [(40, Verdict.FAIL), (5, Verdict.INCONCLUSIVE)])
+def test_a_line_that_is_recognisably_irrelevant_excuses_nothing(
+    tmp_path: Path, keep: int, verdict: Verdict
+) -> None:
+    cluster = Story(folder=tmp_path).running().drill("starts").stop("n3").spawn("n3")
+    cluster.record(ev.TaskStarted(task=1, name="wait", module="raft_wait"))
+    cluster.let(8).end().journal()
+    assert damaged(tmp_path, b"task.started", keep=keep).verdict is verdict

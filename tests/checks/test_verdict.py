@@ -337,7 +337,9 @@ def test_watching_that_ended_too_early_is_a_gap() -> None:
 
 def watched(cluster: Story) -> list[str]:
     return [
-        text for text in gaps(cluster.say("n1").end().journal()) if "heard" in text or "how" in text
+        text
+        for text in gaps(cluster.say("n1").end().journal())
+        if "no status" in text or "no observations" in text
     ]
 
 
@@ -428,7 +430,7 @@ def test_a_long_gap_within_ticks_is_a_gap() -> None:
 
 
 def watched_in(journal: Journal) -> list[str]:
-    return [text for text in gaps(journal) if "heard" in text or "how" in text]
+    return [text for text in gaps(journal) if "no status" in text or "no observations" in text]
 
 
 # --- summary ---------------------------------------------------------------------------------

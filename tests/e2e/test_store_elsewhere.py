@@ -10,6 +10,8 @@ import requests
 import yaml
 
 from raftfleet import sandbox
+from raftfleet.journal import read_journal
+from raftfleet.journal.events import ClusterDescribed
 from tests.e2e.conftest import Fleet, only_in_soak
 from tests.e2e.daemon import until
 from tests.e2e.test_patroni import patroni_fleet
@@ -104,8 +106,20 @@ def test_with_failsafe_mode_writes_go_on_without_the_store(layout: Fleet, drill:
         output = layout.run("drill", drill, "-i", layout.inventory, timeout=400)
         assert output.code == 0, output.text
         assert longest_outage(layout) < DOWN / 2
+        (described, *_) = read_journal(layout.folder / "runs/latest").of(ClusterDescribed)
+        assert described.votes.failsafe is True
     finally:
         configure(layout, failsafe_mode=None)
+
+
+@only_in_soak
+@on_a_pair
+def test_a_demotion_fails_the_drill_if_failsafe_mode_is_expected(layout: Fleet) -> None:
+    """The cluster runs without failsafe_mode, so its primary really demotes itself."""
+    variables = ("-e", "patroni_failsafe_mode=true", "-e", "seconds=30")
+    output = layout.run("drill", "store-outage", "-i", layout.inventory, *variables, timeout=400)
+    assert "verdict: FAIL" in output.text, output.text
+    assert "stepped down during the DCS outage" in output.unwrapped
 
 
 @only_in_soak

@@ -127,7 +127,7 @@ def test_a_kill_that_ends_nothing_leaves_no_verdict() -> None:
     cluster = Story().running().drill("membership-agrees", evidence={"kills": 1})
     judgement = judge(cluster.resist("n2", "KILL").collect().end().journal())
     assert judgement.exit_code is ExitCode.INCONCLUSIVE
-    assert "kills: 0 of the 1" in str(judgement.drills[0].findings)
+    assert "too few kills: 0" in str(judgement.drills[0].findings)
 
 
 def test_every_kind_of_fault_has_such_a_test() -> None:
