@@ -18,8 +18,8 @@ Environment variables set its timing, so that ``server.toml`` stays the broker's
                                  ``..._DRAIN``, ``..._WATCHDOG`` and so on for every other
 ===============================  ==================================================================
 
-What differs from the broker ---------------------------- ``tests/fidelity`` compares its behaviour
-with recordings of the real one. Known differences:
+Known differences from the broker
+---------------------------------
 
 Raft:
 

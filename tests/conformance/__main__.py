@@ -37,7 +37,8 @@ def _runs(cases: list[Case], engine: str = "raftfleet") -> Iterator[tuple[Case, 
 def _record(path: Path, cases: list[Case], wanted: list[Case]) -> None:
     for case, seen in _runs(wanted, ANSIBLE):
         order = case.expect.get("order", "exact" if "order: exact" in case.rule else "")
-        kept = {key: case.expect[key] for key in ("ours", "why") if key in case.expect}
+        hand_written = ("output_has", "output_lacks", "ours", "why")
+        kept = {key: case.expect[key] for key in hand_written if key in case.expect}
         case.expect = seen.expectation(order) | ({"order": order} if order else {}) | kept
         if not seen.trace or not seen.recap:
             print(f"note {case.name}: exit {seen.exit_code}\n{seen.output[-1500:]}")

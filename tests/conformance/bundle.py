@@ -1,16 +1,24 @@
-"""Conformance cases as text: many small folders in one file, each with what ansible-core did.
+"""Bundles: text files that hold conformance cases and the results recorded from ansible-core.
 
-A bundle is read line by line. `==== NAME` begins a case, `---- PATH` a file of its folder, until
-the next such line; the text before the first file says which rule the case pins down. The file
-`expect` is YAML: `exit` (ansible's exit code), `recap` (counters that are not zero, per host),
-`trace` (lines that the playbook's own tasks wrote), and where raftfleet differs on purpose
-`ours` (the keys that differ) and `why`. `order: exact` compares the trace as a whole; otherwise
-order matters only among the lines of one host, their first word.
+`==== NAME` starts a case and is followed by the rule that the case tests. `---- PATH` starts a file
+in the case's directory. A file with unusual bytes is stored as `PATH.escaped`, in Python's
+backslash notation. A case without a `hosts.yml` uses the one in the directory of its bundle.
+
+The file `expect` is YAML with these keys:
+
+* `exit`: the exit code of ansible-playbook.
+* `recap`: the non-zero counters of each host.
+* `trace`: the lines that the tasks appended to `$TRACE`. The first word of a line is its host.
+* `order`: `exact` or `set`. By default, order matters only among the lines of one host.
+* `output_has`, `output_lacks`: texts that the output must or must not contain.
+* `ours`, `why`: the keys in which raftfleet differs on purpose, and the reason.
 """
 
 from __future__ import annotations
 
+import shutil
 from dataclasses import dataclass, field
+from itertools import zip_longest
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -35,13 +43,19 @@ class Case:
     """Whether it may run on a sandbox host only."""
     sandbox: str = ""
     """Name of the sandbox on whose host it runs."""
+    default_inventory: Path = CASES / "hosts.yml"
 
     def unpack(self, folder: Path) -> None:
         """Write the case's files into a folder."""
         for name, text in self.files.items():
-            path = folder / name
+            path = folder / name.removesuffix(".escaped")
             path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_text(text, encoding="utf-8")
+            content = text.encode()
+            if name.endswith(".escaped"):
+                content = content.removesuffix(b"\n").decode("unicode_escape").encode("latin-1")
+            path.write_bytes(content)
+        if not (folder / "hosts.yml").exists():
+            shutil.copy(self.default_inventory, folder / "hosts.yml")
 
     @property
     def arguments(self) -> list[str]:
@@ -71,6 +85,8 @@ def _counted(counters: dict[str, int]) -> str:
 
 def ordered(trace: list[str], order: str) -> list[str]:
     """Return a trace in the form in which it is compared."""
+    if order == "set":
+        return sorted(trace)
     return trace if order == "exact" else sorted(trace, key=lambda line: line.split(" ", 1)[0])
 
 
@@ -78,9 +94,12 @@ def read_bundle(path: Path) -> list[Case]:
     """Return a bundle's cases."""
     cases: list[Case] = []
     needs_host = path.resolve().parent.name == "on_hosts"
+    inventory = path.with_name("hosts.yml")
     for kind, name, text in _parts(path.read_text(encoding="utf-8")):
         if kind == "====":
-            cases.append(Case(name, text.strip(), needs_host=needs_host))
+            cases.append(
+                Case(name, text.strip(), needs_host=needs_host, default_inventory=inventory)
+            )
         elif name == "expect":
             cases[-1].expect = yaml.safe_load(text) or {}
         else:
@@ -119,7 +138,7 @@ def difference(case: Case, seen: Observed) -> str | None:
     """Return the first difference between what raftfleet did and what is expected of it."""
     expect = case.expect | case.expect.get("ours", {})
     got = seen.expectation(expect.get("order", "per_host"))
-    for number, (wanted, had) in enumerate(_pairs(expect["trace"], got["trace"]), 1):
+    for number, (wanted, had) in enumerate(zip_longest(expect["trace"], got["trace"]), 1):
         if wanted != had:
             return f"trace line {number}: expected {wanted!r}, got {had!r}"
     for host in sorted(expect["recap"].keys() | got["recap"].keys()):
@@ -129,15 +148,13 @@ def difference(case: Case, seen: Observed) -> str | None:
     wanted_exit = our_exit(expect)
     if seen.exit_code != wanted_exit:
         return f"exit code: expected {wanted_exit}, got {seen.exit_code}"
+    for text in expect.get("output_has", ()):
+        if text not in seen.output:
+            return f"the output does not contain {text!r}"
+    for text in expect.get("output_lacks", ()):
+        if text in seen.output:
+            return f"the output must not contain {text!r}"
     return None
-
-
-def _pairs(one: list[str], other: list[str]) -> Iterator[tuple[str | None, str | None]]:
-    for index in range(max(len(one), len(other))):
-        yield (
-            one[index] if index < len(one) else None,
-            other[index] if index < len(other) else None,
-        )
 
 
 def our_exit(expect: dict[str, Any]) -> int:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -20,7 +19,6 @@ from tests.conformance.on_hosts import host_of
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-HOSTS = Path(__file__).with_name("hosts.yml")
 ANSIBLE = "ansible-playbook"
 _TIMEOUT = 120.0  # seconds, for a run that hangs
 _RECAP = re.compile(
@@ -35,8 +33,6 @@ def run_case(case: Case, engine: str = "raftfleet") -> Observed:
         folder = Path(scratch) / case.name
         folder.mkdir()
         case.unpack(folder)
-        if "hosts.yml" not in case.files:
-            shutil.copy(HOSTS, folder / "hosts.yml")
         if host is None:
             return run_folder(folder, case.arguments, engine)
         trace = host.root / "trace"

@@ -1,4 +1,4 @@
-"""Our own cases, recorded from ansible-core 2.19.14: raftfleet does the same, or differs for a reason."""
+"""raftfleet behaves as ansible-core 2.19.14 did in each case, or the case gives a reason."""
 
 from __future__ import annotations
 
@@ -12,7 +12,8 @@ from tests.conformance.running import run_case
 if TYPE_CHECKING:
     from concurrent.futures import Future
 
-RECORDED = [case for path in sorted(CASES.glob("*.txt")) for case in read_bundle(path)]
+BUNDLES = sorted([*CASES.glob("*.txt"), *CASES.glob("basics/*.txt")])
+RECORDED = [case for path in BUNDLES for case in read_bundle(path)]
 run = run_case
 
 
@@ -49,6 +50,13 @@ class TestTheComparison:
         seen = {"exit_code": 2, "recap": {"h": {"ok": 1, "failed": 1}}, "trace": ["h a", "h b"]}
         found = difference(self.CASE, Observed(**(seen | change)))  # type: ignore[arg-type]
         assert (found is None) if told is None else (found is not None and told in found)
+
+    @pytest.mark.parametrize(("output", "matches"), [("a", True), ("", False), ("a b", False)])
+    def test_checks_the_output(self, output: str, matches: bool) -> None:
+        expect = {"exit": 0, "recap": {}, "trace": [], "output_has": ["a"], "output_lacks": ["b"]}
+        assert (
+            difference(Case("c", expect=expect), Observed(0, {}, [], output)) is None
+        ) is matches
 
     def test_the_order_between_hosts_is_free_unless_it_is_asked_for(self) -> None:
         expect = {"exit": 0, "recap": {"h": "ok=1"}, "trace": ["a 1", "b 1"]}

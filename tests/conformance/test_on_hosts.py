@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -13,6 +12,7 @@ from tests.conformance import running
 from tests.conformance.bundle import Case, difference, read_bundle
 from tests.conformance.on_hosts import BUNDLES, placed, sandbox_host
 from tests.conformance.running import run_case
+from tests.requirements import need
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -20,14 +20,14 @@ if TYPE_CHECKING:
     from raftfleet.sandbox import Sandbox
     from tests.conformance.bundle import Observed
 
+pytestmark = pytest.mark.hosts
+
 RECORDED = [case for path in BUNDLES for case in read_bundle(path)]
 NAMED = "- hosts: n1\n  gather_facts: false\n  tasks:\n    - shell: hostname > /trace\n"
 
 
 @pytest.fixture(scope="module")
 def made() -> Iterator[Sandbox]:
-    if os.geteuid() != 0:
-        pytest.skip("sandbox hosts need root")
     with sandbox_host() as made:
         yield made
 
@@ -81,5 +81,7 @@ class TestTheHost:
 @pytest.mark.parametrize("case", RECORDED, ids=lambda case: case.name)
 def test_does_as_recorded(case: Case, run: Callable[[Case], Observed]) -> None:
     assert case.expect, "never recorded"
+    if "rpm_repository.yml" in case.files["play.yml"]:
+        need("dnf", "createrepo_c")
     seen = run(case)
     assert difference(case, seen) is None, f"{case.rule}\n{seen.output}"

@@ -1,7 +1,7 @@
 """Control planes with a real kubelet and API servers, as kubeadm and as k3s lay them out.
 
-`tests/kubernetes/build.sh FOLDER` builds what runs there, and KUBERNETES=FOLDER makes `make soak` use it. No registry has CRI-O: if
-its programs `crio` and `pinns` are in that folder, the kubelet is tried with it, too.
+The kubelet and the API server come from conda-forge. Two variants need binaries that no registry has, and look for them in the
+directory $KUBERNETES: `k3s-server`, which `tests/kubernetes/build_k3s.sh` builds, and CRI-O's `crio` and `pinns`.
 """
 
 from __future__ import annotations
@@ -16,8 +16,10 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.kubernetes.control_planes import HERE, control_planes, on
+from tests.requirements import need
+from tests.systems.etcd.versions import cache_folder
 
-from .conftest import need_hosts, only_in_soak
+from .conftest import only_in_soak
 from .test_heal import hosts_of
 from .test_kubernetes import theirs
 
@@ -28,8 +30,8 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.hosts, only_in_soak]
 
-IMAGES = {"pause": ["/bin/busybox", "sleep", "2147483647"], "etcd": [], "kube-apiserver": []}
-"""The programs in images; those without a path are built."""
+VERSION = "1.34"
+EXTRA_BINARIES = {"kubeadm": (), "k3s": ("k3s-server",), "crio": ("crio", "pinns")}
 ETCDCTL = """\
 cd $(dirname $(find /etc/kubernetes/pki /var/lib/rancher -path '*/etcd/server.key' 2>/dev/null))
 export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=ca.crt ETCDCTL_CERT=server.crt ETCDCTL_KEY=server.key
@@ -41,36 +43,41 @@ timeout 200 sh -c 'until etcdctl endpoint health && curl -sk https://127.0.0.1:6
 
 
 @pytest.fixture(scope="module")
-def built() -> Path:
-    need_hosts()
-    folder = Path(os.environ.get("KUBERNETES", "/nowhere"))
-    if missing := [
-        one for one in ("containerd", "runc", "busybox", "etcdctl") if not shutil.which(one)
-    ]:
-        pytest.skip(f"needs {', '.join(missing)}")
-    if not (folder / "k3s-server").exists():
-        pytest.skip("tests/kubernetes/build.sh FOLDER builds a kubelet; then set KUBERNETES=FOLDER")
-    return folder
+def kubernetes() -> Path:
+    """The directory with the kubelet and the API server, which are downloaded only once."""
+    need("containerd", "runc", "busybox", "etcd", "etcdctl", "curl")
+    prefix = cache_folder() / f"kubernetes-{VERSION}"
+    if not (prefix / "bin/kube-apiserver").exists():
+        if shutil.which("micromamba") is None:
+            pytest.skip("install micromamba, which downloads Kubernetes from conda-forge")
+        options = ["--yes", "--prefix", str(prefix), "--override-channels", "-c", "conda-forge"]
+        packages = [f"kubernetes-node={VERSION}", f"kubernetes-server={VERSION}"]
+        subprocess.run(["micromamba", "create", *options, *packages], check=True)
+    return prefix / "bin"
 
 
-@pytest.fixture(scope="module", params=["kubeadm", "k3s", "crio"])
+@pytest.fixture(scope="module", params=EXTRA_BINARIES)
 def planes(
-    tmp_path_factory: pytest.TempPathFactory, built: Path, request: pytest.FixtureRequest
+    tmp_path_factory: pytest.TempPathFactory, kubernetes: Path, request: pytest.FixtureRequest
 ) -> Iterator[Fleet]:
     """Three control planes, and the inventory that `init` writes."""
     folder, kind = tmp_path_factory.mktemp(request.param), request.param
-    runtime = [built / name for name in ("crio", "pinns") if kind == "crio"]
-    if not all(one.exists() for one in runtime):
-        pytest.skip("there is no CRI-O")
     programs = folder / "built"
     programs.mkdir()
-    if kind == "k3s":
-        shutil.copy(built / "k3s-server", programs)
-    else:
-        for program in (built / "kubelet", *runtime):
-            shutil.copy(program, programs)
-        for name, words in IMAGES.items():
-            image = [programs / f"{name}.tar", f"localhost/{name}:1", *(words or [built / name])]
+    for name in EXTRA_BINARIES[kind]:
+        binary = Path(os.environ.get("KUBERNETES", "/nonexistent"), name)
+        if not binary.exists():
+            pytest.skip(f"set KUBERNETES to a directory that contains {name}")
+        shutil.copy(binary, programs)
+    if kind != "k3s":
+        shutil.copy(kubernetes / "kubelet", programs)
+        images = {
+            "pause": ["/bin/busybox", "sleep", "2147483647"],
+            "etcd": [str(shutil.which("etcd"))],
+            "kube-apiserver": [str(kubernetes / "kube-apiserver")],
+        }
+        for name, command in images.items():
+            image = [programs / f"{name}.tar", f"localhost/{name}:1", *command]
             subprocess.run([sys.executable, HERE / "image.py", *image], check=True)
     with control_planes(
         folder, f"e2e-{kind}-{os.getpid()}", programs, api=True, k3s=kind == "k3s"

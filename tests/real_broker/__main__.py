@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import ExitCode, RaftfleetError, UsageError
 
-from .cluster import PACKED, SIMULATOR, Cluster, Drilled, running_cluster, unpacked
+from .cluster import BROKER, SIMULATOR, Cluster, Drilled, running_cluster
 from .expectations import Expected, chosen
 from .page import PAGE, page
 from .recorded import record, write_findings
@@ -52,8 +52,8 @@ def _options() -> argparse.Namespace:
     parser.add_argument(
         "--broker",
         type=Path,
-        default=PACKED,
-        help="the broker's program, or `simulator` to see where the simulated one differs",
+        default=BROKER,
+        help="the broker-server binary (default: $RAFTFLEET_TEST_BROKER), or `simulator`",
     )
     parser.add_argument(
         "--record", action="store_true", help="keep the runs that came out right as test data"
@@ -74,19 +74,16 @@ def _run(options: argparse.Namespace) -> int:
     drills = [(one, number) for number in range(options.times) for one in chosen(options.drill)]
     if os.geteuid() != 0:
         raise UsageError("sandbox hosts need root")
-    if options.broker != SIMULATOR and not options.broker.is_file():
+    if options.broker is None or not (options.broker == SIMULATOR or options.broker.is_file()):
         raise UsageError(
-            f"there is no broker: {options.broker} is not a file",
-            hint="name your own: make real-broker BROKER=/path/to/broker-server",
+            f"{options.broker} is not a file" if options.broker else "no broker binary was given",
+            hint="run: make real-broker BROKER=/path/to/broker-server",
         )
     if options.broker == SIMULATOR and options.record:
         raise UsageError("what is recorded must be the real broker, not the simulator")
     folder = Path(tempfile.mkdtemp(prefix="real-broker-"))
     print(f"runs and screens: {folder}", file=sys.stderr)
-    with tempfile.TemporaryDirectory() as scratch:
-        packed = options.broker.suffix == ".xz"
-        program = unpacked(options.broker, Path(scratch)) if packed else options.broker
-        results = _drilled(drills, options.clusters, folder, program)
+    results = _drilled(drills, options.clusters, folder, options.broker)
     print("\n".join(lines(results)))
     if options.record:
         for one in results:

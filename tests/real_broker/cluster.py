@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import lzma
 import os
-import shutil
 import subprocess
 import sys
 from contextlib import contextmanager
@@ -24,24 +22,16 @@ if TYPE_CHECKING:
 
     from .expectations import Expected
 
-__all__ = ["PACKED", "SIMULATOR", "Cluster", "Drilled", "judged", "running_cluster", "unpacked"]
+__all__ = ["BROKER", "SIMULATOR", "Cluster", "Drilled", "judged", "running_cluster"]
 
 ROOT = Path(__file__).parents[2]
-PACKED = ROOT.parent / "shared" / "broker" / "broker-server.xz"
+BROKER = Path(path) if (path := os.environ.get("RAFTFLEET_TEST_BROKER")) else None
+"""The `broker-server` binary of the real RobustMQ, if the environment provides it."""
 SIMULATOR = Path("simulator")
 _DISK_MB = 1500
 _VARIABLES = """ansible_user: root
     robustmq_binary: "{program}"
     robustmq_simulator_defects: [snapshot-imports-nothing, cache-gap]"""
-
-
-def unpacked(archive: Path, folder: Path) -> Path:
-    """Unpack the broker into a folder, and return its program."""
-    program = folder / "broker-server"
-    with lzma.open(archive) as packed, program.open("wb") as out:
-        shutil.copyfileobj(packed, out)
-    program.chmod(0o755)
-    return program
 
 
 class Drilled(NamedTuple):

@@ -1,4 +1,4 @@
-"""The real broker replaces a leader that is killed, in the time that it promises, and loses nothing."""
+"""The real RobustMQ replaces a killed leader within the expected range and loses no writes."""
 
 from __future__ import annotations
 
@@ -8,10 +8,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet.checks import Verdict
-from raftfleet.errors import SandboxError
-from raftfleet.sandbox.tools import require_machine
 
-from .cluster import PACKED, running_cluster, unpacked
+from .cluster import BROKER, running_cluster
 from .expectations import chosen
 
 if TYPE_CHECKING:
@@ -20,15 +18,10 @@ if TYPE_CHECKING:
 
 @pytest.mark.hosts
 def test_the_real_broker_replaces_a_leader_that_is_killed(tmp_path: Path) -> None:
-    if not PACKED.exists():
-        pytest.skip(f"the real broker is not at hand: {PACKED}")
-    try:
-        require_machine()
-    except SandboxError as missing:
-        pytest.skip(str(missing))
+    if BROKER is None:
+        pytest.skip("set RAFTFLEET_TEST_BROKER to the path of RobustMQ's broker-server binary")
     (expected,) = chosen(["crash"])
-    program = unpacked(PACKED, tmp_path)
-    with running_cluster(f"crash-{os.getpid()}", tmp_path, program) as cluster:
+    with running_cluster(f"crash-{os.getpid()}", tmp_path, BROKER) as cluster:
         done = cluster.drill(expected)
     answers = done.answers
     assert answers.verdict is not Verdict.FAIL, (

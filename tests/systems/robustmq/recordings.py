@@ -1,16 +1,13 @@
-"""Recordings for tests: real ones where they exist, a generated one, and modified copies."""
+"""Recordings of the real RobustMQ: reading, judging and modifying them."""
 
 from __future__ import annotations
 
 import gzip
-import importlib.util
 import json
 import shutil
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
-
-import pytest
 
 from raftfleet.checks import judge, judgement_json
 from raftfleet.clock import FakeClock
@@ -18,31 +15,45 @@ from raftfleet.journal import Recorder
 from raftfleet.systems import read_recording
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-    from types import ModuleType
+    from collections.abc import Callable, Iterator
 
-SHARED = Path(__file__).parents[4] / "shared" / "recordings"
-REAL = SHARED / "robustmq"
+REAL = Path(__file__).with_name("recorded_drills")
 NAMES = tuple(sorted(path.parent.name for path in REAL.glob("*/expect.json")))
+_TOLERANCE = 0.05  # seconds: the recorder's polling interval
 
 
-def needed(name: str) -> Path:
-    """Return the folder of a real recording; skip the test where it does not exist."""
-    if not (REAL / name).is_dir():
-        pytest.skip(f"no recordings in {REAL}")
-    return REAL / name
+def differences(expected: dict[str, Any], judgement: dict[str, Any]) -> Iterator[str]:
+    """Yield every difference between a recording's `expect.json` and a judgement."""
+    if judgement["verdict"] != expected["verdict"]:
+        yield f"the verdict is {judgement['verdict']}, expected {expected['verdict']}"
+    violations = said(judgement, "violation")
+    violated = {check for check, _ in violations}
+    for violation in expected["violations"]:
+        check, node = violation["check"], violation["node"]
+        if (check, f"n{node}") not in violations if node else check not in violated:
+            yield f"missing violation: {violation}"
+    allowed = {violation["check"] for violation in expected["violations"]}
+    for check in sorted(violated - allowed - set(expected["also_allowed"])):
+        yield f"unexpected violation: {check}"
+    reported = {finding["check"] for finding in judgement["findings"]}
+    for check in sorted(set(expected["warnings"]) - reported):
+        yield f"missing warning: {check}"
+    for failover in expected["failovers"]:
+        if not any(_same_failover(failover, measured) for measured in judgement["failovers"]):
+            yield f"missing failover: {failover}"
+    exits = sorted((entry["node"], entry["class"]) for entry in judgement["exits"])
+    if exits != sorted((f"n{entry['node']}", entry["class"]) for entry in expected["exits"]):
+        yield f"the exits differ: {exits}"
 
 
-def checker() -> ModuleType:
-    """Return the program that compares a judgement with what a recording expects."""
-    if not (SHARED / "check.py").is_file():
-        pytest.skip(f"no check.py in {SHARED}")
-    spec = importlib.util.spec_from_file_location("recordings_check", SHARED / "check.py")
-    assert spec is not None
-    assert spec.loader is not None
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    return module
+def _same_failover(expected: dict[str, Any], measured: dict[str, Any]) -> bool:
+    low, high = expected["seconds_after_exit"]
+    return bool(
+        (measured["group"], measured["term"], measured["new_leader"])
+        == (expected["group"], expected["term"], f"n{expected['new_leader']}")
+        and measured["seconds_after_exit"][0] <= high + _TOLERANCE
+        and measured["seconds_after_exit"][1] >= low - _TOLERANCE
+    )
 
 
 def judged(folder: Path) -> dict[str, Any]:
@@ -67,9 +78,7 @@ class ModifiedRecording:
 
     @classmethod
     def at(cls, source: Path, folder: Path) -> ModifiedRecording:
-        shutil.copytree(source, folder, ignore=shutil.ignore_patterns("api"))
-        for path in (folder, *folder.rglob("*")):
-            path.chmod(0o755)
+        shutil.copytree(source, folder)
         events = [json.loads(line) for line in (folder / "events.jsonl").read_text().splitlines()]
         with gzip.open(folder / "status.jsonl.gz", "rt") as lines:
             return cls(folder, events, [json.loads(line) for line in lines])

@@ -22,7 +22,7 @@ from raftfleet.testing.system_contract import (
 from raftfleet.testing.system_contract.statuses import StatusContract
 from tests.systems.conftest import RECORDED, as_answer
 from tests.systems.conftest import recorded as recorded_json
-from tests.systems.robustmq.recordings import NAMES, needed
+from tests.systems.robustmq.recordings import NAMES, REAL
 
 from .test_simulator import free_offset
 
@@ -89,10 +89,10 @@ ENDED_APART = {"isolated-start", "shutdown", "simultaneous-start"}
 """Recordings at whose end a node is down, or leads a cluster of its own."""
 
 
-@pytest.mark.parametrize("name", sorted({*NAMES} - ENDED_APART) or ["none"])
+@pytest.mark.parametrize("name", sorted({*NAMES} - ENDED_APART))
 def test_the_end_of_a_recording_keeps_the_contract(name: str) -> None:
     last = {}
-    with gzip.open(needed(name) / "status.jsonl.gz", "rt") as lines:
+    with gzip.open(REAL / name / "status.jsonl.gz", "rt") as lines:
         for line in map(json.loads, lines):
             last[line["node"]] = {
                 "status": 200,

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import gzip
 import json
-import subprocess
-import sys
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -14,11 +12,13 @@ from raftfleet.errors import SourceError, UsageError
 from raftfleet.systems import read_recording
 
 from .made import make_recording
-from .recordings import NAMES, REAL, SHARED, ModifiedRecording, checker, judged, needed, said
+from .recordings import NAMES, REAL, ModifiedRecording, differences, judged, said
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
+
+    from raftfleet.testing.project import FleetProject
 
 TURNED = {1: 2, 2: 3, 3: 1}
 
@@ -26,35 +26,40 @@ TURNED = {1: 2, 2: 3, 3: 1}
 # --- real ones ----------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("name", NAMES or ["none"])
+@pytest.mark.parametrize("name", NAMES)
 def test_a_real_recording_is_judged_as_its_recorder_says(name: str) -> None:
-    folder = needed(name)
+    folder = REAL / name
     want = json.loads((folder / "expect.json").read_text())
-    assert list(checker().differences(want, judged(folder))) == []
+    assert list(differences(want, judged(folder))) == []
 
 
-@pytest.mark.parametrize("name", NAMES or ["none"])
+@pytest.mark.parametrize("name", NAMES)
 def test_another_node_may_be_the_victim(name: str, tmp_path: Path) -> None:
-    modified = ModifiedRecording.at(needed(name), tmp_path / "turned").renumbered(TURNED)
+    modified = ModifiedRecording.at(REAL / name, tmp_path / "turned").renumbered(TURNED)
     want = json.loads((REAL / name / "expect.json").read_text())
     for one in [*want["violations"], *want["exits"]]:
         one["node"] = one["node"] and TURNED[one["node"]]
     for one in want["failovers"]:
         one["new_leader"] = TURNED[one["new_leader"]]
-    assert list(checker().differences(want, modified.judged())) == []
+    assert list(differences(want, modified.judged())) == []
 
 
-def test_the_command_line_gives_the_same(tmp_path: Path) -> None:
-    folder = needed("leader-crash")
-    program = [sys.executable, str(SHARED / "check.py"), "--cmd", f"{sys.executable} -m raftfleet"]
-    done = subprocess.run(
-        [*program, str(folder)], check=False, capture_output=True, text=True, cwd=tmp_path
-    )
-    assert done.stdout == "1 passed, 0 failed\n"
+def test_import_and_analyze_give_the_same(fleet_project: Callable[..., FleetProject]) -> None:
+    project, folder = fleet_project({}), REAL / "leader-crash"
+    project.run("import", str(folder)).check()
+    judgement = json.loads(project.run("analyze", "latest", "--json").check().out)
+    assert list(differences(json.loads((folder / "expect.json").read_text()), judgement)) == []
+
+
+def test_the_expectation_of_another_recording_does_not_match() -> None:
+    expected = json.loads((REAL / "leader-crash/expect.json").read_text())
+    text = "\n".join(differences(expected, judged(REAL / "snapshot-rejoin")))
+    for kind in ("verdict", "unexpected violation", "missing failover", "exits"):
+        assert kind in text
 
 
 def test_late_harm_is_measured_and_put_down_to_the_fault() -> None:
-    found = judged(needed("follower-partitioned"))
+    found = judged(REAL / "follower-partitioned")
     overall = [outage for outage in found["outages"] if outage["via"] is None]
     assert [(round(o["seconds"]), o["cause"]) for o in overall] == [
         (18, "partition of n2, over 30.0 s before")
@@ -69,7 +74,7 @@ def test_late_harm_is_measured_and_put_down_to_the_fault() -> None:
     ("name", "cause"), [("leader-paused", "pause"), ("leader-partitioned", "partition")]
 )
 def test_failovers_of_an_isolated_leader_are_measured(name: str, cause: str) -> None:
-    found = judged(needed(name))["failovers"]
+    found = judged(REAL / name)["failovers"]
     assert {f["group"] for f in found} == {"data_0", "metadata_0", "offset_0"}
     for one in found:
         assert (one["cause"], one["counted_from"], one["place"]) == (
@@ -80,7 +85,7 @@ def test_failovers_of_an_isolated_leader_are_measured(name: str, cause: str) -> 
 
 
 def test_unknown_writes_that_came_true_are_recovered() -> None:
-    notes = [f["message"] for f in judged(needed("quorum-loss"))["findings"]]
+    notes = [f["message"] for f in judged(REAL / "quorum-loss")["findings"]]
     assert "8 writes had an unknown outcome, which is followed up: 8 recovered" in notes
 
 
@@ -88,13 +93,13 @@ def test_unknown_writes_that_came_true_are_recovered() -> None:
     "name", ["follower-stop-rejoin", "leader-crash", "leader-paused", "quorum-loss", "full-restart"]
 )
 def test_the_log_rules_let_pass_what_a_healthy_product_writes(name: str, tmp_path: Path) -> None:
-    modified = ModifiedRecording.at(needed(name), tmp_path / "r").expects("logs-clean")
+    modified = ModifiedRecording.at(REAL / name, tmp_path / "r").expects("logs-clean")
     found = modified.judged()
     assert said(found, "violation") | said(found, "gap") == set()
 
 
 def test_the_log_rules_find_the_empty_snapshot(tmp_path: Path) -> None:
-    modified = ModifiedRecording.at(needed("snapshot-rejoin"), tmp_path / "r").expects("logs-clean")
+    modified = ModifiedRecording.at(REAL / "snapshot-rejoin", tmp_path / "r").expects("logs-clean")
     assert said(modified.judged(), "violation") == {("logs-clean", "n3")}
 
 
