@@ -1,113 +1,110 @@
-# Two commands matter: `make demo` shows the main job, `make test` runs the tests.
-# Both set up what they need from nothing.
+# `make demo` runs a first drill and `make test` runs the quick tests. Every target sets up the
+# virtual environment, and as root it installs the Debian packages in tests/packages.txt.
 
 VENV    := .venv
 BIN     := $(VENV)/bin
 PYTHON  ?= $(shell for p in python3 python3.11 python3.12 python3.13; do \
 	$$p -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && echo $$p && break; done)
-NEEDED  := $(shell \
-	command -v ip >/dev/null || echo iproute2; \
-	command -v nft >/dev/null || echo nftables; \
-	command -v ssh >/dev/null || echo openssh-client; \
-	test -x /usr/sbin/sshd || echo openssh-server; \
-	command -v setpriv >/dev/null || echo util-linux; \
-	test "$$(id -u)" = 0 || command -v newuidmap >/dev/null || echo uidmap; \
-	test -z "$(PYTHON)" || $(PYTHON) -c 'import ensurepip' 2>/dev/null || echo python3-venv)
+INSTALL := sh tests/install_packages.sh
+# Many tests wait for clusters, so three workers keep two cores busy. tests/conftest.py orders the files.
+PYTEST  := $(BIN)/python -m pytest -n 3 --dist loadfile --no-loadscope-reorder
+# Compile ahead of time, as pip does, because PYTHONDONTWRITEBYTECODE would slow down every command.
+COMPILE := $(BIN)/python -m compileall -q raftfleet
 
-# As pip compiles what it installs: also where Python is told to write no bytecode itself.
-COMPILED := $(BIN)/python -m compileall -q raftfleet
-
-.PHONY: demo test real-broker published fidelity accuracy soak lint bench screenshots packages clean
+.PHONY: help demo test test-rest test-all lint soak real-broker published accuracy bench screenshots clean \
+	python packages
 .DEFAULT_GOAL := help
 
 help:
-	@echo "make demo   three hosts, a cluster, a leader stopped: a verdict in a minute"
-	@echo "make test   the tests; those that need hosts need root"
-	@echo "make real-broker  every drill on the real RobustMQ: DRILLS=\"crash mix\" TIMES=3 BROKER=/path/to/broker-server (as root)"
-	@echo "make published  drills against defects that others have published: NAMES=\"zookeeper_2332\" (as root)"
-	@echo "make fidelity  the simulator against recordings of the real broker, event by event (as root)"
-	@echo "make accuracy  whether measured intervals contain the truth: 200 trials, TRIALS=20 (as root)"
-	@echo "make soak   the tests that take long, then serve for an hour beside a cluster that lives: MINUTES=60 (as root)"
-	@echo "make lint   ruff and mypy"
-	@echo "make bench  every benchmark beside its peer, as ratios (as root)"
-	@echo "make screenshots  the pictures of the report in docs/images, with Debian's chromium"
-	@echo "make clean  remove the virtual environment and caches"
+	@echo "make demo         drill a simulated cluster on three sandbox hosts (about a minute)"
+	@echo "make test         lint, types, the quick tests and one drill on etcd (under 5 minutes)"
+	@echo "make test-all     make test, then make test-rest"
+	@echo "make test-rest    the slow tests, including the end-to-end tests of all products"
+	@echo "make lint         ruff, mypy and shellcheck"
+	@echo "make screenshots  regenerate the report screenshots in docs/images"
+	@echo "make clean        remove the virtual environment and the caches"
+	@echo
+	@echo "As root:"
+	@echo "make soak         long test repetitions, then raftfleet serve on a live cluster: MINUTES=60"
+	@echo "make real-broker  drills on the real RobustMQ: BROKER=/path/to/broker-server DRILLS=\"crash mix\" TIMES=3"
+	@echo "make published    reproduce published defects of the products: NAMES=\"zookeeper_2332\""
+	@echo "make accuracy     check that measured intervals contain the true times: TRIALS=200"
+	@echo "make bench        compare raftfleet's speed with that of other tools"
 
-demo: $(VENV)/.run
+demo: packages $(VENV)/.run
 	@$(BIN)/raftfleet demo
 
-# What compares timings with recordings wants the machine for itself: `make soak` runs it.
-test: $(VENV)/.dev lint
-	@$(BIN)/python -m pytest --ignore tests/fidelity/test_fidelity.py -n 3 --dist loadfile
+test: packages-test lint
+	@$(PYTEST) -m quick
 
-# An hour. RECORD=1 makes test data and the table in docs/products.md of the runs that come out right.
-real-broker: $(VENV)/.dev
-	@$(BIN)/python -m tests.real_broker $(DRILLS) $(if $(TIMES),--times $(TIMES)) \
-		$(if $(CLUSTERS),--clusters $(CLUSTERS)) $(if $(BROKER),--broker $(BROKER)) $(if $(RECORD),--record)
+test-rest: packages-all $(VENV)/.dev
+	@$(PYTEST) -m "not quick"
 
-# Brings the releases from package registries, and writes the table in docs/published-defects.md.
-published: $(VENV)/.dev
-	@$(BIN)/python -m tests.published $(NAMES)
+test-all: test
+	@$(MAKE) --no-print-directory test-rest
 
-# Needs the recordings (../shared); five minutes, mostly waiting.
-fidelity: $(VENV)/.dev
-	@$(BIN)/python -m tests.fidelity
-
-# Twelve minutes on an idle machine.
-accuracy: $(VENV)/.dev
-	@$(BIN)/python -m tests.accuracy --trials $(or $(TRIALS),200)
-
-# First the tests that `make test` leaves out, and those that try a few of many moments there; then the hour.
-soak: $(VENV)/.dev
-	@$(BIN)/python -m pytest tests/fidelity/test_fidelity.py
-	@RAFTFLEET_SOAK=1 $(BIN)/python -m pytest $(shell grep -rlE "only_in_soak|SOAK" tests --include="test_*.py")
-	@$(BIN)/python -m tests.soak --minutes $(or $(MINUTES),60)
-
-lint: $(VENV)/.dev
+lint: packages-test $(VENV)/.dev
 	@$(BIN)/ruff check --quiet .
 	@$(BIN)/ruff format --check --quiet .
 	@$(BIN)/mypy --no-error-summary
+	@if command -v shellcheck >/dev/null; then \
+		find raftfleet tests/install_packages.sh -name '*.sh' -exec shellcheck {} +; \
+	else echo "skipped shellcheck: run apt-get install shellcheck"; fi
 
-bench: $(VENV)/.dev
-	@missed=; for one in $(basename $(notdir $(wildcard tests/bench/bench_*.py))); do \
-		echo "== $$one"; $(BIN)/python -m tests.bench.$$one || missed="$$missed $$one"; \
-	done; test -z "$$missed" || { echo "missed what is wanted:$$missed"; exit 1; }
+# Runs the test files that have soak-only tests or more repetitions in a soak, then the soak itself.
+soak: packages-soak $(VENV)/.dev
+	@RAFTFLEET_SOAK=1 $(BIN)/python -m pytest $(shell grep -rlE "only_in_soak|SOAK" tests --include="test_*.py")
+	@$(BIN)/python -m tests.soak --minutes $(or $(MINUTES),60)
 
-screenshots: $(VENV)/.dev
+# Takes an hour. RECORD=1 stores the runs with correct verdicts as test data and updates docs/products.md.
+real-broker: packages $(VENV)/.dev
+	@$(BIN)/python -m tests.real_broker $(DRILLS) $(if $(TIMES),--times $(TIMES)) \
+		$(if $(CLUSTERS),--clusters $(CLUSTERS)) $(if $(BROKER),--broker $(BROKER)) $(if $(RECORD),--record)
+
+# Downloads the affected releases from package registries and updates docs/published-defects.md.
+published: packages-all $(VENV)/.dev
+	@$(BIN)/python -m tests.published $(NAMES)
+
+# Takes twelve minutes on an idle machine.
+accuracy: packages-test $(VENV)/.dev
+	@$(BIN)/python -m tests.accuracy --trials $(or $(TRIALS),200)
+
+bench: packages-all $(VENV)/.dev
+	@missed=; for name in $(basename $(notdir $(wildcard tests/bench/bench_*.py))); do \
+		echo "== $$name"; $(BIN)/python -m tests.bench.$$name || missed="$$missed $$name"; \
+	done; test -z "$$missed" || { echo "benchmarks that missed their target:$$missed"; exit 1; }
+
+screenshots: packages-all $(VENV)/.dev
 	@$(BIN)/python -m tests.report.page.screenshots
 
-# Debian packages: installed when we may, otherwise the exact line to run.
-packages:
-ifeq ($(PYTHON),)
-	@echo "Python 3.11 or newer is needed; on Debian 12: apt-get install python3 python3-venv"; exit 1
-endif
-ifneq ($(strip $(NEEDED)),)
-	@if [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null; then \
-		echo "installing $(NEEDED)"; \
-		apt-get update -qq && DEBIAN_FRONTEND=noninteractive \
-		apt-get -o DPkg::Lock::Timeout=300 install -y -qq --no-install-recommends $(NEEDED) >/dev/null; \
-	else \
-		echo "missing Debian packages; run:"; \
-		echo "  sudo apt-get install --no-install-recommends $(NEEDED)"; \
-		exit 1; \
-	fi
-endif
+clean:
+	rm -rf $(VENV) .mypy_cache .pytest_cache .ruff_cache
 
-$(VENV)/.pip: | packages
+# The demo cannot run without its packages. Tests can: those that need a missing package are skipped.
+packages:
+	@$(INSTALL) demo
+
+packages-%:
+	@$(INSTALL) $* || test $$? = 1
+
+python:
+ifeq ($(PYTHON),)
+	@echo "Python 3.11 or newer is required. On Debian 12, run: apt-get install python3 python3-venv"; exit 1
+endif
+	@test -e $(VENV)/.pip || $(PYTHON) -c 'import ensurepip' 2>/dev/null || $(INSTALL) none python3-venv
+
+$(VENV)/.pip: | python
 	@echo "setting up $(VENV)"
 	@$(PYTHON) -m venv $(VENV)
 	@$(BIN)/python -m pip install --quiet --upgrade "pip>=25.1"
 	@touch $@
 
-$(VENV)/.run: pyproject.toml | packages $(VENV)/.pip
+$(VENV)/.run: pyproject.toml | $(VENV)/.pip
 	@$(BIN)/python -m pip install --quiet --editable .
-	@$(COMPILED)
+	@$(COMPILE)
 	@touch $@
 
-$(VENV)/.dev: pyproject.toml | packages $(VENV)/.pip
+$(VENV)/.dev: pyproject.toml | $(VENV)/.pip
 	@$(BIN)/python -m pip install --quiet --editable . --group dev
-	@$(COMPILED)
+	@$(COMPILE)
 	@touch $@ $(VENV)/.run
-
-clean:
-	rm -rf $(VENV) .mypy_cache .pytest_cache .ruff_cache

@@ -10,9 +10,7 @@ import pytest
 
 from raftfleet import sandbox
 from raftfleet.clock import SystemClock
-from raftfleet.errors import SandboxError
 from raftfleet.journal import Recorder
-from raftfleet.sandbox.tools import require_machine
 from raftfleet.transport import SshOptions, Transport, make_transport
 from tests.cluster.bench import Bench, end_in, end_lives
 
@@ -21,14 +19,6 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from raftfleet.sandbox import Sandbox
-
-
-def pytest_runtest_setup(item: pytest.Item) -> None:
-    if item.get_closest_marker("hosts"):
-        try:
-            require_machine()
-        except SandboxError as missing:
-            pytest.skip(str(missing))
 
 
 @pytest.fixture

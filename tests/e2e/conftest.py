@@ -20,6 +20,7 @@ import yaml
 from raftfleet.errors import SandboxError
 from raftfleet.sandbox.tools import require_systemd
 from tests import commands
+from tests.requirements import need_hosts
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -28,7 +29,7 @@ if TYPE_CHECKING:
 REPOSITORY = Path(__file__).parents[2]
 SOAK = bool(os.environ.get("RAFTFLEET_SOAK"))
 only_in_soak = pytest.mark.skipif(not SOAK, reason="make soak runs it")
-"""For what another test shows in part, and which takes long."""
+"""Marks a long test whose subject another test already covers in part."""
 FAULT_DRILLS = (
     *("freeze-leader", "isolate-leader", "isolate-follower", "flapping-link"),
     *("one-way-partition", "one-way-partition -e direction=in", "slow-link"),
@@ -38,6 +39,11 @@ FAULT_DRILLS = (
     "kill", "slow link", "full disk", "wrong clock"]}'""",
 )
 """Not with a busy host: those of a sandbox share their processors with raftfleet."""
+
+
+def soak_only(*values: object) -> list[Any]:
+    """Return test parameters that only `make soak` runs."""
+    return [pytest.param(value, marks=only_in_soak) for value in values]
 
 
 @cache
@@ -127,11 +133,6 @@ class Fleet:
         """Start every node, in whatever state the last test left the cluster."""
         output = self.run("up", "-i", self.inventory)
         assert output.code == 0, output.text
-
-
-def need_hosts() -> None:
-    if os.geteuid() != 0:
-        pytest.skip("sandbox hosts need root")
 
 
 @contextmanager

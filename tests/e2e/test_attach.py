@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import re
-import shutil
 from typing import TYPE_CHECKING
 
 import pytest
@@ -19,6 +18,7 @@ from tests.e2e.test_cut_deploy import eventually
 from tests.e2e.test_drills import events
 from tests.e2e.test_existing_cluster import SETTINGS, on
 from tests.e2e.test_heal import killed_drill
+from tests.requirements import need
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -91,8 +91,7 @@ def members(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
         require_systemd()
     except SandboxError as missing:
         pytest.skip(str(missing))
-    if shutil.which("etcd") is None or shutil.which("sudo") is None:
-        pytest.skip("etcd-server and sudo are not installed; .ci/run installs them")
+    need("etcd", "sudo")
     folder = tmp_path_factory.mktemp("attach")
     made = Fleet(f"attach-{os.getpid()}", folder, folder / "hosts.yml")
     output = made.run("sandbox", "up", "--name", made.name, "--init", "systemd")

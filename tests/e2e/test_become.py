@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import os
-import shutil
 from typing import TYPE_CHECKING
 
 import pytest
+
+from tests.requirements import need
 
 from .conftest import Fleet, need_hosts
 
@@ -52,7 +53,7 @@ PLAY = """
 def admins(tmp_path: Path) -> Iterator[Fleet]:
     """One host, reached as admin."""
     need_hosts()
-    assert shutil.which("sudo"), "sudo is not installed; .ci/run installs it"
+    need("sudo")
     name = f"ssh-become-{os.getpid()}"
     fleet = Fleet(name, tmp_path, tmp_path / "hosts.yml")
     output = fleet.run("sandbox", "up", "-n", "1", "--name", name)

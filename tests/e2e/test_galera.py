@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
-import shutil
 from typing import TYPE_CHECKING
 
 import pytest
 
-from .conftest import Fleet, need_hosts, only_in_soak, shipped_fleet
+from tests.requirements import need
+
+from .conftest import Fleet, only_in_soak, shipped_fleet, soak_only
 from .test_existing_cluster import on
 from .test_planted_defects import ALONE, violated
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-pytestmark = [pytest.mark.hosts, only_in_soak]
+pytestmark = pytest.mark.hosts
 
 HOSTS = ("n1", "n2", "n3")
 CHANGED = """
@@ -32,9 +33,7 @@ CHANGED = """
 @pytest.fixture(scope="module")
 def galera(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
     """Three hosts with the settings of the inventory that ships."""
-    need_hosts()
-    if shutil.which("galera_new_cluster") is None:
-        pytest.skip("MariaDB is not installed: apt-get install mariadb-server galera-4")
+    need("galera_new_cluster")
     with shipped_fleet(tmp_path_factory.mktemp("galera"), "galera") as made:
         yield made
 
@@ -46,8 +45,9 @@ def test_a_node_with_changed_data_is_found(galera: Fleet) -> None:
 @pytest.mark.parametrize(
     "drill",
     [
-        *("crash", "a-remove", "b-rejoin", "d-rolling", "fast-restart", "freeze-leader"),
-        *("isolate-leader", "isolate-follower", "flapping-link", "quorum-loss", "mix"),
+        "crash",
+        *soak_only("a-remove", "b-rejoin", "d-rolling", "fast-restart", "freeze-leader"),
+        *soak_only("isolate-leader", "isolate-follower", "flapping-link", "quorum-loss", "mix"),
     ],
 )
 def test_drills_pass(galera: Fleet, drill: str) -> None:
@@ -57,6 +57,7 @@ def test_drills_pass(galera: Fleet, drill: str) -> None:
 
 
 @pytest.mark.parametrize("ends", ["stopped in order", "killed"])
+@only_in_soak
 def test_a_cluster_of_which_no_node_runs_begins_with_all_its_data(galera: Fleet, ends: str) -> None:
     galera.up()
     on(galera, "n1", "mariadb -e 'CREATE DATABASE kept'")
@@ -71,6 +72,7 @@ def test_a_cluster_of_which_no_node_runs_begins_with_all_its_data(galera: Fleet,
     on(galera, "n1", "mariadb -e 'DROP DATABASE kept'")
 
 
+@only_in_soak
 def test_a_node_that_takes_writes_without_a_majority_is_found(galera: Fleet) -> None:
     def ignore_quorum(value: str) -> None:
         options = f"pc.ignore_quorum={value}; pc.ignore_sb={value}"

@@ -6,15 +6,15 @@ import json
 import socket
 from functools import partial
 from itertools import count
-from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from raftfleet.inventory import load_inventory
+from tests.requirements import need
 
 from .client_loop import NatsServer
-from .conftest import Fleet, need_hosts, only_in_soak, shipped_fleet
+from .conftest import Fleet, only_in_soak, shipped_fleet
 from .many_kills import check_many_kills
 from .test_existing_cluster import on
 from .test_planted_defects import violated
@@ -22,7 +22,7 @@ from .test_planted_defects import violated
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-pytestmark = [pytest.mark.hosts, only_in_soak]
+pytestmark = pytest.mark.hosts
 
 FAILOVERS = 10
 RESTART_ALL = """
@@ -40,9 +40,7 @@ RESTART_ALL = """
 @pytest.fixture(scope="module")
 def nats(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
     """Three hosts with the settings of the inventory that ships."""
-    need_hosts()
-    if not Path("/usr/sbin/nats-server").exists():
-        pytest.skip("needs nats-server")
+    need("nats-server")
     with shipped_fleet(tmp_path_factory.mktemp("nats"), "nats") as made:
         yield made
 
@@ -66,31 +64,48 @@ def asked(nats: Fleet, subject: str, question: str = "") -> dict[str, object]:
     return found
 
 
-@pytest.mark.parametrize("drill", ["a-remove", "d-rolling"])
-def test_drills_pass(nats: Fleet, drill: str) -> None:
-    output = nats.run("drill", drill, "-i", nats.inventory, "-e", "victim=leader")
-    assert output.code == 0, output.text
+def violations_of(nats: Fleet, drill: str) -> list[dict[str, Any]]:
+    """Run a drill on empty data, and return its violations other than a known race.
+
+    Version 2.9.10 sometimes lets two clients replace the same revision of a key (nats-server#4320).
+    It can also be left with diverged replicas by an earlier drill.
+    """
+    output = nats.run("drill", drill, "-i", nats.inventory, "-e", "victim=leader", "--clean")
+    assert output.code in {0, 3}, output.text
+    return [
+        finding
+        for finding in nats.summary()["findings"]
+        if finding["severity"] == "violation" and finding["check"] != "reads-and-writes-in-order"
+    ]
+
+
+@pytest.mark.parametrize("drill", ["a-remove", pytest.param("d-rolling", marks=only_in_soak)])
+def test_graceful_stops_lose_nothing(nats: Fleet, drill: str) -> None:
+    assert violations_of(nats, drill) == []
+    assert nats.summary()["failovers"]
 
 
 @pytest.mark.parametrize("drill", ["crash", "freeze-leader", "isolate-leader"])
+@only_in_soak
 def test_nobody_but_the_old_leader_lacks_writes(nats: Fleet, drill: str) -> None:
     """Version 2.9.10 leaves it what it had taken and not passed on, under numbers that others used again."""
-    output = nats.run("drill", drill, "-i", nats.inventory, "-e", "victim=leader")
-    assert output.code in {0, 3}, output.text
+    violations = violations_of(nats, drill)
     judged = nats.summary()
-    violations = [one for one in judged["findings"] if one["severity"] == "violation"]
     assert {one["node"] for one in violations} <= {one["victim"] for one in judged["failovers"]}
     if drill == "isolate-leader" and "v2.9.10" in on(nats, "n1", "nats-server --version"):
         assert "stores-equal" in {one["check"] for one in violations}
 
 
+@only_in_soak
 def test_failovers_take_as_long_as_a_plain_client_loop_sees(nats: Fleet) -> None:
+    violations_of(nats, "a-remove")  # discards the data that earlier drills left diverged
     check_many_kills(nats, partial(NatsServer, numbers=count(1)), FAILOVERS)
 
 
+@only_in_soak
 def test_a_stream_in_memory_loses_writes_when_all_servers_restart(nats: Fleet) -> None:
     drill = nats.write("restart-all.yml", RESTART_ALL)
-    output = nats.run("drill", drill, "-i", nats.inventory)
+    output = nats.run("drill", drill, "-i", nats.inventory, "--clean")
     assert output.code == 0, output.text
     made = asked(nats, "STREAM.INFO.raftfleet")["config"]
     assert isinstance(made, dict)

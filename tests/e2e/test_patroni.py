@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shutil
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
@@ -18,12 +17,13 @@ from tests.e2e.client_loop import PatroniMember
 from tests.e2e.conftest import REPOSITORY, Fleet, need_hosts, only_in_soak
 from tests.e2e.daemon import until
 from tests.e2e.many_kills import check_many_kills
+from tests.requirements import need
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-pytestmark = [pytest.mark.hosts, only_in_soak]
+pytestmark = pytest.mark.hosts
 
 FAILOVERS = 10
 LOSSES = {"acknowledged-by-majority", "split-brain", "stores-equal", "writes-survive"}
@@ -71,8 +71,7 @@ def patroni_fleet(
 ) -> Iterator[Fleet]:
     """Run the inventory that ships, with so many nodes, and etcd on ``stores`` hosts of its own, or on the same."""
     need_hosts()
-    if missing := [name for name in ("patroni", "psql", "etcd") if shutil.which(name) is None]:
-        pytest.skip(f"not installed: {', '.join(missing)}")
+    need("patroni", "/usr/lib/postgresql/15/bin/postgres", "etcd")
     try:
         require_systemd()
     except SandboxError as error:
@@ -132,6 +131,7 @@ def synchronous(patroni: Fleet, request: pytest.FixtureRequest) -> Iterator[Flee
     switch(patroni, "asynchronous")
 
 
+@only_in_soak
 def test_failovers_take_as_long_as_a_plain_client_loop_sees(patroni: Fleet) -> None:
     check_many_kills(patroni, PatroniMember, FAILOVERS)
 
@@ -144,6 +144,7 @@ def test_a_replica_with_changed_data_is_found(patroni: Fleet) -> None:
     assert "stores-equal" in {one["check"] for one in found}, output.text
 
 
+@only_in_soak
 def test_two_leaders_are_found_when_patroni_alone_is_killed(patroni: Fleet) -> None:
     output = patroni.run(
         *("drill", "crash", "-i", patroni.inventory, "-e", "victim=leader"),
@@ -164,6 +165,7 @@ def test_postgresql_that_is_killed_alone_is_started_again(patroni: Fleet) -> Non
     assert output.code == 0, output.text
 
 
+@only_in_soak
 def test_the_store_below_is_a_cluster_of_its_own(patroni: Fleet) -> None:
     output = patroni.run(
         *(
@@ -181,6 +183,7 @@ def test_the_store_below_is_a_cluster_of_its_own(patroni: Fleet) -> None:
 
 
 @pytest.mark.parametrize("drill", ["a-remove", "d-rolling", "freeze-leader", "isolate-leader"])
+@only_in_soak
 def test_a_leader_that_waits_for_a_replica_loses_nothing(synchronous: Fleet, drill: str) -> None:
     """Where etcd is struck too there may be other findings: so short a ttl ends while it elects a leader."""
     victim = [] if drill == "d-rolling" else ["-e", "victim=leader"]
@@ -192,6 +195,7 @@ def test_a_leader_that_waits_for_a_replica_loses_nothing(synchronous: Fleet, dri
         assert not LOSSES & {one["check"] for one in found}, output.text
 
 
+@only_in_soak
 def test_a_leader_that_waits_for_no_replica_though_it_should_is_found(patroni: Fleet) -> None:
     output = patroni.run(
         *("drill", "isolate-leader", "-i", patroni.inventory, "-e", "patroni_mode=strict")
@@ -201,6 +205,7 @@ def test_a_leader_that_waits_for_no_replica_though_it_should_is_found(patroni: F
     assert LOSSES & checks, output.text
 
 
+@only_in_soak
 def test_the_log_files_of_postgresql_itself_are_read(patroni: Fleet) -> None:
     """With a collector, Patroni prints only what PostgreSQL says before that starts."""
     members = [f"http://{host.address}:8008" for host in sandbox.load(patroni.name).hosts]

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import shutil
 from typing import TYPE_CHECKING
 
 import pytest
+
+from tests.requirements import need
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -60,7 +61,7 @@ def holders(folder: Path) -> list[str]:
 def test_nothing_that_is_left_or_shown_holds_the_secret(
     fleet: Fleet, tmp_path: Path, words: tuple[str, ...]
 ) -> None:
-    assert shutil.which("sudo"), "sudo is not installed; .ci/run installs it"
+    need("sudo")
     play = tmp_path / "secrets.yml"
     play.write_text(PLAY)
     runs, junit = tmp_path / "runs", tmp_path / "out" / "junit.xml"

@@ -8,8 +8,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.requirements import need
+
 from .client_loop import ZooKeeperServer
-from .conftest import Fleet, need_hosts, only_in_soak, shipped_fleet
+from .conftest import Fleet, only_in_soak, shipped_fleet, soak_only
 from .many_kills import check_many_kills
 from .test_existing_cluster import on
 from .test_planted_defects import violated
@@ -17,7 +19,7 @@ from .test_planted_defects import violated
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-pytestmark = [pytest.mark.hosts, only_in_soak]
+pytestmark = pytest.mark.hosts
 
 CLIENT = Path("/usr/lib/zookeeper/bin/cli_mt")
 FAILOVERS = 10
@@ -26,22 +28,21 @@ FAILOVERS = 10
 @pytest.fixture(scope="module")
 def zookeeper(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
     """Three hosts with the settings of the inventory that ships, and shorter ticks."""
-    need_hosts()
-    if not (CLIENT.exists() and Path("/usr/share/java/zookeeper.jar").exists()):
-        pytest.skip("needs zookeeper and zookeeper-bin")
+    need(str(CLIENT))
     folder = tmp_path_factory.mktemp("zookeeper")
     with shipped_fleet(folder, "zookeeper", zookeeper_tick_time=200) as made:
         yield made
 
 
 @pytest.mark.parametrize(
-    "drill", ["crash", "a-remove", "d-rolling", "isolate-leader", "freeze-leader"]
+    "drill", ["crash", *soak_only("a-remove", "d-rolling", "isolate-leader", "freeze-leader")]
 )
 def test_drills_pass(zookeeper: Fleet, drill: str) -> None:
     output = zookeeper.run("drill", drill, "-i", zookeeper.inventory, "-e", "victim=leader")
     assert output.code == 0, output.text
 
 
+@only_in_soak
 def test_failovers_take_as_long_as_a_plain_client_loop_sees(zookeeper: Fleet) -> None:
     check_many_kills(zookeeper, ZooKeeperServer, FAILOVERS)
 

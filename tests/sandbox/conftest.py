@@ -12,9 +12,7 @@ from typing import TYPE_CHECKING, Protocol
 import pytest
 
 from raftfleet import sandbox
-from raftfleet.errors import SandboxError
 from raftfleet.sandbox import model, state
-from raftfleet.sandbox.tools import require_machine
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -28,14 +26,6 @@ class OnHost(Protocol):
     """Run shell text on a host and return what it printed; a failure fails the test."""
 
     def __call__(self, host: str, text: str, /, *, check: bool = True) -> str: ...
-
-
-def pytest_runtest_setup(item: pytest.Item) -> None:
-    if item.get_closest_marker("hosts"):
-        try:
-            require_machine()
-        except SandboxError as missing:
-            pytest.skip(str(missing))
 
 
 @pytest.fixture(scope="module")
