@@ -1,5 +1,5 @@
-"""Task modules: those that Ansible has (`ansible`), and those that act on a cluster (`raft`).
+"""Task modules: Ansible's standard modules (`ansible`) and the cluster modules (`raft`).
 
-A module of either kind is a file in its folder and a line in that folder's `__init__.py`. On a host
-they need no more than POSIX sh and coreutils.
+To add a module, add a file to its package and register it in that package's `__init__.py`. The
+module implementations run on the controller. On a host they need only POSIX sh and coreutils.
 """

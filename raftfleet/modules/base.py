@@ -1,4 +1,4 @@
-"""The base class of task modules, and arguments that several share."""
+"""The base class of task modules, and argument definitions that several modules share."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ __all__ = ["ATTRIBUTES", "ATTRIBUTES_NOT_SUPPORTED", "SELINUX", "TaskModule", "a
 
 
 def arguments(**declared: Argument) -> Mapping[str, Argument]:
-    """Return a module's declared arguments, in the order of the call."""
+    """Return a read-only mapping of a module's arguments, in the order of declaration."""
     return MappingProxyType(declared)
 
 
 SELINUX: Final = {name: Argument() for name in ("seuser", "serole", "setype", "selevel")}
-"""The parts of a file's SELinux context."""
+"""The arguments that set a file's SELinux context."""
 
 ATTRIBUTES: Final = {
     "mode": Argument("mode"),
@@ -31,23 +31,27 @@ ATTRIBUTES: Final = {
     **SELINUX,
     "unsafe_writes": Argument("bool", default=False),
 }
-"""Whose a file is; ``unsafe_writes`` is taken and does nothing: a file is always replaced whole."""
+"""The arguments that set a file's permissions and ownership.
+
+``unsafe_writes`` is accepted but ignored, because files are always replaced atomically.
+"""
 
 ATTRIBUTES_NOT_SUPPORTED: Final = MappingProxyType(
     {"attributes": "command: chattr", "attr": "command: chattr"}
 )
-"""Arguments of Ansible's modules that write files, which are refused, each with what to do."""
+"""Unsupported arguments of Ansible's file modules, each mapped to a suggested alternative."""
 
 
 class TaskModule:
-    """A task module: it keeps no state, so one object serves all hosts and threads.
+    """The base class of task modules. One stateless instance serves all hosts and threads.
 
-    Of the arguments in each group of ``exclusive`` at most one may be given, of those in each group
-    of ``one_of`` at least one has to be; that is looked at before the first host is touched. Those
-    in ``idle`` are accepted, because playbooks have them, and have no effect.
-    ``refused`` are arguments that Ansible's module has, each with what to write instead. A null
-    given to one in ``nullable`` is a value; elsewhere it counts as not given. One that is
-    ``can_run_in_background`` can leave its command running.
+    These attributes declare rules that are checked before any host is contacted. A task can set at
+    most one argument of each tuple in ``exclusive``, and must set at least one of each tuple in
+    ``one_of``. ``refused`` maps unsupported Ansible arguments to a suggested alternative.
+
+    Arguments in ``idle`` are accepted for compatibility with Ansible and have no effect. A null
+    value counts as an omitted argument, except for the arguments in ``nullable``.
+    ``can_run_in_background`` marks a module that supports `async`.
     """
 
     name: str = ""
@@ -64,12 +68,12 @@ class TaskModule:
     refused: Mapping[str, str] = MappingProxyType({})
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Run the module; raise `TaskError` to fail with a message."""
+        """Run the module on one host. Raise `TaskError` to fail the task with a message."""
         raise NotImplementedError
 
 
 def exactly_one(given: Mapping[str, Any], *names: str) -> str:
-    """Return which of several arguments is given; `TaskError` unless it is exactly one."""
+    """Return the one argument among ``names`` that is set. Otherwise raise `TaskError`."""
     found = [name for name in names if given.get(name) is not None]
     if len(found) != 1:
         raise TaskError(f"exactly one of {', '.join(names)} is required, not {len(found)}")

@@ -1,7 +1,7 @@
-"""Modules that do not ship with raftfleet: of a project's folders, and of installed packages.
+"""Loads custom raftfleet modules from a project's directories and from installed packages.
 
-A file's classes that have a ``name`` and a ``run`` are its modules. Errors in them are reported with
-file and line before anything runs.
+Each class in a file that has a ``name`` attribute and a ``run`` method is a module. Invalid modules
+are reported with their file and line before any task runs.
 """
 
 from __future__ import annotations
@@ -36,13 +36,13 @@ __all__ = ["GROUP", "GuardedModule", "MakeError", "check", "load_custom_modules"
 
 
 GROUP: Final = "raftfleet.modules"
-"""The entry point group of modules that packages bring along."""
+"""The entry point group under which installed packages register task modules."""
 
 _TAKEN: Final = {*DYNAMIC, *STATIC, *BLOCK, *HANDLER}
 
 
 class _FoundModule(Record, frozen=True):
-    """A module, and how to report an error in it."""
+    """A loaded module, its origin, and a function that builds errors pointing at that origin."""
 
     module: Module
     where: str
@@ -50,10 +50,10 @@ class _FoundModule(Record, frozen=True):
 
 
 def load_custom_modules(folders: Iterable[Path], shipped: Collection[str]) -> dict[str, Module]:
-    """Return the modules of folders and of installed packages by name.
+    """Return the custom modules of the given directories and of installed packages, by name.
 
-    ``shipped`` are names that are taken. Raises `SourceError` with file and line, or `UsageError`
-    with the package, for a module that cannot be loaded, is incomplete, or has another's name.
+    ``shipped`` lists the names of the built-in modules. If a module cannot be loaded, is incomplete
+    or reuses a name, raise `SourceError` (for a file) or `UsageError` (for a package).
     """
     known: dict[str, _FoundModule] = {}
     for found in (*_of_packages(), *_of_folders(folders)):
@@ -69,7 +69,7 @@ def load_custom_modules(folders: Iterable[Path], shipped: Collection[str]) -> di
     return {name: GuardedModule(found.module) for name, found in known.items()}
 
 
-# --- where they come from -----------------------------------------------------------------------
+# --- loading ------------------------------------------------------------
 
 
 def _of_folders(folders: Iterable[Path]) -> Iterator[_FoundModule]:
@@ -80,7 +80,7 @@ def _of_folders(folders: Iterable[Path]) -> Iterator[_FoundModule]:
 
 
 def _of_file(path: Path) -> Iterator[_FoundModule]:
-    """Yield the modules of a file; one without any is a mistake."""
+    """Yield the modules that a file defines. Raise `SourceError` if it defines none."""
     loaded = _loaded(path)
     classes = [
         kind
@@ -104,10 +104,10 @@ def _is_module(kind: type) -> bool:
 
 
 def _loaded(path: Path) -> ModuleType:
-    """Import a file under a unique name, so that two files may have the same one."""
+    """Import a file under a unique name, so that files with the same base name do not clash."""
     name = f"raftfleet_own_{abs(hash(str(path.resolve())))}_{path.stem}"
     spec = importlib.util.spec_from_file_location(name, path)
-    if spec is None or spec.loader is None:  # only a name that does not end in .py has none
+    if spec is None or spec.loader is None:  # happens only for a name without .py
         raise UsageError(f"{path}: cannot be imported")
     loaded = importlib.util.module_from_spec(spec)
     sys.modules[name] = loaded
@@ -117,7 +117,7 @@ def _loaded(path: Path) -> ModuleType:
         raise SourceError(
             f"this is not Python: {error.msg}", _mark(path, error.lineno or 1, error.offset or 1)
         ) from None
-    except Exception as error:  # noqa: BLE001 - what somebody's file raises is theirs to see
+    except Exception as error:  # noqa: BLE001 - any error in the user's file is reported
         raise SourceError(
             f"the file cannot be imported: {type(error).__name__}: {error}",
             _mark(path, _line_of(error, path)),
@@ -137,14 +137,14 @@ def _of_packages() -> Iterator[_FoundModule]:
 def _made(kind: type, make_error: MakeError, where: str = "") -> _FoundModule:
     try:
         module = kind()
-    except Exception as error:  # noqa: BLE001 - and their classes
+    except Exception as error:  # noqa: BLE001 - any error in the user's class is reported
         problem = f"{kind.__name__}() raises {type(error).__name__}: {error}"
         raise make_error(problem, "a module is made without arguments") from None
     return _FoundModule(module, where or str(make_error("", None)).partition(": ")[0], make_error)
 
 
 def _place_of(kind: type, path: Path) -> MakeError:
-    """Return how to report an error in a class, at the line where it begins."""
+    """Return a function that builds errors pointing at the first line of a class."""
     try:
         line = inspect.getsourcelines(kind)[1]
     except (OSError, TypeError):
@@ -153,7 +153,7 @@ def _place_of(kind: type, path: Path) -> MakeError:
 
 
 def _line_of(error: Exception, path: Path) -> int:
-    """Return the last line of the file that the error passed through."""
+    """Return the line number of the innermost traceback frame that is in the given file."""
     frames = traceback.extract_tb(error.__traceback__)
     return next((f.lineno or 1 for f in reversed(frames) if f.filename == str(path)), 1)
 
@@ -163,15 +163,15 @@ def _mark(path: Path, line: int, column: int = 1) -> Mark:
 
 
 MakeError = Callable[[str, str | None], UsageError]
-"""Makes of a message and a hint the error that names where the module comes from."""
+"""A function that turns a message and a hint into an error that names a module's origin."""
 
 _NAME: Final = re.compile(r"[a-z][a-z0-9_]*")
 
 
 class GuardedModule:
-    """A custom module with defaults for missing attributes.
+    """Wraps a custom module and supplies defaults for the attributes that it omits.
 
-    An unexpected exception fails the task, with the place in its file.
+    An unexpected exception fails the task with a message that includes the file and line.
     """
 
     def __init__(self, module: Module) -> None:
@@ -199,7 +199,7 @@ class GuardedModule:
 
 
 def check(module: Module, make_error: MakeError) -> None:
-    """Report what would otherwise fail in the middle of a run."""
+    """Validate a module's name, `run` method and arguments before any task uses it."""
     name = getattr(module, "name", None)
     if not isinstance(name, str) or not _NAME.fullmatch(name):
         raise make_error(
@@ -242,6 +242,6 @@ def _check_arguments(module: Module, make_error: MakeError) -> None:
 
 
 def _short(path: Path) -> Path:
-    """Return a path as people wrote it, when it lies below the current folder."""
+    """Return a path relative to the current directory if it is inside it."""
     here = Path.cwd()
     return path.relative_to(here) if path.is_relative_to(here) else path

@@ -1,4 +1,4 @@
-"""Variables and home folders in a task's text, replaced by the host's shell."""
+"""Quotes task arguments so that the host's shell expands only variables and a leading `~`."""
 
 from __future__ import annotations
 
@@ -10,21 +10,21 @@ __all__ = ["has_variables", "quoted_but_expanded"]
 _VARIABLE: Final = re.compile(
     r"\$(?:(?P<bare>[A-Za-z_]\w*)|\{(?P<braced>[A-Za-z_]\w*)\})", re.ASCII
 )
-# The slash belongs to it: a shell expands ~name only up to a slash outside of quotes.
+# The slash is part of the match, because a shell expands ~name only up to an unquoted slash.
 _HOME: Final = re.compile(r"~[A-Za-z0-9_.-]*(?:/|\Z)")
 # A shell sets these even when the environment does not.
 _SHELL_VARIABLES: Final = frozenset({"IFS", "OPTIND", "PPID", "PS1", "PS2", "PS4", "LINENO", "_"})
 
 
 def has_variables(text: str) -> bool:
-    """Whether a text begins with ``~`` or ``~user``, or names a variable."""
+    """Return whether a string starts with ``~`` or ``~user``, or contains a shell variable."""
     return bool(_HOME.match(text) or _VARIABLE.search(text))
 
 
 def quoted_but_expanded(text: str) -> str:
-    """Quote a text so that the shell replaces variables and a leading ``~`` and no more.
+    """Quote a string so that the shell expands only its variables and a leading ``~``.
 
-    A variable that is not set stays as it is written.
+    A reference to an unset variable is left unchanged.
     """
     home = _HOME.match(text)
     parts = [home[0]] if home else []

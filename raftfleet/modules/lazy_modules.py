@@ -1,4 +1,4 @@
-"""Task modules by name, each loaded when it is first used: a playbook uses few of them."""
+"""Imports each task module on first use, because a playbook uses only a few of them."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ __all__ = ["LazyModules"]
 
 
 class LazyModules(Mapping[str, "Module"]):
-    """Modules by name; the names are known before any module is loaded.
+    """A mapping of names to task modules that imports a module when it is first looked up.
 
-    ``places`` are like ``file:Class``, a file below this folder. ``arguments`` are what
-    their classes are made with.
+    ``locations`` maps each name to ``file:Class``, where ``file`` is a dotted path relative to this
+    package. ``arguments`` are passed to the constructor of each class.
     """
 
     def __init__(self, places: Mapping[str, str], *arguments: object) -> None:
@@ -27,7 +27,7 @@ class LazyModules(Mapping[str, "Module"]):
         self._made: dict[str, Module] = {}
 
     def __getitem__(self, name: str) -> Module:
-        """Return a module; every thread gets the same object."""
+        """Return a module. All threads get the same instance."""
         if name not in self._made:
             file, _, kind = self._places[name].partition(":")
             found = getattr(import_module(f"raftfleet.modules.{file}"), kind)

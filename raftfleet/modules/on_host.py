@@ -1,4 +1,4 @@
-"""Runs commands on a task's host, with one deadline for all."""
+"""Runs a module's shell commands on the task's host, within the task's timeout."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ __all__ = ["OnHost", "failure", "failure_reason", "word"]
 
 
 def word(path: str) -> str:
-    """Quote a path for a shell's command line so that it can never be read as an option."""
+    """Quote a path for the shell, prefixing relative paths so that none looks like an option."""
     return quote(path if path.startswith("/") else f"./{path}")
 
 
 def failure_reason(outcome: Outcome) -> str:
-    """Return one line about why a command failed: its last message, or how it ended."""
+    """Return why a command failed: its last line on stderr, else its exit status or signal."""
     messages = [line for line in outcome.err.splitlines() if line.strip()]
     if messages:
         return messages[-1].strip()
@@ -38,19 +38,20 @@ def failure_reason(outcome: Outcome) -> str:
 
 
 def failure(outcome: Outcome, message: str, *, hint: str | None = None) -> CommandFailedError:
-    """Return the error for a command that failed."""
+    """Return an error for a failed command that includes its rc, stdout and stderr."""
     status = outcome.status if isinstance(outcome, Exited) else 1
     values = {"rc": status, "stdout": outcome.out, "stderr": outcome.err}
     return CommandFailedError(message, values, hint=hint)
 
 
 class OnHost:
-    """Runs commands for a module until the module's deadline passes.
+    """Runs shell commands on a task's host. All commands share the task's deadline.
 
-    A lost connection raises `UnreachableError`, and so does a host that does not even answer the
-    request to end an overdue command; a command that is overdue and was ended raises `TaskError`.
-    ``fenced`` makes of each line one that the host refuses unless the cluster lock is ours.
-    ``cuts`` counts how often a line was run again because the connection broke under it.
+    A command that times out is stopped and raises `TaskError`. `UnreachableError` is raised if the
+    connection is lost, or if the host does not respond to the request to stop a command.
+
+    ``fenced`` wraps each command so that the host rejects it unless this run holds the cluster
+    lock. ``retries`` counts the commands that were run again because the connection broke.
     """
 
     def __init__(
@@ -64,7 +65,7 @@ class OnHost:
 
     @property
     def left(self) -> float:
-        """Seconds until the module's deadline."""
+        """The seconds that remain until the task's deadline."""
         return self._deadline.left
 
     def run(
@@ -78,12 +79,13 @@ class OnHost:
         resumable: bool = False,
         may_leave_children: bool = False,
     ) -> Exited | Signalled:
-        """Run a shell line to its end, with the task's environment and user.
+        """Run a shell command with the task's environment and become user, and wait for it.
 
-        ``within`` bounds this one command in seconds, the module's deadline bounds all. When the
-        connection breaks under a line that may be ``repeatable`` without harm it is run again;
-        one that is ``resumable`` is asked for its outcome. ``may_leave_children``: what it leaves
-        in the background is not waited for.
+        ``within`` is a timeout in seconds for this command. The task's deadline also applies.
+
+        If the connection breaks, a ``repeatable`` command is run again. A ``resumable`` command
+        keeps running, and its result is fetched after reconnecting. With ``may_leave_children``,
+        the call does not wait for background processes that the command started.
         """
         context, patient = self.context, self.context.poll is not None
         command = Command(
@@ -122,9 +124,10 @@ class OnHost:
         )
 
     def ask(self, line: str, what: str, *, stdin: bytes = b"") -> bytes:
-        """Run a shell line that must succeed and return its output; ``what`` is for the error.
+        """Run a shell command that must succeed, and return its standard output.
 
-        It is done once, however often the connection breaks.
+        ``what`` describes the action for the error message "cannot WHAT". The command runs only
+        once, even if the connection breaks.
         """
         outcome = self.run(line, stdin=stdin, resumable=True)
         if not outcome.ok:
@@ -134,14 +137,14 @@ class OnHost:
         return outcome.stdout
 
     def path(self, path: str) -> str:
-        """Return a path of the host; a leading ``~`` or ``~user`` and variables are replaced."""
+        """Expand a leading ``~`` or ``~user`` and environment variables in a path on the host."""
         if not path:
             raise TaskError("a path is empty")
         if "\0" in path:
             raise TaskError("a path contains a NUL character")
         if not has_variables(path):
             return path
-        # A shell without HOME, as services have it, knows its home only by the user's name.
+        # A shell started by a service can have no HOME, so look it up by the user's name.
         line = f'HOME=${{HOME:-$(eval "echo ~$(id -un)")}}; printf %s {quoted_but_expanded(path)}'
         found = self.ask(line, f"find {path}").decode("utf-8", "surrogateescape")
         if found.startswith("~"):

@@ -1,4 +1,4 @@
-"""Asks the person at the terminal, if there is one."""
+"""Prompts the user for input on the controller's terminal."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ if TYPE_CHECKING:
 
 __all__ = ["PromptOptions", "ask", "has_terminal"]
 
-_TURN: Final = 0.25  # seconds between two looks at whether the run was interrupted
-_LONGEST: Final = 4096  # bytes of a line, as the terminal's own editing limits it
+_TURN: Final = 0.25  # seconds between checks for an interruption
+_LONGEST: Final = 4096  # the terminal's limit on the bytes in a line
 
 
 class PromptOptions(Record, frozen=True):
-    """How long to wait for an answer (seconds), and whether the run was interrupted."""
+    """The timeout of a prompt in seconds, its clock, and a callback that detects interruption."""
 
     deadline: float
     clock: Clock
@@ -34,22 +34,22 @@ class PromptOptions(Record, frozen=True):
 
 
 def has_terminal() -> bool:
-    """Whether standard input is a terminal from which this process may read."""
+    """Return whether standard input is a terminal that this process is allowed to read."""
     try:
         terminal = sys.stdin.fileno()
-    except (AttributeError, OSError, ValueError):  # closed, or no file at all
+    except (AttributeError, OSError, ValueError):  # stdin is closed or is not a file
         return False
     if not os.isatty(terminal):
         return False
-    with suppress(OSError):  # another terminal does not stop background processes
+    with suppress(OSError):  # only the controlling terminal blocks background processes
         return os.tcgetpgrp(terminal) == os.getpgrp()
     return True
 
 
 def ask(question: str, waiting: PromptOptions, *, echo: bool) -> str:
-    """Show a question and return the line that is typed; the end of the input is an empty one.
+    """Show a prompt and return the line that the user types, or "" at end of input.
 
-    Raises `TaskError` without an answer within the deadline, `InterruptedRun`.
+    Raise `TaskError` on a timeout, and `InterruptedRun` if the run is interrupted.
     """
     shown = "\n".join(one_line(line) for line in question.splitlines())
     sys.stderr.write(f"\n{shown}:\n")
@@ -70,11 +70,11 @@ def ask(question: str, waiting: PromptOptions, *, echo: bool) -> str:
 
 @contextmanager
 def _as_typed(terminal: int, *, echo: bool) -> Iterator[None]:
-    """Show what is typed, or not, and leave the terminal as it was."""
+    """Turn the terminal's echo on or off, and restore its settings afterwards."""
     before = termios.tcgetattr(terminal)
     wanted = list(before)
     wanted[3] = before[3] | termios.ECHO if echo else before[3] & ~termios.ECHO
-    termios.tcflush(terminal, termios.TCIFLUSH)  # what was typed before is not an answer
+    termios.tcflush(terminal, termios.TCIFLUSH)  # discard input typed before the prompt
     termios.tcsetattr(terminal, termios.TCSADRAIN, wanted)
     try:
         yield

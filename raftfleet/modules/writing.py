@@ -1,6 +1,6 @@
-"""What custom modules import; docs/python.md shows how.
+"""The public API for writing custom task modules. See docs/python.md.
 
-These names stay: a change that breaks a module that uses nothing else is announced as one.
+These names are stable. Any incompatible change to them is announced as a breaking change.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Ansible's task modules, one file each; the folders hold what several of them share."""
+"""raftfleet's implementations of Ansible's modules, one per file. Subpackages are shared code."""
 
 from __future__ import annotations
 
@@ -87,9 +87,9 @@ ALTERNATIVES: Final[Mapping[str, str]] = {
     "sysvinit": "service",
     "yum_repository": "copy, into /etc/yum.repos.d",
 }
-"""Modules of Ansible that raftfleet does not have, each with what to write instead."""
+"""Ansible modules that raftfleet does not implement, each mapped to a suggested alternative."""
 
 
 def ansible_modules() -> LazyModules:
-    """Return them by their bare names, sorted."""
+    """Return the built-in Ansible-compatible modules, sorted by short name."""
     return LazyModules(_MODULES)

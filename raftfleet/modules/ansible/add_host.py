@@ -1,4 +1,4 @@
-"""`add_host`: a host for later plays, with groups and variables."""
+"""The `add_host` module: adds a host to the in-memory inventory."""
 
 from __future__ import annotations
 
@@ -17,13 +17,21 @@ __all__ = ["AddHost"]
 
 
 class AddHost(TaskModule):
-    """A host for later plays, with groups and variables; once for all hosts of a task.
+    """Add a host, with groups and variables, to the inventory for later plays.
 
-    Arguments: ``name`` (text, required; also ``host``, ``hostname``; a port may follow it),
-    ``groups`` (list; also ``group``, ``groupname``); each other one is a variable of the host.
-    Returns: add_host (host_name, groups, host_vars). "Changed" unless host, groups and variables
-    are there already.
-    Nothing changes on any machine; the same in check mode. Diff: none. Idempotence: full.
+    The module runs once per task, on the controller. It reports "changed" unless the host already
+    exists with these groups and variables.
+
+    Arguments:
+        ``name`` (required; aliases: host, hostname): the host's name, optionally with `:PORT`.
+        ``groups`` (list; aliases: group, groupname): the inventory groups to add the host to.
+        Any other argument becomes a host variable.
+
+    Returns: add_host, with host_name, groups and host_vars.
+
+    Check mode: same as a normal run.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "add_host"
@@ -38,7 +46,7 @@ class AddHost(TaskModule):
     local = True
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Return the host with its groups; a host that has them already is no change."""
+        """Return a result that adds the host to the inventory."""
         variables = {key: value for key, value in arguments.items() if key not in self.arguments}
         groups = tuple(map(str, arguments["groups"]))
         name, port = _without_port(arguments["name"])
@@ -52,7 +60,7 @@ class AddHost(TaskModule):
 
 
 def _without_port(original: str) -> tuple[str, int | None]:
-    """Return a host's name without the port behind it, and that port; an IPv6 address has none."""
+    """Split `HOST:PORT` into name and port. The colons of an IPv6 address do not start a port."""
     name, _, port = original.rpartition(":")
     if not name or not port.isdecimal() or (":" in name and not name.endswith("]")):
         return original, None
@@ -62,7 +70,7 @@ def _without_port(original: str) -> tuple[str, int | None]:
 def _is_known(
     name: str, groups: tuple[str, ...], variables: Mapping[str, Any], context: ModuleContext
 ) -> bool:
-    """Return whether a host is in these groups already, with these variables."""
+    """Return whether the inventory already has the host with these groups and variables."""
     members, hosts = context.variables.get("groups", {}), context.variables.get("hostvars", {})
     if any(name not in members.get(group, ()) for group in ("all", *groups)):
         return False

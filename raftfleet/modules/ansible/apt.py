@@ -1,4 +1,4 @@
-"""`apt`: packages of a Debian or Ubuntu host."""
+"""The `apt` module: manages packages on Debian and Ubuntu."""
 
 from __future__ import annotations
 
@@ -29,17 +29,19 @@ __all__ = ["Apt"]
 _SCENE: Final = "export DEBIAN_FRONTEND=noninteractive DEBIAN_PRIORITY=critical LC_ALL=C"
 _CHANGES: Final = re.compile(r"^(Inst|Remv|Purg) ", re.MULTILINE)
 _UNKNOWN: Final = re.compile(r"^E: Unable to locate package (\S+)", re.MULTILINE)
-# What apt-get says will change stands between these lines.
+# Matches the part of apt-get's output that lists the planned changes.
 _PLAN: Final = re.compile(
     r"^Reading state information\.{3}\n(.*?^[0-9]+ upgraded[^\n]*)", re.DOTALL | re.MULTILINE
 )
-# The time now, and when the lists were last fetched: the state's folder may be another than usual.
+# Prints the current time and the time of the last cache update. apt's state directory is
+# configurable, so it is read from apt-config.
 _AGE: Final = """
 date +%s
 eval "$(apt-config shell state Dir::State/d lists Dir::State::Lists/d)"
 stat -c %Y "${state}periodic/update-success-stamp" 2>/dev/null || stat -c %Y "$lists" 2>/dev/null || echo 0
 """
-# Prints nothing for a package ($1) that is new enough ($2), else the version to install; with $3 also a newer one.
+# Prints nothing if package $1 is installed in version $2 or newer. Otherwise prints the version to
+# install. If $3 is set, prints the candidate version even if the installed one is new enough.
 _AT_LEAST: Final = """
 have=$(dpkg-query -W -f '${db:Status-Status} ${Version}' -- "$1" 2>/dev/null)
 case $have in "installed "*) dpkg --compare-versions "${have#* }" ge "$2" && [ -z "$3" ] && exit ;; esac
@@ -60,17 +62,29 @@ _UPGRADES: Final = {
 class Apt(TaskModule):
     """Install, upgrade or remove packages with apt-get.
 
-    Arguments: ``package`` (list; also ``name``, ``pkg``: names, or NAME=VERSION, NAME>=VERSION), ``state``
-    (present, latest, absent, fixed: with what is missing for it, build-dep: only what it is built
-    with; present), ``update_cache`` (bool: fetch the lists of packages first),
-    ``cache_valid_time`` (int: only if they are older than so many seconds), ``upgrade`` (no, yes,
-    safe, full, dist; no), ``purge`` (bool: their settings too), ``autoremove``, ``autoclean``,
-    ``clean`` (bool), ``default_release``, ``install_recommends`` (bool), ``only_upgrade`` (bool:
-    nothing new), ``allow_downgrade``, ``allow_change_held_packages``, ``allow_unauthenticated``
-    (bool), ``deb`` (path on the host, or address, of a package), ``fail_on_autoremove`` (bool: if
-    anything would be removed), ``dpkg_options`` (force-confdef,force-confold), ``lock_timeout`` (int, 60: seconds).
+    Arguments:
+        ``package`` (list; aliases: name, pkg): NAME, NAME=VERSION or NAME>=VERSION.
+        ``state``: present (default), latest, absent, fixed (repair broken dependencies) or
+            build-dep (install only the build dependencies).
+        ``deb``: the URL of a .deb file, or its path on the host.
+        ``update_cache`` (bool): run `apt-get update` first.
+        ``cache_valid_time`` (int): update the cache only if it is older than this many seconds.
+        ``upgrade``: no (default), yes, safe, full or dist.
+        ``purge`` (bool): also remove configuration files.
+        ``only_upgrade`` (bool): do not install new packages.
+        ``fail_on_autoremove`` (bool): fail if any package would be removed.
+        ``autoremove``, ``autoclean``, ``clean`` (bool): run the apt-get command of that name.
+        ``install_recommends``, ``allow_downgrade``, ``allow_change_held_packages``,
+            ``allow_unauthenticated`` (bool): set the corresponding apt-get option.
+        ``default_release``: the release to install from (`apt-get -t`).
+        ``dpkg_options``: comma-separated dpkg options (default force-confdef,force-confold).
+        ``lock_timeout`` (int, default 60): seconds to wait for the dpkg lock.
+
     Returns: cache_updated, cache_update_time, stdout, stderr.
-    Check mode: predicts. Diff: the packages that change. Idempotence: full.
+
+    Check mode: reports what would change.
+    Diff: the packages that change.
+    Idempotence: full.
     """
 
     name = "apt"
@@ -114,7 +128,7 @@ class Apt(TaskModule):
     })  # fmt: skip
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Fetch the lists if they are old, then change packages."""
+        """Update the package cache if necessary, then install, upgrade or remove packages."""
         upgrade = _UPGRADES.get(arguments["upgrade"])
         names = [str(name).strip() for name in arguments["package"] or ()]
         if arguments["state"] == "latest" and names == ["*"]:
@@ -152,7 +166,7 @@ class Apt(TaskModule):
 
 @contextmanager
 def _files(host: OnHost, given: str) -> Iterator[list[str]]:
-    """Yield the paths of packages that are files of the host; those on the web are fetched for a while."""
+    """Yield the paths of the .deb files on the host. URLs are downloaded to temporary files."""
     places = [one.strip() for one in given.split(",") if one.strip()]
     if "://" not in given:
         yield [posixpath.join(".", host.path(one)) for one in places]
@@ -165,7 +179,7 @@ def _files(host: OnHost, given: str) -> Iterator[list[str]]:
             if "://" in place:
                 places[number] = f"{folder}/{number}.deb"
                 wanted = {**defaults, "url": place, "dest": places[number]}
-                # Only the package itself says what it would change.
+                # Download even in check mode: apt-get needs the file to predict the changes.
                 result = download.run(wanted, replace(host.context, check_mode=False))
                 if result.status is Status.FAILED:
                     raise TaskError(
@@ -177,7 +191,7 @@ def _files(host: OnHost, given: str) -> Iterator[list[str]]:
 
 
 def _update_lists(host: OnHost, wanted: Mapping[str, Any]) -> tuple[bool, int]:
-    """Fetch the lists of packages if they are too old; return whether, and when they were last."""
+    """Update the package cache if needed. Return whether it was updated, and its timestamp."""
     now, at = map(int, host.ask(_AGE, "ask how old the lists of packages are").split())
     if not (wanted["update_cache"] or wanted["cache_valid_time"]):
         return False, at
@@ -191,7 +205,7 @@ def _update_lists(host: OnHost, wanted: Mapping[str, Any]) -> tuple[bool, int]:
 
 
 def _packages(host: OnHost, wanted: Mapping[str, Any], names: Sequence[str]) -> list[list[str]]:
-    """Return the call that brings packages into the wanted state, if any is in another."""
+    """Return the apt-get command that brings packages to the requested state, if one is needed."""
     state = wanted["state"]
     if state == "absent":
         kinds = {"installed", "unpacked", "half-configured"} | (
@@ -217,7 +231,10 @@ def _packages(host: OnHost, wanted: Mapping[str, Any], names: Sequence[str]) -> 
 
 
 def _wanted_version(host: OnHost, name: str, *, latest: bool) -> str:
-    """Return NAME=VERSION for NAME>=VERSION, "" if what is there is new enough; else the name itself."""
+    """Resolve NAME>=VERSION to NAME=VERSION, or to "" if the installed version is new enough.
+
+    Any other name is returned unchanged.
+    """
     package, at_least, version = name.partition(">=")
     if not at_least:
         return name
@@ -229,7 +246,7 @@ def _wanted_version(host: OnHost, name: str, *, latest: bool) -> str:
 
 
 def _status(host: OnHost, names: Sequence[str]) -> list[tuple[str, str]]:
-    """Return the packages that dpkg knows by these names or patterns, each with its status."""
+    """Return the name and dpkg status of each package that matches these names or patterns."""
     if not names:
         return []
     bare = [quote(name.partition("=")[0]) for name in names]
@@ -239,7 +256,7 @@ def _status(host: OnHost, names: Sequence[str]) -> list[tuple[str, str]]:
 
 
 def _words(wanted: Mapping[str, Any], what: list[str]) -> list[str]:
-    """Return a call of apt-get with all its options."""
+    """Return an apt-get command line with the options that the task sets."""
     words = ["apt-get", "-y", "-q", "-o", f"DPkg::Lock::Timeout={wanted['lock_timeout']}"]
     for option in filter(None, wanted["dpkg_options"].split(",")):
         words += ["-o", f"Dpkg::Options::=--{option.strip()}"]
@@ -261,7 +278,7 @@ def _words(wanted: Mapping[str, Any], what: list[str]) -> list[str]:
 
 
 def _change(host: OnHost, words: list[str]) -> tuple[bool, Outcome]:
-    """Run apt-get if it would change anything; return whether, and what it said."""
+    """Simulate an apt-get command, then run it if it changes anything. Return (changed, outcome)."""
     what = " ".join(["apt-get", *words[next(i for i, one in enumerate(words) if one in _VERBS) :]])
     outcome = host.run(f"{_SCENE}; {join([*words, '-s'])}")
     if unknown := _UNKNOWN.search(outcome.err):
@@ -275,7 +292,7 @@ def _change(host: OnHost, words: list[str]) -> tuple[bool, Outcome]:
 
 
 def _keep(host: OnHost, names: Sequence[str]) -> None:
-    """Let packages that came with others stay without them, now that they are wanted by name."""
+    """Mark the packages as manually installed, so that autoremove keeps them."""
     bare = join(re.split(">?=", name)[0] for name in names)
     line = f'came=$(apt-mark showauto {bare}) && [ -z "$came" ] || apt-mark manual $came'
     host.run(f"{_SCENE}; {line}")

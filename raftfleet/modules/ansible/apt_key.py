@@ -1,4 +1,4 @@
-"""`apt_key`: a key that apt trusts, whichever repository it signs."""
+"""The `apt_key` module: manages the signing keys that apt trusts for all repositories."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ _EXPIRED: Final = "e"
 
 
 class _Key(Record, frozen=True):
-    """The number of a key: 8, 16 or more hexadecimal digits."""
+    """A GPG key ID or fingerprint: 8, 16 or more hexadecimal digits."""
 
     digits: str
 
     @classmethod
     def of(cls, given: str) -> _Key:
-        """Read a number as people write it, with 0x before it or without."""
+        """Parse a key ID, with or without a leading 0x."""
         digits = given.strip().upper().removeprefix("0X")
         if not re.fullmatch("[0-9A-F]{8}|[0-9A-F]{16,}", digits):
             raise TaskError(
@@ -47,18 +47,26 @@ class _Key(Record, frozen=True):
         return self.digits[-8:]
 
     def is_in(self, keys: list[str]) -> bool:
-        """Whether it is among numbers of 16 digits, or of 8 if it has no more itself."""
+        """Return whether the key is in a list of 16-digit IDs (8-digit IDs for a short key ID)."""
         return self.digits[-16:] in keys
 
 
 class AptKey(TaskModule):
     """Add or remove a key that apt trusts.
 
-    Arguments: ``id`` (its number; without it the key itself is looked at), ``state`` (present,
-    absent; present), and where a new one comes from: ``url``, ``data`` (the key as text), ``file``
-    (path of the host) or ``keyserver``. ``keyring`` (path: not apt's own), ``validate_certs`` (bool, true).
-    Returns: id, key_id, fp, short_id; before and after (the numbers of all keys).
-    Check mode: predicts. Diff: none. Idempotence: full.
+    Arguments:
+        ``id``: the key ID. If it is omitted, it is read from the key data.
+        ``state``: present (default) or absent.
+        ``url``, ``data``, ``file``, ``keyserver``: the source of a new key. `data` is the key as
+            text, and `file` is a path on the host.
+        ``keyring``: the path of a keyring to use instead of apt's default.
+        ``validate_certs`` (bool, default true): verify the TLS certificate of `url`.
+
+    Returns: id, key_id, fp, short_id, and the lists of all key IDs as before and after.
+
+    Check mode: reports what would change.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "apt_key"
@@ -76,7 +84,7 @@ class AptKey(TaskModule):
     one_of = (("id", "data", "file", "url"),)
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Compare the key's number with those that are there."""
+        """Add or remove the key if the keyring is not in the requested state."""
         host = OnHost(context)
         if not host.run("command -v apt-key && command -v gpg").ok:
             raise TaskError(
@@ -117,7 +125,7 @@ class AptKey(TaskModule):
 
 
 def _key_itself(host: OnHost, wanted: Mapping[str, Any]) -> bytes:
-    """Return the key that is to be added."""
+    """Return the key data from `data`, `file` or `url`."""
     if wanted["data"]:
         return str(wanted["data"]).encode()
     if wanted["file"]:
@@ -137,7 +145,7 @@ def _key_itself(host: OnHost, wanted: Mapping[str, Any]) -> bytes:
 
 
 def _number_of(host: OnHost, data: bytes) -> str:
-    """Return the number of the first key in some data."""
+    """Return the ID of the first key in the key data."""
     told = host.run("gpg --batch --with-colons", stdin=data).out
     found = _numbers(told)
     if not found:
@@ -148,7 +156,7 @@ def _number_of(host: OnHost, data: bytes) -> str:
 
 
 def _keys(host: OnHost, ring: str, *, short: bool) -> list[str]:
-    """Return the numbers of all keys, also of subkeys."""
+    """Return the IDs of all keys and subkeys in the keyring that have not expired."""
     told = host.ask(f"apt-key{ring} adv --list-public-keys --with-colons", "list the keys").decode()
     return [number[-8:] if short else number for number in _numbers(told)]
 

@@ -1,4 +1,4 @@
-"""`apt_repository`: a line that names a repository of Debian packages."""
+"""The `apt_repository` module: manages repository lines in apt's sources lists."""
 
 from __future__ import annotations
 
@@ -34,13 +34,21 @@ true
 
 
 class AptRepository(TaskModule):
-    """Add or remove a line of /etc/apt/sources.list.d, and fetch the lists of packages.
+    """Add or remove an apt repository, and update the package cache.
 
-    Arguments: ``repo`` (required: a line such as `deb URL SUITE main`), ``state`` (present, absent;
-    present), ``filename`` (without `.list`; made of the address), ``update_cache`` (bool, true),
-    ``mode`` (of a new file; 0644).
-    Returns: repo, state; sources_added and sources_removed (files that are new, or gone).
-    Check mode: predicts. Diff: the file. Idempotence: full.
+    Arguments:
+        ``repo`` (required): a line such as `deb URL SUITE main`.
+        ``state``: present (default) or absent.
+        ``filename``: the file in /etc/apt/sources.list.d, without `.list`. By default it is derived
+            from the URL.
+        ``update_cache`` (bool, default true): run `apt-get update` after a change.
+        ``mode``: the permissions of a new file (default 0644).
+
+    Returns: repo, state, sources_added (files created), sources_removed (files deleted).
+
+    Check mode: reports what would change.
+    Diff: the text before and after.
+    Idempotence: full.
     """
 
     name = "apt_repository"
@@ -66,7 +74,7 @@ class AptRepository(TaskModule):
     refused = MappingProxyType({"codename": "write the suite into repo"})
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Look for the line in all files, and add or remove it."""
+        """Search all sources lists for the line, and add or remove it."""
         wanted = _plain(arguments["repo"])
         if wanted.split(" ")[0] not in _KINDS:
             raise TaskError(
@@ -119,6 +127,6 @@ def _plain(line: str) -> str:
 
 
 def _name(repository: str) -> str:
-    """Return a file's name for a repository, made of its address as Ansible does."""
+    """Derive a file name from a repository's URL in the same way as Ansible."""
     address = re.sub(r"\w+://", "", re.sub(r"\[[^\]]+\]", "", repository)).split()[1]
     return "_".join(re.sub("[^a-zA-Z0-9]", " ", address.rpartition("@")[2]).split())

@@ -1,4 +1,4 @@
-"""`assert`: stop unless all conditions hold."""
+"""The `assert` module: fails a task unless all conditions are true."""
 
 from __future__ import annotations
 
@@ -16,13 +16,18 @@ __all__ = ["Assert"]
 
 
 class Assert(TaskModule):
-    """Fail unless all conditions hold.
+    """Fail unless all conditions are true. The module runs on the controller.
 
-    Arguments: ``that`` (a condition or a list of conditions, required), ``fail_msg`` (text or
-    list, which is registered as one text; also ``msg``), ``success_msg`` (text or list), ``quiet``
-    (bool: print nothing when all hold).
-    Returns: assertion (the first condition that does not hold), evaluated_to.
-    Needs no connection, never changes anything; the same in check mode. Diff: none.
+    Arguments:
+        ``that`` (required): a condition or a list of conditions.
+        ``fail_msg`` (alias: msg): the message on failure. A list is joined into one string.
+        ``success_msg``: the message on success. A list is joined into one string.
+        ``quiet`` (bool): print nothing on success.
+
+    Returns: on failure, assertion (the first false condition) and evaluated_to.
+
+    Check mode: same as a normal run.
+    Diff: not supported.
     Idempotence: full.
     """
 
@@ -37,7 +42,7 @@ class Assert(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Evaluate the conditions in order, up to the first that does not hold."""
+        """Evaluate the conditions in order, and stop at the first false one."""
         that = arguments["that"]
         for condition in that if isinstance(that, list) else [that]:
             if not context.condition(condition):

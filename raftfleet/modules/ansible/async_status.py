@@ -1,4 +1,4 @@
-"""`async_status`: the state of a task that runs in the background."""
+"""The `async_status` module: reports the status of an async task."""
 
 from __future__ import annotations
 
@@ -20,13 +20,18 @@ __all__ = ["AsyncStatus"]
 
 
 class AsyncStatus(TaskModule):
-    """Check whether a task that was started with `async` and `poll: 0` has ended.
+    """Report whether a task that was started with `async` and `poll: 0` has finished.
 
-    Arguments: ``jid`` (str, required: the registered ansible_job_id), ``mode`` (str: status, or
-    cleanup, which removes its files).
-    Returns: started, finished; once it has ended what its module returns: for a command rc, stdout,
-    stderr, stdout_lines, stderr_lines.
-    Check mode: checks too, but removes nothing. Diff: none. Idempotence: full.
+    Arguments:
+        ``jid`` (required): the registered ansible_job_id.
+        ``mode``: status (default), or cleanup to remove the job's files.
+
+    Returns: started and finished. For a finished job, also the result of its module. For a command,
+    that is rc, stdout, stderr, stdout_lines and stderr_lines.
+
+    Check mode: reports the status, but removes no files.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "async_status"
@@ -36,7 +41,7 @@ class AsyncStatus(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Check once; `until: r is finished` waits."""
+        """Check the job once. Playbooks wait with `until: result is finished`."""
         host, job = OnHost(context), arguments["jid"]
         values: dict[str, Any] = {"ansible_job_id": job, "started": True, "finished": False}
         if arguments["mode"] == "cleanup":
@@ -71,7 +76,7 @@ class AsyncStatus(TaskModule):
 
 
 def _reported(record: Mapping[str, Any], values: dict[str, Any]) -> Result:
-    """Return what a module that Ansible left running has written about itself."""
+    """Convert the status file of an async job that Ansible started to a task result."""
     values |= {"finished": "started" not in record, **record}
     values |= {name: bool(values[name]) for name in ("started", "finished")}
     failed = record.get("failed") or record.get("rc", 0) != 0

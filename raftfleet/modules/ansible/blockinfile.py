@@ -1,4 +1,4 @@
-"""`blockinfile`: add lines between two marks to a text file, or remove them."""
+"""The `blockinfile` module: manages a block of lines between two marker lines in a file."""
 
 from __future__ import annotations
 
@@ -29,18 +29,28 @@ _MARK: Final = "{mark}"
 
 
 class Blockinfile(TaskModule):
-    """Put a block of lines into a text file between two marks, or remove it with them.
+    """Insert, update or remove a block of lines between two marker lines in a text file.
 
-    Arguments: ``path`` (path, required; also ``dest``, ``destfile``, ``name``), ``block`` (text;
-    also ``content``; empty: as absent), ``marker`` (the line above and below, in which {mark} is
-    ``marker_begin`` (BEGIN) or ``marker_end`` (END); "# {mark} ANSIBLE MANAGED BLOCK"), ``state``
-    (present, absent), ``insertafter`` (expression, or EOF, the default) or ``insertbefore``
-    (expression, or BOF): where a new block goes, at the last match. ``prepend_newline``,
-    ``append_newline`` (bool: an empty line before, after it), ``create`` (bool: make the file),
-    ``backup`` (bool: copy the old file first), ``validate`` (command with %s, which must accept
-    the new file), ``mode``, ``owner``, ``group``.
-    Returns: msg, backup_file; dest, state, mode, owner, group, uid, gid, size.
-    Check mode: predicts. Diff: the text before and after. Idempotence: full.
+    Arguments:
+        ``path`` (required; aliases: dest, destfile, name): the file to edit.
+        ``block`` (alias: content): the text between the markers. An empty block is removed.
+        ``state``: present (default) or absent.
+        ``marker``: the marker line (default "# {mark} ANSIBLE MANAGED BLOCK").
+        ``marker_begin``, ``marker_end``: the values of {mark} (default BEGIN and END).
+        ``insertafter`` (regex or EOF, the default): insert a new block after the last match.
+        ``insertbefore`` (regex or BOF): insert a new block before the last match.
+        ``prepend_newline``, ``append_newline`` (bool): ensure a blank line before or after the
+            block.
+        ``create`` (bool): create the file if it does not exist.
+        ``backup`` (bool): keep a timestamped copy of the old file.
+        ``validate``: a command that must accept the new file. %s stands for its path.
+        ``mode``, ``owner``, ``group``: the permissions and ownership of the file.
+
+    Returns: msg, backup_file, dest, state, mode, owner, group, uid, gid, size.
+
+    Check mode: reports what would change.
+    Diff: the text before and after.
+    Idempotence: full.
     """
 
     name = "blockinfile"
@@ -93,7 +103,7 @@ class Blockinfile(TaskModule):
 
 
 def _edit(arguments: Mapping[str, Any]) -> BlockEdit:
-    """Read the task's arguments; `TaskError` for an invalid regular expression."""
+    """Build the edit from a task's arguments. Raise `TaskError` for an invalid regex."""
     where = "insertbefore" if arguments["insertbefore"] is not None else "insertafter"
     anchor = arguments[where] or "EOF"
     marker = arguments["marker"]
@@ -113,10 +123,11 @@ _BLANK: Final = "\n"
 
 
 class BlockEdit(Record, frozen=True, kw_only=True):
-    """The block, the lines that mark it, and where a new block goes.
+    """A block of text, its marker lines, and the position at which to insert it.
 
-    That is after, or ``before``, the last line that matches ``anchor``; without one at the end, or
-    ``at_start``. ``blank_before`` and ``blank_after``: an empty line before and after it.
+    A new block goes after the last line that matches ``anchor``, or before that line if ``before``
+    is set. Without an anchor it goes at the end of the file, or at the start if ``at_start`` is
+    set. ``blank_before`` and ``blank_after`` surround it with blank lines.
     """
 
     begin: str
@@ -129,12 +140,12 @@ class BlockEdit(Record, frozen=True, kw_only=True):
     blank_after: bool = False
 
     def absent(self, text: str) -> str:
-        """Return the text without the block and its marks."""
+        """Return the text with the block and its markers removed."""
         lines, _ = self._without(lines_of(text))
         return "".join(lines)
 
     def present(self, text: str) -> str:
-        """Return the text with the block in it, where it was or where it goes."""
+        """Return the text with the block updated in place, or inserted if it was missing."""
         lines, position = self._without(lines_of(text))
         if position is None:
             position = self._position(lines)
@@ -157,7 +168,7 @@ class BlockEdit(Record, frozen=True, kw_only=True):
         return [f"{self.begin}\n", *lines_of(ended), f"{self.end}\n"]
 
     def _without(self, lines: list[str]) -> tuple[list[str], int | None]:
-        """Return the lines without the block, and where it began; None if there is none."""
+        """Return the lines without the block, and its former index (None if it was absent)."""
         first, last = _last_of(lines, f"{self.begin}\n"), _last_of(lines, f"{self.end}\n")
         if first is None or last is None:
             return lines, None

@@ -1,4 +1,4 @@
-"""`command`: run a program without a shell."""
+"""The `command` module: runs a command without shell processing."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ __all__ = ["Command"]
 
 _NOT_FOUND: Final = "raftfleet: no such program"
 _NOT_ALLOWED: Final = "raftfleet: not a program that may be run"
-# In one line: the host needs another process to decode a command of several.
+# Kept on one line, because the host needs an extra process to decode a multi-line command.
 _RUN: Final = (
     '[ "${1#-}" = "$1" ] || set -- "./$@"; '
     "case $1 in "
@@ -38,19 +38,28 @@ _RUN: Final = (
 
 
 class Command(TaskModule):
-    """Run a program without a shell.
+    """Run a command without shell processing.
 
-    Arguments: ``cmd`` (str, also as plain text; split like a shell would, but nothing in it is
-    evaluated) or ``argv`` (list), ``chdir`` (path), ``creates``, ``removes`` (path or pattern:
-    do not run when it exists, or does not), ``stdin`` (str), ``stdin_add_newline`` (bool, true),
-    ``strip_empty_ends`` (bool, true: remove newlines at the end of the output),
-    ``expand_argument_vars`` (bool, true: ``$NAME``, ``${NAME}`` and a leading ``~`` are
-    replaced; a name that is not in the environment stays as it is). ``executable`` is accepted without
-    effect, as in Ansible: `shell` has one.
-    Returns: cmd (list), rc, stdout, stderr, stdout_lines, stderr_lines, start, end, delta.
-    rc is negative for a signal; 2 when there is no such program, 13 when it may not be run.
-    Check mode: skipped, unless creates or removes tell what would happen. Diff: none.
-    Idempotence: always "changed", unless creates, removes or changed_when prevent it.
+    Arguments:
+        ``cmd`` (or free form): the command line. It is split into words, but not evaluated.
+        ``argv`` (list): the command as a list of words, instead of `cmd`.
+        ``chdir``: the working directory.
+        ``creates`` (path or glob): skip the command if this exists.
+        ``removes`` (path or glob): skip the command unless this exists.
+        ``stdin``: text for the command's standard input.
+        ``stdin_add_newline`` (bool, default true): append a newline to `stdin`.
+        ``strip_empty_ends`` (bool, default true): remove trailing newlines from the output.
+        ``expand_argument_vars`` (bool, default true): expand `$NAME`, `${NAME}` and a leading `~`.
+            Unset variables are left unchanged.
+        ``executable``: ignored, as in Ansible. Use the `shell` module instead.
+
+    Returns: cmd (a list), rc, stdout, stderr, stdout_lines, stderr_lines, start, end, delta. rc is
+    negative if a signal ended the command, 2 if the binary does not exist, and 13 if it is not
+    executable.
+
+    Check mode: skipped, unless `creates` or `removes` determines the result.
+    Diff: not supported.
+    Idempotence: always "changed", except through `creates`, `removes` or `changed_when`.
     """
 
     name = "command"
@@ -69,7 +78,7 @@ class Command(TaskModule):
     idle = frozenset({"executable"})
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Run it; an exit status other than 0 is a failure."""
+        """Run the command. A non-zero exit status fails the task."""
         words = _words(arguments)
         expand = quoted_but_expanded if arguments["expand_argument_vars"] else shlex.quote
         line = f"set -- {' '.join(map(expand, words))}; {_RUN}"
@@ -94,7 +103,7 @@ def _words(arguments: Mapping[str, Any]) -> list[str]:
 
 
 def _report_missing_program(result: Result, program: str) -> Result:
-    """Report a missing program as Ansible does, with the errno as rc."""
+    """Report a missing or non-executable binary as Ansible does, with the errno as rc."""
     errors = str(result.values.get("stderr", ""))
     for text, errno, reason in (
         (_NOT_FOUND, 2, "No such file or directory"),

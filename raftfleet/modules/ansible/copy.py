@@ -1,4 +1,4 @@
-"""`copy`: copy a file, a folder or a text to the host."""
+"""The `copy` module: copies a file, a directory or inline content to a host."""
 
 from __future__ import annotations
 
@@ -33,22 +33,36 @@ __all__ = ["Copy"]
 
 
 class Copy(TaskModule):
-    """Copy a file, a folder or given text to the host.
+    """Copy a file, a directory or inline content to the host.
 
-    Arguments: ``src`` (path of a file or folder here, looked up in ``files``, or with
-    ``remote_src`` (bool) on the host; with a slash at the end a folder's content) or ``content``
-    (text; a mapping or list becomes JSON), ``dest`` (path, required; a folder, or one to be made
-    when it ends with a slash, takes the file under its own name), ``mode`` (also "preserve"),
-    ``directory_mode`` (for new folders), ``owner``, ``group``, ``force`` (bool, true: replace what
-    differs), ``backup`` (bool: copy the old file first), ``validate`` (command with %s, which must
-    accept the new file), ``follow`` (bool: keep a link at ``dest``, and write to its
-    target), ``local_follow`` (bool, true: links in a folder here are followed, else copied as
-    links), ``checksum`` (SHA-1 that ``src`` must have), ``decrypt`` (bool, true: refuse what
-    ansible-vault has encrypted; else it is copied as it is).
-    Returns: dest, checksum (SHA-1), state, mode, owner, group, uid, gid, size; src, backup_file.
-    For a folder: dest, src, and ``files`` (number).
-    Check mode: predicts. Diff: the text before and after. Idempotence: full, by digest; what is
-    there already is not sent. A file appears whole or not at all.
+    Files are compared by checksum, sent only if they differ, and replaced atomically.
+
+    Arguments:
+        ``src``: a file or directory on the controller, searched for in `files`. A trailing slash
+            copies only the directory's contents.
+        ``remote_src`` (bool): `src` is on the host.
+        ``content``: text to write instead of `src`. A mapping or list is written as JSON.
+        ``dest`` (required): the destination. If it is a directory, the file keeps its name. A
+            trailing slash creates the directory.
+        ``mode``, ``owner``, ``group``: permissions and ownership. `mode: preserve` copies the
+            source's mode.
+        ``directory_mode``: the permissions of new directories.
+        ``force`` (bool, default true): replace an existing file that differs.
+        ``backup`` (bool): keep a timestamped copy of the old file.
+        ``validate``: a command that must accept the new file. %s stands for its path.
+        ``follow`` (bool): if `dest` is a symlink, write to its target.
+        ``local_follow`` (bool, default true): follow symlinks in a source directory instead of
+            copying them as links.
+        ``checksum``: the SHA-1 that the source must have.
+        ``decrypt`` (bool, default true): fail if the source is encrypted with ansible-vault, which
+            is not supported. If false, the source is used unchanged.
+
+    Returns: dest, src, checksum (SHA-1), backup_file, state, mode, owner, group, uid, gid, size.
+    For a directory: dest, src and files (the number of files).
+
+    Check mode: reports what would change.
+    Diff: the text before and after.
+    Idempotence: full.
     """
 
     name = "copy"
@@ -73,13 +87,15 @@ class Copy(TaskModule):
 
     @sets_context
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Copy it."""
+        """Copy the source or the inline content to the destination."""
         host = OnHost(context)
         BackupAndValidate.of(arguments)
         if exactly_one(arguments, "src", "content") == "content":
             if arguments["remote_src"]:
                 raise TaskError("content and remote_src cannot be used together")
-            kept = arguments["mode"] == "preserve"  # its content may be secret
+            kept = (
+                arguments["mode"] == "preserve"
+            )  # there is no source mode, and the content could be secret
             given = {**arguments, "mode": "0600"} if kept else arguments
             return _write(host, _bytes(arguments["content"]), None, given)
         return (

@@ -1,4 +1,4 @@
-"""`debug`: show a message or a variable."""
+"""The `debug` module: prints a message or a variable."""
 
 from __future__ import annotations
 
@@ -18,12 +18,17 @@ __all__ = ["Debug"]
 
 
 class Debug(TaskModule):
-    """Show a message or a variable.
+    """Print a message or a variable. The module runs on the controller.
 
-    Arguments: ``msg`` (any value) or ``var`` (a variable's name or an expression), ``verbosity``
-    (int: only from that many ``-v`` on).
-    Returns: msg, or the value under the name that ``var`` gives.
-    Needs no connection, never changes anything; the same in check mode. Diff: none.
+    Arguments:
+        ``msg``: the value to print.
+        ``var``: a variable name or expression to print instead of `msg`.
+        ``verbosity`` (int): skip the task unless at least this many `-v` options are given.
+
+    Returns: msg, or the value under the name given in `var`.
+
+    Check mode: same as a normal run.
+    Diff: not supported.
     Idempotence: full.
     """
 
@@ -39,8 +44,9 @@ class Debug(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Return what is to be shown."""
-        # Only text from files is evaluated: a host's output never becomes an expression.
+        """Return the message or the variable's value as the task's result."""
+        # Evaluate only text from the project's files. A host's output must never become an
+        # expression.
         if arguments["var"] is not None and not isinstance(arguments["var"], MarkedStr):
             raise TaskError("var is a variable's name or an expression, as written in a file")
         wanted = arguments["verbosity"]
@@ -54,7 +60,7 @@ class Debug(TaskModule):
 
 
 def _message(message: Any) -> Result:
-    """Return a message; one that is not text is registered as what it is, and an empty one too."""
+    """Return the result for a message. An empty or non-string message is registered unchanged."""
     if isinstance(message, str) and message:
         return Result(msg=message)
     return Result(values={"msg": message})

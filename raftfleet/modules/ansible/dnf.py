@@ -1,4 +1,4 @@
-"""`dnf` and `yum`: packages of a host that has rpm."""
+"""The `dnf` and `yum` modules: manage packages on RPM-based hosts."""
 
 from __future__ import annotations
 
@@ -24,7 +24,8 @@ __all__ = ["Dnf", "Yum"]
 _PROGRAM: Final = Path(__file__).parent / "packages" / "with_dnf.py"
 _NO_DNF: Final = 97
 _DNF5: Final = 96
-# dnf is a program in Python, and its first line names the one that has its modules; dnf5 is not.
+# dnf 4 is a Python script, and its shebang names the interpreter that has the dnf library. dnf5 is
+# not written in Python.
 _START: Final = f"""
 for one in {{names}}; do
   file=$(command -v "$one") || continue
@@ -44,17 +45,28 @@ _LIST: Final = Argument("list", default=())
 class Dnf(TaskModule):
     """Install, upgrade or remove packages with dnf.
 
-    Arguments: ``name`` (list, also ``pkg``: names, NAME-VERSION, `NAME >= VERSION`, @GROUP, files or
-    addresses of packages; `*` with latest upgrades all), ``state`` (present, installed, latest, absent,
-    removed; present), ``list`` (installed, updates, available, repos or a name: only tell),
-    ``update_cache``, ``autoremove``, ``update_only``, ``allow_downgrade``, ``allowerasing``,
-    ``skip_broken``, ``download_only``, ``cacheonly``, ``disable_gpg_check`` (bool, false), ``best``,
-    ``nobest`` (bool), ``install_weak_deps``, ``sslverify``, ``validate_certs`` (bool, true),
-    ``enablerepo``, ``disablerepo``, ``exclude``, ``enable_plugin``, ``disable_plugin`` (list),
-    ``disable_excludes``, ``download_dir``, ``installroot``, ``releasever``, ``conf_file``,
-    ``use_backend`` (auto, dnf4, dnf5 ...; auto).
-    Returns: results (what was installed and removed, one line each), rc; failures.
-    Check mode: predicts. Diff: none. Idempotence: full.
+    Arguments:
+        ``name`` (list; alias: pkg): NAME, NAME-VERSION, `NAME >= VERSION`, @GROUP, or the path or
+            URL of an RPM file. `*` with `state: latest` upgrades all packages.
+        ``state``: present (default), installed, latest, absent or removed.
+        ``list``: report installed, updates, available, repos or a package name, and change nothing.
+        ``use_backend``: auto (default), dnf, dnf4, dnf5, yum or yum4.
+        ``update_cache``, ``autoremove``, ``update_only``, ``allow_downgrade``, ``allowerasing``,
+            ``skip_broken``, ``download_only``, ``cacheonly``, ``disable_gpg_check`` (bool, default
+            false): as in Ansible.
+        ``install_weak_deps``, ``sslverify``, ``validate_certs`` (bool, default true): as in
+            Ansible.
+        ``best``, ``nobest`` (bool): override the `best` setting of dnf.
+        ``enablerepo``, ``disablerepo``, ``exclude``, ``enable_plugin``, ``disable_plugin`` (list):
+            as in Ansible.
+        ``disable_excludes``, ``download_dir``, ``installroot``, ``releasever``, ``conf_file``: as
+            in Ansible.
+
+    Returns: results (one line per installed or removed package), rc, failures.
+
+    Check mode: reports what would change.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "dnf"
@@ -101,7 +113,7 @@ class Dnf(TaskModule):
     })  # fmt: skip
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Have dnf's own Python do it on the host."""
+        """Run `packages/with_dnf.py` on the host with the Python interpreter that dnf uses."""
         wanted: dict[str, Any] = {**arguments, "check": context.check_mode}
         for key in ("name", "enablerepo", "disablerepo", "exclude"):
             wanted[key] = [one.strip() for text in wanted[key] for one in str(text).split(",")]
@@ -133,6 +145,6 @@ class Dnf(TaskModule):
 
 
 class Yum(Dnf):
-    """The same as `dnf`: yum is its older name."""
+    """An alias of the `dnf` module."""
 
     name = "yum"

@@ -1,4 +1,4 @@
-"""`fail`: stop with a message."""
+"""The `fail` module: fails a task with a message."""
 
 from __future__ import annotations
 
@@ -16,11 +16,16 @@ __all__ = ["Fail"]
 
 
 class Fail(TaskModule):
-    """Fail with a message.
+    """Fail with a message, usually under a `when:` condition. The module runs on the controller.
 
-    Arguments: ``msg`` (any value).
-    Returns: msg. Needs no connection; the same in check mode. Diff: none.
-    Idempotence: it always fails; ``when:`` says when.
+    Arguments:
+        ``msg``: the failure message.
+
+    Returns: msg.
+
+    Check mode: same as a normal run.
+    Diff: not supported.
+    Idempotence: not applicable, because it always fails.
     """
 
     name = "fail"
@@ -28,5 +33,5 @@ class Fail(TaskModule):
     arguments = arguments(msg=Argument("raw", default="Failed as requested from task"))
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:  # noqa: ARG002
-        """Fail."""
+        """Return a failed result with the message."""
         return Result(Status.FAILED, str(arguments["msg"]))

@@ -1,4 +1,4 @@
-"""`fetch`: copy a file from the host to this machine."""
+"""The `fetch` module: copies a file from a host to the controller."""
 
 from __future__ import annotations
 
@@ -23,14 +23,24 @@ __all__ = ["Fetch"]
 
 
 class Fetch(TaskModule):
-    """Bring a file from the host to this machine.
+    """Copy a file from the host to the controller.
 
-    Arguments: ``src`` (path, required), ``dest`` (path here, required, relative to the playbook:
-    the file goes to ``dest``/HOST/``src``), ``flat`` (bool: ``dest`` is the file, or its folder
-    when it ends with a slash), ``fail_on_missing`` (bool, true).
-    Returns: dest, checksum (SHA-1), remote_checksum; file, when nothing was brought.
-    Names with ``..`` are refused, and so are links here that lead out of ``dest``.
-    Check mode: predicts. Diff: none. Idempotence: full, by digest. The file appears whole.
+    The file is compared by checksum and written atomically. Paths that contain `..` are rejected,
+    as are symlinks on the controller that lead outside `dest`.
+
+    Arguments:
+        ``src`` (required): the file on the host.
+        ``dest`` (required): a directory on the controller, relative to the playbook. The file is
+            saved as DEST/HOST/SRC.
+        ``flat`` (bool): save the file as `dest` itself, or directly in `dest` if that ends with a
+            slash.
+        ``fail_on_missing`` (bool, default true): fail if `src` does not exist.
+
+    Returns: dest, checksum (SHA-1), remote_checksum. Also file, if nothing was transferred.
+
+    Check mode: reports what would change.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "fetch"
@@ -44,7 +54,7 @@ class Fetch(TaskModule):
     idle = frozenset({"validate_checksum"})
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Fetch the file unless it is here already."""
+        """Fetch the file unless the controller already has an identical copy."""
         host = OnHost(context)
         source = host.path(arguments["src"])
         target = _target(arguments, source, context)
@@ -68,7 +78,7 @@ class Fetch(TaskModule):
 
 
 def _target(arguments: Mapping[str, Any], source: str, context: ModuleContext) -> Path:
-    """Return where the file goes; `TaskError` for a name that leads out of ``dest``."""
+    """Return the path on the controller. Raise `TaskError` if it is outside ``dest``."""
     home = Path(str(context.variables.get("playbook_dir", ".")))
     dest = home / Path(arguments["dest"]).expanduser()
     if arguments["flat"]:

@@ -1,4 +1,4 @@
-"""`file`: create directories, links and empty files, set mode and owner, or remove a path."""
+"""The `file` module: manages directories, links, empty files and file attributes."""
 
 from __future__ import annotations
 
@@ -33,21 +33,28 @@ _STATES = ("absent", "directory", "file", "hard", "link", "touch")
 
 
 class File(TaskModule):
-    """Make a path be a directory, a link, an existing file or nothing, with mode and owner.
+    """Create or remove a directory, link or empty file, or set its attributes.
 
-    Arguments: ``path`` (required; also ``dest``, ``name``), ``state`` (absent, directory, file,
-    hard, link, touch; default: what it is), ``src`` (path, for hard and link), ``mode``,
-    ``owner``, ``group``, ``recurse`` (bool: mode and owner for all below a directory), ``force``
-    (bool: replace what is in the way of a link, link to what does not exist), ``follow`` (bool,
-    true: act on the target of a link), ``modification_time``,
-    ``access_time`` (now, preserve, or a time of the host's clock in the form of
-    ``modification_time_format``, ``access_time_format``: %Y%m%d%H%M.%S; now for touch, else
-    preserve).
-    Returns: path (also as dest, unless it is a directory), state, mode, owner, group, uid, gid, size; src.
-    ``absent`` removes directories with all that is in them, but neither ``/`` nor a directory of
-    the system itself such as ``/etc`` or ``/var/lib``.
-    Check mode: predicts. Diff: the state before and after.
-    Idempotence: full, except ``touch``, which changes the times unless they are preserved.
+    `state: absent` removes a directory recursively, but refuses to remove `/` or a system directory
+    such as `/etc` or `/var/lib`.
+
+    Arguments:
+        ``path`` (required; aliases: dest, name): the path to manage.
+        ``state``: absent, directory, file, hard, link or touch. The default is the current state.
+        ``src``: the target of a symlink or hard link.
+        ``mode``, ``owner``, ``group``: the permissions and ownership of the file.
+        ``recurse`` (bool): apply mode and ownership to everything below a directory.
+        ``force`` (bool): replace an existing file with the link, and allow a missing link target.
+        ``follow`` (bool, default true): act on the target of a symlink.
+        ``modification_time``, ``access_time``: now, preserve, or a time in the host's time zone.
+            The default is now for `state: touch`, and preserve otherwise.
+        ``modification_time_format``, ``access_time_format``: their format (default %Y%m%d%H%M.%S).
+
+    Returns: path, dest (except for a directory), src, state, mode, owner, group, uid, gid, size.
+
+    Check mode: reports what would change.
+    Diff: the state and attributes before and after.
+    Idempotence: full, except that `state: touch` changes the timestamps unless they are preserved.
     """
 
     name = "file"
@@ -84,7 +91,7 @@ class File(TaskModule):
         values: dict[str, Any]
         shown = given if given.rstrip("/") in {path, given[:-1]} else path
         changed, after = _make(host, path, state, current, arguments)
-        if after is None:  # only in check mode, where it would be new
+        if after is None:  # check mode, and the path would be created
             values = {"path": shown, "state": state}
             if state in {"hard", "link"}:
                 values |= {"dest": path, "src": arguments["src"]}
@@ -105,7 +112,7 @@ class File(TaskModule):
 def _make(
     host: OnHost, path: str, state: str, current: Remote | None, arguments: Mapping[str, Any]
 ) -> tuple[bool, Remote | None]:
-    """Create the path; return whether that changed anything, and what is there."""
+    """Create the path if necessary. Return whether it changed, and its new metadata."""
     if state == "directory":
         return _directory(host, path, current, arguments)
     if state == "touch":
@@ -134,7 +141,7 @@ def _directory(
 def _attributes(
     host: OnHost, current: Remote, arguments: Mapping[str, Any], *, touched: bool
 ) -> tuple[bool, Remote]:
-    """Apply mode and owner; a file that was just ``touched`` is removed again when that fails."""
+    """Apply mode and ownership. If that fails, remove a file that this task just created."""
     try:
         return _with_attributes(host, current, arguments)
     except TaskError:
@@ -163,7 +170,7 @@ def _with_attributes(
 
 
 def _below(host: OnHost, path: str, wanted: Attributes) -> bool:
-    """Set mode and owner of all below a directory; return whether that changed anything."""
+    """Apply mode and ownership recursively, and return whether anything changed."""
     if host.context.check_mode:
         return any(wanted.lines(one) for one in find_files(host, path, EVERYTHING).found)
     lines = wanted.recursive(path)
@@ -191,12 +198,12 @@ def _shown(values: Mapping[str, Any]) -> str:
 def _target_path(
     host: OnHost, given: str, arguments: Mapping[str, Any]
 ) -> tuple[str, Remote | None, str]:
-    """Return the path that is meant, what is there, and the state it is to have."""
+    """Return the effective path, its current metadata, and the requested state."""
     path = given.rstrip("/") or "/"
     current = look(host, path)
     state = arguments["state"] or _implied(current, arguments)
     if given != path and current is not None and state in {"absent", "file", "touch"}:
-        # With a slash at its end it can only be a folder.
+        # A path with a trailing slash can only refer to a directory.
         leads_to = look(host, path, follow=True) if current.is_link else current
         if leads_to is None or not leads_to.is_directory:
             if state != "absent":
@@ -234,15 +241,13 @@ def _implied(current: Remote | None, arguments: Mapping[str, Any]) -> str:
     return "directory" if arguments["recurse"] else "file"
 
 
-"""The form of a time that touch(1) takes."""
-
 _OPTIONS: Final = {"modification_time": "-m", "access_time": "-a"}
 
 
 def touch(
     host: OnHost, path: str, current: Remote | None, arguments: Mapping[str, Any]
 ) -> tuple[bool, Remote | None]:
-    """Make the file if it is missing, and set its times; return whether that changed it."""
+    """Create a file if it is missing and set its timestamps. Return (changed, metadata)."""
     if current is not None:
         changed = _set_times(host, current, arguments, default="now")
         return changed, look(host, path) if changed and not host.context.check_mode else current
@@ -260,10 +265,10 @@ def touch(
 def _set_times(
     host: OnHost, current: Remote, arguments: Mapping[str, Any], *, default: str
 ) -> bool:
-    """Set the times of something that is there; return whether that changed them.
+    """Set the timestamps of an existing path, and return whether they changed.
 
-    "preserve" leaves a time as it is, "now" always counts as a change; ``default`` is what a
-    time that is not given means. Of a link the times are those of its target.
+    "preserve" keeps a timestamp, and "now" always counts as a change. ``default`` applies to a
+    timestamp that the task does not set. For a symlink, the timestamps of its target are used.
     """
     wanted = {name: _wanted(arguments, name, default) for name in _OPTIONS}
     if set(wanted.values()) == {"preserve"}:
@@ -276,7 +281,10 @@ def _set_times(
             continue
         at = "" if stamp == "now" else f"-t {stamp} "
         lines.append(f"touch {_OPTIONS[name]} {at}-- {word(current.path)}")
-    if list(wanted.values()) == ["now", "now"]:  # this works for files of other users too
+    if list(wanted.values()) == [
+        "now",
+        "now",
+    ]:  # this form also works on files owned by other users
         lines = [f"touch -- {word(current.path)}"]
     if lines and not host.context.check_mode:
         host.ask(" && ".join(lines), f"set the times of {current.path}")
@@ -284,7 +292,7 @@ def _set_times(
 
 
 def _wanted(arguments: Mapping[str, Any], name: str, default: str) -> str:
-    """Return now, preserve, or a time as touch(1) takes it."""
+    """Return "now", "preserve", or a timestamp in the format of `touch -t`."""
     given, form = arguments[name] or default, arguments[f"{name}_format"]
     if given in {"now", "preserve"}:
         return str(given)
@@ -297,7 +305,7 @@ def _wanted(arguments: Mapping[str, Any], name: str, default: str) -> str:
 
 
 def _epoch(host: OnHost, stamp: str) -> int:
-    """Return a time of the host's clock in seconds since the epoch."""
+    """Convert a timestamp in the host's time zone to seconds since the epoch."""
     day, seconds = stamp.split(".")
     shown = f"{day[:4]}-{day[4:6]}-{day[6:8]} {day[8:10]}:{day[10:12]}:{seconds}"
     return int(host.ask(f"date -d '{shown}' +%s", "read a time"))

@@ -1,4 +1,4 @@
-"""`find`: the files below some folders that meet some criteria."""
+"""The `find` module: lists the files that match a set of criteria."""
 
 from __future__ import annotations
 
@@ -21,25 +21,39 @@ __all__ = ["Find"]
 
 
 class Find(TaskModule):
-    """Find files below some folders by name, type, size, age or content.
+    """Find files by name, type, size, age, mode or content.
 
-    Arguments: ``paths`` (list of folders, required; also ``path``, ``name``), ``patterns`` (list,
-    of which one must match the file's name: as a shell would, or with ``use_regex`` (bool) as
-    Python's expressions, from the name's start; also ``pattern``), ``excludes`` (list, of which
-    none may; also ``exclude``), ``file_type`` (file, directory, link, any; file), ``recurse``
-    (bool), ``depth`` (int: how many levels down, with recurse), ``hidden`` (bool: names with a
-    leading dot too), ``follow`` (bool: enter folders behind links), ``size`` (10k: at least,
-    -10k: at most; b, k, m, g, t), ``age`` (2d: older, -2d: younger; s, m, h, d, w) by
-    ``age_stamp`` (mtime, atime, ctime), ``contains`` (expression that a line must match from its
-    start, or with ``read_whole_file`` (bool) anything in the file), ``encoding`` (text, for
-    ``contains``; utf-8), ``mode`` (octal or symbolic; with ``exact_mode`` (bool, true) false, any
-    common bit is enough), ``get_checksum`` (bool) by ``checksum_algorithm`` (md5, sha1, sha224,
-    sha256, sha384, sha512; sha1), ``limit`` (int: stop after so many).
-    Returns: files (list, sorted by depth and path; each with path, mode, size, uid, gid, pw_name, gr_name,
-    atime, mtime, ctime, inode, dev, nlink, isdir, isreg, islnk ..., rusr ... xoth, checksum),
-    matched, examined (numbers), skipped_paths (mapping of path to reason), msg.
-    Never changes anything; the same in check mode. Diff: none. Idempotence: full. The host needs
-    find(1); what it finds is tested here, so expressions are Python's.
+    The host needs find(1). Results are filtered on the controller, so regular expressions have
+    Python's syntax.
+
+    Arguments:
+        ``paths`` (list, required; aliases: path, name): the directories to search.
+        ``patterns`` (list; alias: pattern): globs, one of which must match the file name.
+        ``excludes`` (list; alias: exclude): globs that must not match the file name.
+        ``use_regex`` (bool): the patterns are regular expressions, anchored at the start.
+        ``file_type``: file (default), directory, link or any.
+        ``recurse`` (bool): search subdirectories.
+        ``depth`` (int): the maximum depth of a recursive search.
+        ``hidden`` (bool): include names that start with a dot.
+        ``follow`` (bool): follow symlinks to directories.
+        ``size``: 10k means at least 10 KiB, and -10k at most. The units are b, k, m, g and t.
+        ``age``: 2d means older than two days, and -2d newer. The units are s, m, h, d and w.
+        ``age_stamp``: the timestamp that `age` uses: mtime (default), atime or ctime.
+        ``contains``: a regular expression that must match at the start of a line.
+        ``read_whole_file`` (bool): search for `contains` anywhere in the file.
+        ``encoding``: the encoding for `contains` (default utf-8).
+        ``mode``: octal or symbolic permissions.
+        ``exact_mode`` (bool, default true): if false, any one bit of `mode` is a match.
+        ``get_checksum`` (bool): include each file's checksum.
+        ``checksum_algorithm``: md5, sha1 (default), sha224, sha256, sha384 or sha512.
+        ``limit`` (int): stop after this many matches.
+
+    Returns: files (sorted by depth and path, each with the basic fields of `stat`), matched,
+    examined, skipped_paths (a mapping of path to reason), msg.
+
+    Check mode: same as a normal run.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "find"

@@ -1,4 +1,4 @@
-"""`get_url`: a file on the host, downloaded."""
+"""The `get_url` module: downloads a file to a host."""
 
 from __future__ import annotations
 
@@ -38,27 +38,41 @@ _NOT_MODIFIED: Final = 304
 
 
 class GetUrl(TaskModule):
-    """Download a file to the host, from the host's own network.
+    """Download a file to the host, using the host's network.
 
-    Arguments: ``url`` (http or https, or file: for one of the host; required), ``dest`` (path,
-    required; a folder takes the file under its own name), ``checksum`` (ALGORITHM:DIGEST, or
-    ALGORITHM:URL of a list of digests; md5, sha1, sha224, sha256, sha384, sha512), ``force`` (bool: download although ``dest`` is not
-    out of date), ``backup`` (bool: copy the old file first), ``timeout`` (seconds for the
-    connecting, and for each wait for data; 10), ``headers`` (mapping), ``unredirected_headers``
-    (list of headers that are sent once), ``url_username`` (also ``username``), ``url_password``
-    (also ``password``), ``force_basic_auth`` (bool: send them before they are asked for),
-    ``validate_certs`` (bool, true), ``ca_path``, ``client_cert``, ``client_key`` (paths on the
-    host, PEM), ``use_proxy`` (bool, true: those that the task's environment names),
-    ``http_agent`` (text), ``decompress`` (bool, true), ``ciphers`` (list, of OpenSSL's names), ``mode``, ``owner``,
-    ``group``. ``use_gssapi`` and ``use_netrc`` (bool) may only be false.
-    Returns: dest, url, status_code, msg, elapsed (seconds), checksum_src, checksum_dest (SHA-1 of
-    the download and of the old file), backup_file, state, mode, owner, group, uid, gid, size. No password
-    is returned.
-    The request is made here, over a connection from the host: the host needs no program for it,
-    but its sshd has to allow forwarding, and what is downloaded passes through this machine.
-    Check mode: predicts, and asks only for the headers. Diff: the text before and after.
-    Idempotence: full with checksum, and then without a request; without one, the server is asked
-    whether it has something newer. The file appears whole or not at all.
+    The controller sends the request through an SSH tunnel, so the data passes through the
+    controller. The host needs no HTTP client, but its sshd must allow TCP forwarding. The file is
+    replaced atomically.
+
+    Arguments:
+        ``url`` (required): an http or https URL, or a file: URL for a file on the host.
+        ``dest`` (required): the destination. If it is a directory, the file keeps its name.
+        ``checksum``: ALGORITHM:DIGEST, or ALGORITHM:URL of a checksum file. The algorithms are md5,
+            sha1, sha224, sha256, sha384 and sha512.
+        ``force`` (bool): download even if `dest` is up to date.
+        ``backup`` (bool): keep a timestamped copy of the old file.
+        ``timeout``: seconds to wait for the connection and for each read (default 10).
+        ``headers`` (mapping): additional request headers.
+        ``unredirected_headers`` (list): headers that are not sent again after a redirect.
+        ``url_username``, ``url_password``: credentials for HTTP authentication.
+        ``force_basic_auth`` (bool): send the credentials without waiting for a 401 response.
+        ``validate_certs`` (bool, default true): verify the server's TLS certificate.
+        ``ca_path``, ``client_cert``, ``client_key``: PEM files on the host.
+        ``ciphers`` (list): OpenSSL cipher names.
+        ``use_proxy`` (bool, default true): use the proxies set in the task's environment.
+        ``http_agent``: the User-Agent header.
+        ``decompress`` (bool, default true): decompress a gzip-encoded response.
+        ``use_gssapi``, ``use_netrc`` (bool): not supported, so they must be false.
+        ``mode``, ``owner``, ``group``: the permissions and ownership of the file.
+
+    Returns: dest, url (without credentials), status_code, msg, elapsed (seconds), checksum_src and
+    checksum_dest (SHA-1 of the download and of the old file), backup_file, state, mode, owner,
+    group, uid, gid, size.
+
+    Check mode: sends only a HEAD request and reports what would change.
+    Diff: the text before and after.
+    Idempotence: full with `checksum`, and a matching file needs no download. Otherwise it depends
+    on the server's support for If-Modified-Since.
     """
 
     name = "get_url"
@@ -80,7 +94,7 @@ class GetUrl(TaskModule):
 
     @sets_context
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Download it unless it is there."""
+        """Download the file unless the host already has an up-to-date copy."""
         host = OnHost(context)
         began = context.clock.monotonic()
         try:
@@ -137,7 +151,7 @@ def _download(host: OnHost, arguments: Mapping[str, Any]) -> Result:
 
 
 def _copied(host: OnHost, arguments: Mapping[str, Any], algorithm: str, digest: str) -> Result:
-    """Copy what a ``file:`` URL names: that is a file of the host."""
+    """Copy the file on the host that a ``file:`` URL refers to."""
     path = urllib.parse.unquote(urllib.parse.urlsplit(arguments["url"]).path)
     source = look(host, path, follow=True, checksum=algorithm) if digest else None
     if source is not None and source.checksum != digest:
@@ -163,7 +177,7 @@ def _apply_attributes(
     arguments: Mapping[str, Any],
     values: Mapping[str, Any] | None = None,
 ) -> Result:
-    """Return that the file is there, after setting the wanted mode and owner."""
+    """Set the mode and ownership of a file that needs no download, and return the result."""
     changed, after = apply_attributes(host, old, Attributes.of(arguments))
     more = {"dest": old.path, **(values or {}), **after.values()}
     return Result(Status.CHANGED if changed else Status.OK, "file already exists", more)

@@ -1,4 +1,4 @@
-"""`getent`: entries of the host's databases of users, groups, hosts and the like, as a fact."""
+"""The `getent` module: reads entries from a host's passwd, group or similar database."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ __all__ = ["Getent"]
 
 _WITH_COLONS: Final = frozenset({"passwd", "shadow", "group", "gshadow"})
 _NO_PROGRAM: Final = 127
-_WHY: Final = {  # as Ansible says it: playbooks look for that
+_WHY: Final = {  # Ansible's exact messages, which playbooks match on
     1: "Missing arguments, or database unknown.",
     2: "One or more supplied key could not be found in the database.",
     3: "Enumeration not supported on this database.",
@@ -27,15 +27,22 @@ _WHY: Final = {  # as Ansible says it: playbooks look for that
 
 
 class Getent(TaskModule):
-    """Read entries of a database that getent(1) knows.
+    """Read entries from a getent(1) database and set them as a fact.
 
-    Arguments: ``database`` (required: passwd, group, hosts, services ...), ``key`` (one entry;
-    without it all), ``service`` (one of those that nsswitch.conf names), ``split`` (the separator
-    of fields; a colon for passwd, shadow, group and gshadow, else blanks), ``fail_key``
-    (bool, true: a key that is not there is a failure, else its entry is null).
-    Returns the fact getent_DATABASE: a mapping of keys to the lists of their other fields; to a
-    list of such lists where a key comes several times.
-    Never changes anything; the same in check mode. Diff: none. Idempotence: full.
+    Arguments:
+        ``database`` (required): for example passwd, group, hosts or services.
+        ``key``: the entry to read. By default all entries are read.
+        ``service``: the name service to query, as in nsswitch.conf.
+        ``split``: the field separator. The default is a colon for passwd, shadow, group and
+            gshadow, and whitespace otherwise.
+        ``fail_key`` (bool, default true): fail if the key is missing. If false, its value is null.
+
+    Returns: the fact getent_DATABASE, which maps each key to a list of its other fields. A key that
+    occurs several times maps to a list of such lists.
+
+    Check mode: same as a normal run.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "getent"
@@ -48,7 +55,7 @@ class Getent(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Ask for the entries."""
+        """Run getent on the host and parse its entries."""
         database, key = arguments["database"], arguments["key"]
         service = ["-s", arguments["service"]] if arguments["service"] else []
         words = ["getent", *service, "--", database, *([] if key is None else [key])]

@@ -1,4 +1,4 @@
-"""`git`: a repository's files on the host, at a wanted version."""
+"""The `git` module: checks out a version of a git repository on a host."""
 
 from __future__ import annotations
 
@@ -27,21 +27,34 @@ _FORMATS: Final = {".zip": "zip", ".tar.gz": "tar.gz", ".tgz": "tgz", ".tar": "t
 
 
 class Git(TaskModule):
-    """Check out a git repository on the host.
+    """Clone or update a git repository on the host.
 
-    Arguments: ``repo`` (address or path of the host, required; also ``name``), ``dest`` (folder;
-    may be missing with ``clone: false`` only), ``version`` (HEAD, a branch, a tag or a commit),
-    ``remote`` (origin), ``refspec`` (also fetched), ``force`` (bool: discard local changes),
-    ``depth`` (int: so many commits of history), ``single_branch`` (bool), ``reference`` (repository
-    to take objects from), ``clone`` (bool, true; false: only report), ``update`` (bool, true; false: leave
-    a repository that is there as it is), ``bare`` (bool), ``recursive`` (bool, true: submodules
-    too), ``track_submodules`` (bool: their newest commits), ``separate_git_dir`` (path),
-    ``archive`` (path of a .zip, .tar, .tar.gz or .tgz to be written), ``archive_prefix``,
-    ``verify_commit`` (bool: its signature must be good), ``executable`` (path of git), ``umask``,
-    ``key_file`` (path), ``ssh_opts``, ``accept_hostkey``, ``accept_newhostkey`` (bool).
-    Returns: before, after (commits), remote_url_changed, submodules_changed.
-    Check mode: predicts. Diff: the commit before and after. Idempotence: full.
-    Local changes fail the task unless ``force`` is given.
+    Arguments:
+        ``repo`` (required; alias: name): a URL, or a path on the host.
+        ``dest``: the checkout directory. It is required unless `clone` is false.
+        ``version``: HEAD (default), a branch, a tag or a commit.
+        ``remote``: the name of the remote (default origin).
+        ``refspec``: an additional refspec to fetch.
+        ``force`` (bool): discard local changes. Without it, local changes fail the task.
+        ``depth`` (int): create a shallow clone with this many commits.
+        ``single_branch``, ``bare`` (bool): pass the corresponding option to `git clone`.
+        ``reference``, ``separate_git_dir``: pass the corresponding option to `git clone`.
+        ``clone`` (bool, default true): if false, only report the commit of a missing repository.
+        ``update`` (bool, default true): if false, leave an existing repository unchanged.
+        ``recursive`` (bool, default true): also update submodules.
+        ``track_submodules`` (bool): update submodules to their latest commits.
+        ``archive``, ``archive_prefix``: write a .zip, .tar, .tar.gz or .tgz file, with a path
+            prefix.
+        ``verify_commit`` (bool): require a valid GPG signature.
+        ``executable``, ``umask``: the git binary, and the umask that it runs with.
+        ``key_file``, ``ssh_opts``: the private key and additional options for ssh.
+        ``accept_hostkey``, ``accept_newhostkey`` (bool): accept any host key, or only unknown ones.
+
+    Returns: before and after (commits), remote_url_changed, submodules_changed.
+
+    Check mode: reports what would change.
+    Diff: the commit before and after.
+    Idempotence: full.
     """
 
     name = "git"
@@ -80,7 +93,7 @@ class Git(TaskModule):
     exclusive = (("separate_git_dir", "bare"), ("accept_hostkey", "accept_newhostkey"))
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Clone or update it, and check the version out."""
+        """Clone or update the repository, and check out the requested version."""
         if arguments["dest"] is None and arguments["clone"]:
             raise TaskError("dest is missing", hint="clone: false only returns the newest commit")
         host = OnHost(context)
@@ -96,7 +109,7 @@ class _Repository(Record, frozen=True):
     dest: str
 
     def update(self) -> Result:
-        """Update it to the wanted version; return what that changed."""
+        """Bring the repository to the requested version, and return the task's result."""
         wanted, check = self.wanted, self.host.context.check_mode
         before = self._commit("HEAD") if self._exists() else None
         values: dict[str, Any] = {"before": before}
@@ -130,10 +143,10 @@ class _Repository(Record, frozen=True):
         changed = changed or (before is not None and bool(edited))
         return self._archived(values, changed=changed)
 
-    # --- asking -----------------------------------------------------------------------------------
+    # --- queries ------------------------------------------------------------
 
     def git(self, *words: str, inside: bool = True) -> str:
-        """Run git and return its output; `TaskError` when it fails."""
+        """Run git and return its output. Raise `TaskError` if it fails."""
         outcome = self._run(words, inside=inside)
         if not outcome.ok:
             raise failure(outcome, f"git {words[0]} failed: {_reason(outcome)}")
@@ -148,7 +161,7 @@ class _Repository(Record, frozen=True):
 
     @property
     def _ssh(self) -> str:
-        """The ssh that git uses; it never prompts."""
+        """The ssh command for git, set up never to prompt."""
         wanted = self.wanted
         words = ["ssh", wanted["ssh_opts"] or "", "-o BatchMode=yes"]
         if wanted["accept_hostkey"]:
@@ -162,12 +175,12 @@ class _Repository(Record, frozen=True):
 
     @property
     def _source(self) -> str:
-        """The repository's address; that of a path is spelled out, for depth counts only then."""
+        """The repository's URL. A path becomes a file:// URL, because git ignores --depth otherwise."""
         repo: str = self.wanted["repo"]
         return f"file://{self.host.path(repo)}" if repo.startswith(("/", "~")) else repo
 
     def _exists(self) -> bool:
-        """Whether ``dest`` itself is a repository, and not merely inside of one."""
+        """Return whether ``dest`` is itself a repository, not just a directory inside one."""
         at = quote(self.dest if self.wanted["bare"] else f"{self.dest}/.git")
         return (
             self.wanted["dest"] is not None
@@ -179,14 +192,14 @@ class _Repository(Record, frozen=True):
         return outcome.out.strip() or None
 
     def _edited(self) -> str:
-        """Return which tracked files were changed, for people."""
+        """Return the locally modified tracked files as a comma-separated list."""
         if self.wanted["bare"]:
             return ""
         lines = self.git("status", "--porcelain", "--untracked-files=no").splitlines()
         return ", ".join(line.strip().partition(" ")[2].strip() for line in lines)
 
     def _newest(self, repo: str) -> str:
-        """Return the commit that the wanted version has in the other repository."""
+        """Return the commit that the requested version refers to in the remote repository."""
         version: str = self.wanted["version"]
         found = self._references(repo)
         for name in (
@@ -205,7 +218,7 @@ class _Repository(Record, frozen=True):
         lines = self.git("ls-remote", repo, inside=False).splitlines()
         return {name: commit for commit, _, name in (line.partition("\t") for line in lines)}
 
-    # --- changing ---------------------------------------------------------------------------------
+    # --- changes ------------------------------------------------------------
 
     def _clone(self) -> None:
         wanted, version = self.wanted, self.wanted["version"]
@@ -240,12 +253,12 @@ class _Repository(Record, frozen=True):
         specs = [wanted["refspec"]] if wanted["refspec"] else []
         if wanted["bare"]:
             specs = ["+refs/heads/*:refs/heads/*", "+refs/tags/*:refs/tags/*", *specs]
-        elif specs or wanted["depth"]:  # a shallow clone knows one branch only
+        elif specs or wanted["depth"]:  # a shallow clone tracks only one branch
             specs.insert(0, f"+refs/heads/*:refs/remotes/{wanted['remote']}/*")
         self.git(*words, wanted["remote"], *specs)
 
     def _check_out(self) -> None:
-        """Check out the wanted version: a branch follows the remote one, anything else is fixed."""
+        """Check out the requested version. A branch is reset to its remote counterpart."""
         remote, version = self.wanted["remote"], self.wanted["version"]
         if version == "HEAD":
             version = self._branch()
@@ -264,7 +277,7 @@ class _Repository(Record, frozen=True):
             self.git("verify-tag" if tag else "verify-commit", version if tag else "HEAD")
 
     def _branch(self) -> str:
-        """Return the branch that is checked out, or that of the other repository."""
+        """Return the current branch, or the remote's default branch if HEAD is detached."""
         outcome = self._run(("symbolic-ref", "--short", "--quiet", "HEAD")).out.strip()
         if outcome:
             return outcome
@@ -272,7 +285,7 @@ class _Repository(Record, frozen=True):
         return self.git("symbolic-ref", "--short", f"refs/remotes/{remote}/HEAD").partition("/")[2]
 
     def _submodules(self) -> bool:
-        """Bring the submodules to their commits; return whether any was another way."""
+        """Update the submodules, and return whether any changed."""
         if not self.host.run("[ -e .gitmodules ]", cwd=self.dest).ok:
             return False
         before = self.git("submodule", "status", "--recursive")
@@ -316,6 +329,6 @@ class _Repository(Record, frozen=True):
 
 
 def _reason(outcome: Outcome) -> str:
-    """Return git's error message: the first line marked as one, else the last."""
+    """Return the first `fatal:` or `error:` line from git, or else its last message."""
     wrong = [line for line in outcome.err.splitlines() if line.startswith(("fatal:", "error:"))]
     return wrong[0].partition(": ")[2] if wrong else failure_reason(outcome)

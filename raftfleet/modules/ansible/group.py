@@ -1,4 +1,4 @@
-"""`group`: a group of users on the host."""
+"""The `group` module: manages Unix groups."""
 
 from __future__ import annotations
 
@@ -23,18 +23,26 @@ by_name() {  # getent takes digits for a number, never for a name
   case $2 in *[!0-9]*) getent "$1" -- "$2" ;; *) getent "$1" | grep -- "^$2:" ;; esac
 }
 """
-"""A function for a shell: `by_name passwd NAME` prints the entry of an account, `group` of a group."""
+"""A shell function, `by_name passwd|group NAME`, that looks up an entry strictly by name."""
 
 
 class Group(TaskModule):
-    """Add, change or remove a group of users.
+    """Add, change or remove a Unix group.
 
-    Arguments: ``name`` (required), ``state`` (present, absent; present), ``gid`` (int), ``system``
-    (bool: a new one gets a number of the system's), ``non_unique`` (bool: the number may be taken),
-    ``force`` (bool: remove it even if it is somebody's main group), ``gid_min``, ``gid_max`` (int: where
-    a new number is looked for).
+    Arguments:
+        ``name`` (required): the name of the group.
+        ``state``: present (default) or absent.
+        ``gid`` (int): the group ID.
+        ``system`` (bool): create a system group.
+        ``non_unique`` (bool): allow a group ID that is already in use.
+        ``force`` (bool): remove the group even if it is a user's primary group.
+        ``gid_min``, ``gid_max`` (int): the range from which a new group ID is chosen.
+
     Returns: name, state, system, gid.
-    Check mode: predicts. Diff: none. Idempotence: full.
+
+    Check mode: reports what would change.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "group"
@@ -51,7 +59,7 @@ class Group(TaskModule):
     refused = MappingProxyType({"local": "command: lgroupadd or lgroupdel"})
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Look for the group, and change what differs."""
+        """Create, modify or delete the group if it is not in the requested state."""
         name, gid = arguments["name"], arguments["gid"]
         if arguments["non_unique"] and gid is None:
             raise TaskError("non_unique is given without gid")

@@ -1,4 +1,4 @@
-"""`group_by`: hosts put into groups that a variable names."""
+"""The `group_by` module: adds hosts to inventory groups at run time."""
 
 from __future__ import annotations
 
@@ -17,11 +17,17 @@ __all__ = ["GroupBy"]
 
 
 class GroupBy(TaskModule):
-    """Puts each host into a group that a variable names.
+    """Add the host to an inventory group. The module runs on the controller.
 
-    Arguments: ``key`` (text, required: the group), ``parents`` (list, all: groups around it).
+    Arguments:
+        ``key`` (required): the name of the group, usually computed from a fact.
+        ``parents`` (list, default all): the parent groups.
+
     Returns: add_group, parent_groups.
-    Nothing changes on any machine; the same in check mode. Diff: none. Idempotence: full.
+
+    Check mode: same as a normal run.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "group_by"
@@ -34,7 +40,7 @@ class GroupBy(TaskModule):
     local = True
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Return the host with its group; a host that is in it already is no change."""
+        """Add the host to the group, and report "changed" unless it is already a member."""
         group = str(arguments["key"]).replace(" ", "-")
         parents = tuple(str(name).replace(" ", "-") for name in arguments["parents"])
         name, members = context.variables["inventory_hostname"], context.variables["groups"]

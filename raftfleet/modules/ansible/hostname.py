@@ -1,4 +1,4 @@
-"""`hostname`: the host's own name, now and after the next boot."""
+"""The `hostname` module: sets a host's current and persistent hostname."""
 
 from __future__ import annotations
 
@@ -28,11 +28,16 @@ fi
 
 
 class Hostname(TaskModule):
-    """Set the host's name.
+    """Set the current and the persistent hostname.
 
-    Arguments: ``name`` (required).
+    Arguments:
+        ``name`` (required): the new hostname.
+
     Returns: name, and the facts ansible_hostname, ansible_nodename, ansible_fqdn, ansible_domain.
-    Check mode: predicts. Diff: the name before and after. Idempotence: full.
+
+    Check mode: reports what would change.
+    Diff: the name before and after.
+    Idempotence: full.
     """
 
     name = "hostname"
@@ -40,7 +45,7 @@ class Hostname(TaskModule):
     refused = MappingProxyType({"use": "leave it out: hostnamectl is used if there is one"})
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Compare the name with the two that the host has, and set both."""
+        """Set the current and the persistent hostname if either differs."""
         host, name = OnHost(context), arguments["name"]
         now, *written = host.ask(f"{_ASK}; true", "ask for the host's name").decode().split("\n")
         permanent = written[0].strip() if written else ""

@@ -1,4 +1,4 @@
-"""`include_vars`: variables from a file, or from the files of a folder."""
+"""The `include_vars` module: loads variables from a file or a directory."""
 
 from __future__ import annotations
 
@@ -23,16 +23,24 @@ __all__ = ["IncludeVars"]
 
 
 class IncludeVars(TaskModule):
-    """Variables from a file, or from all files of a folder in name order.
+    """Load variables from a file, or from the files of a directory in name order.
 
-    Arguments: ``file`` (path, looked up in ``vars``; also as plain text) or ``dir`` (folder,
-    looked up likewise), ``name`` (text: the variables become one mapping of that name); for a
-    folder: ``depth`` (int: how many levels down, 0 for all), ``files_matching`` (expression,
-    searched in a file's name), ``ignore_files`` (list of names to leave out), ``extensions`` (list,
-    yml, yaml, json), ``ignore_unknown_extensions`` (bool: leave others out instead of failing);
-    ``hash_behaviour`` (replace, merge: mappings of several files, or a variable that is there).
-    Returns: ansible_included_var_files (list).
-    Nothing changes on a host; the same in check mode. Diff: none. Idempotence: full.
+    Arguments:
+        ``file`` (or free form): the file, searched for in `vars`.
+        ``dir``: a directory to load instead, searched for in `vars`.
+        ``name``: store the variables as one mapping under this name.
+        ``depth`` (int): the maximum depth below `dir`. 0 means unlimited.
+        ``files_matching``: a regular expression that file names must contain.
+        ``ignore_files`` (list): file names to skip.
+        ``extensions`` (list, default yml, yaml, json): the allowed file extensions.
+        ``ignore_unknown_extensions`` (bool): skip files with other extensions instead of failing.
+        ``hash_behaviour``: replace or merge, for mappings that are defined more than once.
+
+    Returns: ansible_included_var_files.
+
+    Check mode: same as a normal run.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "include_vars"
@@ -55,7 +63,7 @@ class IncludeVars(TaskModule):
     one_of = (("file", "dir"),)
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Read the files; raises `TaskError` when one holds no mapping."""
+        """Load the files. Raise `TaskError` if a file does not contain a mapping."""
         files = [Path(arguments["file"])] if arguments["file"] else []
         files = [context.find("vars", str(file)) for file in files] or _below(arguments, context)
         merge = arguments["hash_behaviour"] == "merge"
@@ -73,7 +81,7 @@ class IncludeVars(TaskModule):
 
 
 def _below(arguments: Mapping[str, Any], context: ModuleContext) -> list[Path]:
-    """Return the files of a folder that are wanted, in name order."""
+    """Return the selected files of a directory, in name order."""
     folder = context.find("vars", arguments["dir"])
     if not folder.is_dir():
         raise TaskError(f"{folder} is not a folder", hint="give a file as file:")

@@ -1,4 +1,4 @@
-"""`lineinfile`: add a line to a text file, replace it or remove it."""
+"""The `lineinfile` module: adds, replaces or removes a line in a text file."""
 
 from __future__ import annotations
 
@@ -28,21 +28,30 @@ _ENDS: Final = ("BOF", "EOF")
 
 
 class Lineinfile(TaskModule):
-    r"""Add a line to a text file or replace one, or remove lines.
+    r"""Add or replace a line in a text file, or remove lines.
 
-    Arguments: ``path`` (path, required; also ``dest``, ``destfile``, ``name``), ``line`` (text;
-    also ``value``), ``regexp`` (Python's, searched in each line; also ``regex``) or
-    ``search_string`` (text): the last line that matches is replaced by ``line``, and when none
-    does, ``line`` is added. ``insertafter`` (expression, or EOF, the default) or ``insertbefore``
-    (expression, or BOF): where to add it, at the last match. ``firstmatch`` (bool): the first
-    match counts instead. ``backrefs`` (bool): ``\1`` in ``line`` is what ``regexp`` caught, and
-    nothing is added. ``state`` (present; absent removes every line that matches, or equals
-    ``line``), ``create`` (bool: make the file), ``backup`` (bool: copy the old file first),
-    ``validate`` (command with %s, which must accept the new file), ``mode``, ``owner``, ``group``.
-    Returns: msg, backup (path of the copy, or nothing), found (number removed); dest, state, mode,
-    owner, group, uid, gid, size.
-    Check mode: predicts. Diff: the text before and after. Idempotence: full, as long as the new
-    line matches ``regexp`` itself.
+    Arguments:
+        ``path`` (required; aliases: dest, destfile, name): the file to edit.
+        ``line`` (alias: value): the line to add.
+        ``regexp`` (alias: regex): a Python regular expression. The last line that matches is
+            replaced. If no line matches, `line` is added.
+        ``search_string``: like `regexp`, but a literal string.
+        ``state``: present (default), or absent to remove every line that matches or equals `line`.
+        ``insertafter`` (regex or EOF, the default): add the line after the last match.
+        ``insertbefore`` (regex or BOF): add the line before the last match.
+        ``firstmatch`` (bool): use the first match instead of the last.
+        ``backrefs`` (bool): expand references such as `\1` in `line`, and never add a line.
+        ``create`` (bool): create the file if it does not exist.
+        ``backup`` (bool): keep a timestamped copy of the old file.
+        ``validate``: a command that must accept the new file. %s stands for its path.
+        ``mode``, ``owner``, ``group``: the permissions and ownership of the file.
+
+    Returns: msg, backup (the backup's path or ""), found (the number of lines removed), dest,
+    state, mode, owner, group, uid, gid, size.
+
+    Check mode: reports what would change.
+    Diff: the text before and after.
+    Idempotence: full, provided that `line` matches `regexp`.
     """
 
     name = "lineinfile"
@@ -98,13 +107,13 @@ class Lineinfile(TaskModule):
 
 
 def _predicted(path: str, text: str, msg: str) -> Result:
-    """Return that a file would be made, if anything would be in it."""
+    """Return the check mode result for a file that would be created."""
     status = Status.CHANGED if text else Status.OK
     return Result(status, msg, {"dest": path, "backup": ""}, diff=("", text))
 
 
 def _edit(arguments: Mapping[str, Any]) -> _LineEdit:
-    """Read the task's arguments; `TaskError` for those that cannot be used together."""
+    """Build the edit from a task's arguments. Raise `TaskError` for an invalid combination."""
     line, regexp, wanted = arguments["line"], arguments["regexp"], arguments["search_string"]
     if arguments["state"] == "present":
         if line is None:
@@ -128,7 +137,7 @@ def _edit(arguments: Mapping[str, Any]) -> _LineEdit:
 
 
 def lines_of(text: str) -> list[str]:
-    """Return a text's lines with what ends them; only a newline ends one."""
+    """Split a text at newlines only, keeping the line endings."""
     return [line for line in re.split(r"(?<=\n)", text) if line]
 
 
@@ -137,10 +146,11 @@ def _bare(line: str) -> str:
 
 
 class _LineEdit(Record, frozen=True, kw_only=True):
-    """What to look for and what to put there.
+    """A line to ensure or remove, and the rules for matching and inserting it.
 
-    ``anchor`` is where a new line goes: after, or ``before``, the last match of it
-    (the ``first`` if asked); without one at the end, or ``at_start``.
+    A new line goes after the last match of ``anchor``. ``before`` puts it before the match, and
+    ``first`` uses the first match. Without an anchor it goes at the end of the file, or at the
+    start if ``at_start`` is set.
     """
 
     line: str
@@ -160,13 +170,13 @@ class _LineEdit(Record, frozen=True, kw_only=True):
         return _bare(line) == self.line
 
     def absent(self, text: str) -> tuple[str, int]:
-        """Return the text without the lines that match, and the number of those."""
+        """Return the text without the matching lines, and the number of lines removed."""
         lines = lines_of(text)
         kept = [line for line in lines if not self._matches(line)]
         return "".join(kept), len(lines) - len(kept)
 
     def present(self, text: str) -> tuple[str, str]:
-        """Return the text with the line in it, and what was done."""
+        """Return the text with the line added or replaced, and a message describing the change."""
         lines = lines_of(text)
         at, position = self._matching_line(lines), None
         if at is None:
@@ -187,14 +197,14 @@ class _LineEdit(Record, frozen=True, kw_only=True):
         return "".join(lines), "line added"
 
     def _matching_line(self, lines: list[str]) -> int | None:
-        """Return which line is to be replaced: the last that matches, or the first if asked."""
+        """Return the index of the line to replace, or None if no line matches."""
         if self.regexp is None and self.search_string is None:
             return None
         found = [at for at, line in enumerate(lines) if self._matches(line)]
         return None if not found else found[0] if self.first else found[-1]
 
     def _position(self, lines: list[str]) -> tuple[int | None, int | None]:
-        """Return where the line is already, and where it would be inserted."""
+        """Return the index of an identical existing line, and the index at which to insert."""
         existing = position = None
         for at, line in enumerate(lines):
             if _bare(line) == self.line:
@@ -206,7 +216,7 @@ class _LineEdit(Record, frozen=True, kw_only=True):
         return existing, position
 
     def _is_in_place(self, lines: list[str], position: int) -> bool:
-        """Return whether the line is at its place already, which a first match may have hidden."""
+        """Return whether the line already follows the anchor. `firstmatch` stops the scan before it."""
         return not self.before and position < len(lines) and _bare(lines[position]) == self.line
 
     def _new(self, line: str) -> str:

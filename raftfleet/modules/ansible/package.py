@@ -1,4 +1,4 @@
-"""`package`: packages, with whatever package manager the host has."""
+"""The `package` module: manages packages with the host's package manager."""
 
 from __future__ import annotations
 
@@ -19,12 +19,18 @@ _AUTO: Final = "auto"
 
 
 class Package(TaskModule):
-    """Install or remove packages: runs `apt`, `dnf`, or what else the host has.
+    """Install or remove packages by delegating to `apt`, `dnf` or another package module.
 
-    Arguments: ``name``, ``state`` and all others of that module, which checks them; ``use`` (its name;
-    auto: that in the variable `ansible_package_use`, or else the host's own).
-    Returns: what that module returns.
-    Check mode: that of the module. Diff: likewise. Idempotence: likewise.
+    Arguments:
+        ``name``, ``state``: passed to the package module, like all other arguments except `use`.
+        ``use``: the module to run. The default, auto, uses the variable `ansible_package_use`, or
+            else detects the host's package manager.
+
+    Returns: the result of the package module.
+
+    Check mode: as in the package module.
+    Diff: as in the package module.
+    Idempotence: as in the package module.
     """
 
     name = "package"
@@ -36,7 +42,7 @@ class Package(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Find out what the host has, and leave the rest to it."""
+        """Detect the package manager and run its module."""
         given = {name: value for name, value in arguments.items() if value is not None}
         manager = given.pop("use")
         if manager == _AUTO:

@@ -1,4 +1,4 @@
-"""`package_facts`: every installed package of the host, as a fact."""
+"""The `package_facts` module: gathers a host's installed packages as a fact."""
 
 from __future__ import annotations
 
@@ -23,7 +23,8 @@ _KEYS: Final = {
     "apk": ("name", "version", "release"),
 }
 _SAME: Final = dict.fromkeys(("dnf", "dnf5", "yum", "zypper"), "rpm")
-# Takes the sources in their order, and whether the first that has packages is enough.
+# $1 lists the package managers to query. If $2 is "first", the first one with packages ends the
+# search.
 _ASK: Final = r"""
 for source in $1; do
   found=$(case $source in
@@ -38,13 +39,19 @@ true
 
 
 class PackageFacts(TaskModule):
-    """List the packages that are installed, with what the host has: dpkg, rpm or apk.
+    """List the installed packages with dpkg, rpm or apk.
 
-    Arguments: ``manager`` (list of auto, apt, rpm, apk, or of a program that installs rpm packages;
-    auto), ``strategy`` (first: the first of them that has packages; all; first).
-    Returns the fact packages: a mapping of names to lists of their versions, each with name,
-    version, arch and source.
-    Never changes anything; the same in check mode. Diff: none. Idempotence: full.
+    Arguments:
+        ``manager`` (list, default auto): auto, apt, rpm or apk. dnf, dnf5, yum and zypper mean rpm.
+        ``strategy``: first (default) stops at the first manager that reports packages, and all
+            queries every manager.
+
+    Returns: the fact packages, which maps each name to a list of its installed versions. Each has
+    name, version, arch and source.
+
+    Check mode: same as a normal run.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "package_facts"
@@ -54,7 +61,7 @@ class PackageFacts(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Ask the package managers."""
+        """Query the package managers and parse their output."""
         given = [str(one).lower() for one in arguments["manager"]]
         sources = [_SAME.get(one, one) for one in given if one != "auto"]
         sources += _KEYS if "auto" in given else ()

@@ -1,4 +1,4 @@
-"""`pause`: wait for some time, or for the person at the terminal."""
+"""The `pause` module: waits for a duration or for user input."""
 
 from __future__ import annotations
 
@@ -23,15 +23,21 @@ _TURN: Final = 0.25
 
 
 class Pause(TaskModule):
-    """Wait for some time, once for all hosts.
+    """Pause for a duration or until the user enters a line. The module runs once per task.
 
-    Arguments: ``seconds`` or ``minutes`` (number), ``prompt`` (text, shown while it lasts). Without
-    a time it asks the person at the terminal and waits for a line; ``echo`` (bool) says whether
-    what is typed is seen. Where there is no terminal it goes on at once, as Ansible does:
-    `wait_for` and `raft_wait` wait for something, which is nearly always better.
+    Without a duration and without a terminal, it continues immediately, as Ansible does. `wait_for`
+    and `raft_wait` are usually better, because they wait for a condition.
+
+    Arguments:
+        ``seconds``, ``minutes``: the duration. Without either, the module prompts for input.
+        ``prompt``: the text to show.
+        ``echo`` (bool, default true): show the input as it is typed.
+
     Returns: start, stop, delta (seconds), stdout, stderr, rc, user_input.
-    Needs no connection, never counts as a change; in check mode no time passes and nobody is
-    asked. Diff: none. Idempotence: full.
+
+    Check mode: neither waits nor prompts.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "pause"
@@ -46,7 +52,7 @@ class Pause(TaskModule):
     exclusive = (("seconds", "minutes"),)
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Wait, and give up when the run is interrupted."""
+        """Wait for the duration or for input. An interruption ends the wait."""
         seconds = _seconds(arguments)
         began, start = context.clock.wall(), context.clock.monotonic()
         answer = ""
@@ -97,7 +103,11 @@ def _shown(wall: float) -> str:
 
 
 def pause_for(context: ModuleContext, seconds: float) -> None:
-    """Let time pass on the context's clock; `TaskError` if that is too long, `InterruptedRun`."""
+    """Sleep on the context's clock.
+
+    Raise `TaskError` if the duration exceeds the task's timeout, and `InterruptedRun` if the run is
+    interrupted.
+    """
     if seconds > context.deadline:
         raise TaskError(
             f"{seconds:g} s are longer than the task may take ({context.deadline:g} s)",

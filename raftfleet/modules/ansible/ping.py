@@ -1,4 +1,4 @@
-"""`ping`: see whether the host answers."""
+"""The `ping` module: checks that a host is reachable."""
 
 from __future__ import annotations
 
@@ -18,18 +18,23 @@ __all__ = ["Ping"]
 
 
 class Ping(TaskModule):
-    """Check that the host answers and that its shell works.
+    """Check that the host is reachable and can run a shell command.
 
-    Arguments: ``data`` (text, "pong"; "crash" makes it fail).
-    Returns: ping (that text).
-    Never changes anything; the same in check mode. Diff: none. Idempotence: full.
+    Arguments:
+        ``data``: the text to return (default "pong"). "crash" makes the task fail.
+
+    Returns: ping, with the value of `data`.
+
+    Check mode: same as a normal run.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "ping"
     arguments = arguments(data=Argument(default="pong"))
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Ask the host."""
+        """Run an empty command on the host."""
         if arguments["data"] == "crash":
             raise TaskError("boom")
         OnHost(context).ask(":", "run a command")

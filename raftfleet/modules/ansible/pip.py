@@ -1,4 +1,4 @@
-"""`pip`: packages of Python, for the host or in a virtual environment."""
+"""The `pip` module: manages Python packages, system-wide or in a virtual environment."""
 
 from __future__ import annotations
 
@@ -23,18 +23,27 @@ _BETWEEN: Final = re.compile(r",(?!\s*[<>=!~])(?![^\[]*\])")
 
 
 class Pip(TaskModule):
-    """Install or remove packages of Python.
+    """Install or remove Python packages with pip.
 
-    Arguments: ``name`` (list, with versions if you like: flask>=3), ``version`` (of a single name),
-    ``requirements`` (path of a file of the host), ``state`` (present, latest, forcereinstall, absent;
-    present), ``virtualenv`` (path; made if it is missing), ``virtualenv_command``
-    (python3 -m venv), ``virtualenv_python`` (the Python in it), ``virtualenv_site_packages`` (bool:
-    it also sees the host's packages), ``break_system_packages`` (bool: also where the host's package
-    manager looks after them),
-    ``executable`` (path or name of pip), ``extra_args``, ``editable`` (bool), ``chdir`` (path),
-    ``umask``.
+    Arguments:
+        ``name`` (list): package names, optionally with version specifiers such as flask>=3.
+        ``version``: the version, if `name` is a single package.
+        ``requirements``: the path of a requirements file on the host.
+        ``state``: present (default), latest, forcereinstall or absent.
+        ``virtualenv``: the path of a virtual environment, which is created if it is missing.
+        ``virtualenv_command``: the command that creates it (default python3 -m venv).
+        ``virtualenv_python``: its Python interpreter.
+        ``virtualenv_site_packages`` (bool): give it access to the system's packages.
+        ``break_system_packages`` (bool): allow changes to an externally managed Python.
+        ``editable`` (bool): pass `-e` to pip.
+        ``executable``, ``extra_args``: the pip binary, and additional arguments for `pip install`.
+        ``chdir``, ``umask``: the working directory and umask for pip.
+
     Returns: name, version, requirements, state, virtualenv, stdout, stderr.
-    Check mode: predicts, except what `latest` would find. Diff: none. Idempotence: full.
+
+    Check mode: reports what would change, except for upgrades that `latest` would find.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "pip"
@@ -60,7 +69,7 @@ class Pip(TaskModule):
     one_of = (("name", "requirements", "virtualenv"),)
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Make the environment, and install what is missing."""
+        """Create the virtual environment if necessary, then install or remove the packages."""
         names = _requirements(arguments)
         host = OnHost(context)
         folder = host.path(arguments["chdir"]) if arguments["chdir"] else ""
@@ -71,7 +80,7 @@ class Pip(TaskModule):
             for key in ("name", "version", "requirements", "state", "virtualenv")
         }
         if context.check_mode and (made or not host.run(f"{scene}:").ok):
-            return Result(Status.CHANGED, values=values)  # an earlier task would have made it
+            return Result(Status.CHANGED, values=values)  # an earlier task might create it
         words = _words(arguments, names)
         if not words:
             return Result(Status.CHANGED if made else Status.OK, values=values)
@@ -93,7 +102,7 @@ class Pip(TaskModule):
 
 
 def _requirements(wanted: Mapping[str, Any]) -> list[str]:
-    """Return what is to be installed; a comma may also stand between the versions or extras of one package."""
+    """Return the requirement specifiers. Commas between versions or extras do not split them."""
     text = ",".join(str(one).strip() for one in wanted["name"] or ())
     names = [one.strip() for one in _BETWEEN.split(text) if one.strip()]
     if wanted["version"] is None:
@@ -107,17 +116,17 @@ def _requirements(wanted: Mapping[str, Any]) -> list[str]:
 
 
 def _scene(wanted: Mapping[str, Any], folder: str) -> str:
-    """Return the beginning of every line that runs pip."""
+    """Return the shell code that sets the environment, umask and directory for pip."""
     scene = "export PIP_DISABLE_PIP_VERSION_CHECK=1 LC_ALL=C; "
     if wanted["break_system_packages"]:
-        scene += "export PIP_BREAK_SYSTEM_PACKAGES=1; "  # older ones have no option for it
+        scene += "export PIP_BREAK_SYSTEM_PACKAGES=1; "  # old pip versions would reject the option
     if wanted["umask"]:
         scene += f"umask {wanted['umask']}; "
     return scene + (f"cd -- {quote(folder)} && " if folder else "")
 
 
 def _program(host: OnHost, wanted: Mapping[str, Any], folder: str, scene: str) -> tuple[str, bool]:
-    """Return how pip is called, and whether its virtual environment is new."""
+    """Return the pip command, and whether its virtual environment had to be created."""
     if wanted["virtualenv"] is None:
         return quote(wanted["executable"]) if wanted["executable"] else "python3 -m pip", False
     place = posixpath.join(folder, host.path(wanted["virtualenv"]))
@@ -131,7 +140,7 @@ def _program(host: OnHost, wanted: Mapping[str, Any], folder: str, scene: str) -
 
 
 def _maker(wanted: Mapping[str, Any]) -> str:
-    """Return the command that makes a virtual environment."""
+    """Return the command that creates a virtual environment."""
     command, python = wanted["virtualenv_command"], wanted["virtualenv_python"]
     if command is None:
         command = f"{quote(python or 'python3')} -m venv"
@@ -148,7 +157,8 @@ def _maker(wanted: Mapping[str, Any]) -> str:
 def _would_change(host: OnHost, line: str, names: list[str], there: Mapping[str, str]) -> bool:
     """Return whether pip would install anything.
 
-    It cannot tell before version 22.2, nor if an earlier task would have made what it needs.
+    `pip --dry-run` needs pip 22.2, and fails if an earlier task would have created its input. In
+    those cases, the requested versions are compared with the installed versions.
     """
     told = host.run(f"{line} --dry-run")
     if told.ok:
@@ -160,7 +170,7 @@ def _would_change(host: OnHost, line: str, names: list[str], there: Mapping[str,
 
 
 def _words(wanted: Mapping[str, Any], names: list[str]) -> str:
-    """Return what pip is to do, for a shell; "" for nothing."""
+    """Return the shell-quoted arguments for pip, or "" if there is nothing to do."""
     what = [*(["-e"] * wanted["editable"]), *names]
     if wanted["requirements"]:
         what = ["-r", wanted["requirements"]]
@@ -171,11 +181,13 @@ def _words(wanted: Mapping[str, Any], names: list[str]) -> str:
     more = {"latest": ["-U"], "forcereinstall": ["-U", "--force-reinstall"]}.get(
         wanted["state"], []
     )
-    extra = f"{wanted['extra_args']} " if wanted["extra_args"] else ""  # several words for a shell
+    extra = (
+        f"{wanted['extra_args']} " if wanted["extra_args"] else ""
+    )  # not quoted: the shell splits it
     return f"install {extra}{join([*more, *what])}"
 
 
 def _pinned(requirement: str) -> tuple[str, str]:
-    """Return the name of a package as pip compares it, and its version after `==`."""
+    """Return a requirement's normalized package name and its `==` version, or ""."""
     name = re.split(r"[\s<>=!~@\[;]", requirement.strip(), maxsplit=1)[0]
     return re.sub(r"[-_.]+", "-", name).lower(), requirement.partition("==")[2].strip()

@@ -1,4 +1,4 @@
-"""`replace`: every match of an expression in a text file."""
+"""The `replace` module: replaces every match of a regular expression in a file."""
 
 from __future__ import annotations
 
@@ -23,18 +23,26 @@ __all__ = ["Replace"]
 
 
 class Replace(TaskModule):
-    r"""Replace every match of an expression in a text file.
+    r"""Replace every match of a regular expression in a text file.
 
-    Arguments: ``path`` (path, required; also ``dest``, ``destfile``, ``name``), ``regexp``
-    (Python's, required; ``^`` and ``$`` match at every line, ``.`` no newline), ``replace`` (text
-    with ``\1`` or ``\g<name>``; nothing: matches are removed), ``after``, ``before`` (expressions: only
-    what lies between their first matches, where ``.`` matches a newline too), ``encoding``
-    (text, utf-8), ``backup`` (bool: copy the old file first), ``validate`` (command with %s, which
-    must accept the new file), ``mode``, ``owner``, ``group``.
-    Returns: msg (how many replacements), rc; backup_file; dest, state, mode, owner, group, uid,
-    gid, size.
-    Check mode: predicts. Diff: the text before and after. Idempotence: full, as long as
-    ``regexp`` does not match the new text.
+    Arguments:
+        ``path`` (required; aliases: dest, destfile, name): the file to edit.
+        ``regexp`` (required): a Python regular expression, in multiline mode.
+        ``replace``: the replacement, which can use `\1` or `\g<name>`. By default matches are
+            removed.
+        ``after``, ``before``: regular expressions that limit the edit to the text between their
+            first matches. In them, `.` also matches a newline.
+        ``encoding``: the file's encoding (default utf-8).
+        ``backup`` (bool): keep a timestamped copy of the old file.
+        ``validate``: a command that must accept the new file. %s stands for its path.
+        ``mode``, ``owner``, ``group``: the permissions and ownership of the file.
+
+    Returns: msg (with the number of replacements), rc, backup_file, dest, state, mode, owner,
+    group, uid, gid, size.
+
+    Check mode: reports what would change.
+    Diff: the text before and after.
+    Idempotence: full, provided that `regexp` does not match the replacement.
     """
 
     name = "replace"
@@ -77,7 +85,7 @@ class Replace(TaskModule):
 
 
 def _section(text: str, after: str, before: str) -> tuple[int, int]:
-    """Return where the part between two expressions begins and ends; -1 when there is none."""
+    """Return the span of the text between two expressions, or (-1, -1) if they do not match."""
     if not after and not before:
         return 0, len(text)
     found = compiled(_between(after, before), "after and before", re.DOTALL).search(text)

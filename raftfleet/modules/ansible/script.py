@@ -1,4 +1,4 @@
-"""`script`: run a local script on the host."""
+"""The `script` module: runs a script from the controller on a host."""
 
 from __future__ import annotations
 
@@ -25,16 +25,24 @@ __all__ = ["Script"]
 
 
 class Script(TaskModule):
-    """Send a script to the host, run it there and remove it again.
+    """Upload a script to the host, run it, and remove it afterwards.
 
-    Arguments: ``cmd`` (str, also as plain text: the script's name, looked up in ``files``, and
-    its arguments, which a shell of the host reads), ``executable`` (path of what runs it; else its own first line decides),
-    ``chdir`` (path), ``creates``, ``removes`` (path or pattern: do not run when it exists, or
-    does not), ``decrypt`` (bool, true: refuse what ansible-vault has encrypted).
-    Returns: cmd (str), rc, stdout, stderr (with the newlines at their ends), stdout_lines,
-    stderr_lines, start, end, delta. Skipped when creates or removes say so.
-    Check mode: skipped, unless creates or removes tell what would happen.
-    Diff: none. Idempotence: always "changed", unless creates, removes or changed_when prevent it.
+    Arguments:
+        ``cmd`` (or free form): the script, searched for in `files`, followed by its arguments. The
+            host's shell evaluates the arguments.
+        ``executable``: the interpreter. By default the script's shebang line selects it.
+        ``chdir``: the working directory.
+        ``creates`` (path or glob): skip the command if this exists.
+        ``removes`` (path or glob): skip the command unless this exists.
+        ``decrypt`` (bool, default true): fail if the source is encrypted with ansible-vault, which
+            is not supported. If false, the source is used unchanged.
+
+    Returns: cmd, rc, stdout and stderr (with trailing newlines), stdout_lines, stderr_lines, start,
+    end, delta.
+
+    Check mode: skipped, unless `creates` or `removes` determines the result.
+    Diff: not supported.
+    Idempotence: always "changed", except through `creates`, `removes` or `changed_when`.
     """
 
     name = "script"
@@ -47,7 +55,7 @@ class Script(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Run it; an exit status other than 0 is a failure."""
+        """Upload and run the script. A non-zero exit status fails the task."""
         name, words = _split(arguments["cmd"])
         source = context.find("files", name)
         refuse_encrypted(source, decrypt=arguments["decrypt"])
@@ -58,13 +66,13 @@ class Script(TaskModule):
             target = f"{folder}/{source.name}"
             install_file(host, source, target, 0o700)
             program = shlex.split(arguments["executable"] or "")
-            # A shell reads what follows the script's name, as with Ansible.
+            # As in Ansible, the shell evaluates the script's arguments.
             line = " ".join([*map(shlex.quote, [*program, target]), words])
             return run_command(host, _invocation(line, arguments), arguments)
 
 
 def _split(text: str) -> tuple[str, str]:
-    """Return the script's name, and the unquoted rest of the line."""
+    """Split a command line into the script's name and the unparsed remainder."""
     stream = io.StringIO(text)
     reader = shlex.shlex(stream, posix=True)
     reader.whitespace_split, reader.commenters = True, ""
@@ -78,7 +86,7 @@ def _split(text: str) -> tuple[str, str]:
 
 
 def _invocation(line: str, arguments: Mapping[str, Any]) -> Invocation:
-    """As Ansible does, newlines at the end of the output stay, and a needless run is "skipped"."""
+    """Describe the command. As in Ansible, output is not stripped and `creates` gives "skipped"."""
     return Invocation(
         line, arguments["cmd"], strip=False, skipped_status=Status.SKIPPED, relative=False
     )

@@ -1,4 +1,4 @@
-"""`service`: start, stop or enable a service, whatever runs services on the host."""
+"""The `service` module: manages a service with systemd or with its init script."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ __all__ = ["Service"]
 
 _USES: Final = ("auto", "service", "systemd", "sysvinit", "openrc")
 
-# An init script is asked for its status (LSB: 0 is running); links or OpenRC say whether it starts
-# at boot. The first line names what enables scripts here.
+# Prints three results: the tool that enables services, 0 if the service starts at boot (according
+# to rc links or OpenRC), and the LSB status of its init script (0 means running).
 _ASK: Final = """
 [ -x "/etc/init.d/$1" ] || exit 98
 if command -v rc-update; then rc-update show | grep -q "^ *$1 |"
@@ -47,18 +47,25 @@ _OF_SYSTEMD: Final = ("masked", "daemon_reload", "daemon_reexec", "no_block", "f
 class Service(TaskModule):
     """Start, stop or restart a service, and set whether it starts at boot.
 
-    Where systemd runs the host this is `systemd`; elsewhere an init script in /etc/init.d is used,
-    through `service` if there is one, and update-rc.d, chkconfig or rc-update.
+    On a systemd host this works like the `systemd` module. Other hosts use the script in
+    /etc/init.d, through `service` if it exists, and update-rc.d, chkconfig or rc-update.
 
-    Arguments: ``name`` (required), ``state`` (started, stopped, restarted, reloaded), ``enabled``
-    (bool), ``use`` (auto, systemd, sysvinit, openrc, service; auto). An init script needs state or enabled.
-    Only under systemd: ``masked``, ``daemon_reload``, ``daemon_reexec``, ``no_block``, ``force``
-    (bool), ``scope``.
-    ``arguments`` goes to an init script; ``pattern``, ``runlevel`` and ``sleep`` are accepted and
-    do nothing.
-    Returns: name, state, enabled; under systemd ``status``, as from `systemd`.
-    Check mode: predicts. Diff: state and enabled before and after.
-    Idempotence: full, except restarted and reloaded.
+    Arguments:
+        ``name`` (required): the name of the service.
+        ``state``: started, stopped, restarted or reloaded.
+        ``enabled`` (bool): start the service at boot. Without systemd, this or `state` is required.
+        ``use``: auto (default), systemd, sysvinit, openrc or service.
+        ``arguments``: additional arguments for the init script.
+        ``masked``, ``daemon_reload``, ``daemon_reexec``, ``no_block``, ``force`` (bool): see the
+            `systemd` module.
+        ``scope``: see the `systemd` module.
+        ``pattern``, ``runlevel``, ``sleep``: accepted and ignored.
+
+    Returns: name, state, enabled. On a systemd host, also status.
+
+    Check mode: reports what would change.
+    Diff: state and enabled before and after.
+    Idempotence: full, except for restarted and reloaded.
     """
 
     name = "service"
@@ -92,7 +99,7 @@ class Service(TaskModule):
 
 
 def _by_script(host: OnHost, name: str, arguments: Mapping[str, Any]) -> Result:
-    """Change a service that is an init script."""
+    """Manage a service through its init script."""
     outcome = host.run(f"set -- {quote(name)}\n{_ASK}")
     if getattr(outcome, "status", None) == _NO_SCRIPT:
         raise TaskError(

@@ -1,4 +1,4 @@
-"""`service_facts`: every service of the host, as a fact."""
+"""The `service_facts` module: gathers a host's services as a fact."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 __all__ = ["ServiceFacts"]
 
 _BAD: Final = ("not-found", "masked", "failed")
-# Units that were never loaded have no state in a list; they are asked all at once.
+# `list-units` omits units that were never loaded, so one `systemctl show` queries all states.
 _ASK: Final = """
 export LC_ALL=C
 systemctl list-units --no-pager --no-legend --plain --all --type service || exit
@@ -32,18 +32,22 @@ done)
 
 
 class ServiceFacts(TaskModule):
-    """List the services that systemd knows.
+    """List the systemd services and their states.
 
     Arguments: none.
-    Returns the fact services: a mapping of names to name, state (running, stopped ...), status
-    (enabled, disabled, static, masked, failed, not-found ...) and source.
-    Never changes anything; the same in check mode. Diff: none. Idempotence: full.
+
+    Returns: the fact services, which maps each name to its name, state (such as running or
+    stopped), status (such as enabled, disabled, static, masked, failed or not-found) and source.
+
+    Check mode: same as a normal run.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "service_facts"
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Ask systemd for its units and their files."""
+        """Query systemd for its service units and unit files."""
         del arguments
         outcome = OnHost(context).run(_ASK)
         if not outcome.ok:

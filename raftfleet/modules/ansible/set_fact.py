@@ -1,4 +1,4 @@
-"""`set_fact`: variables that last for the rest of the run."""
+"""The `set_fact` module: sets host variables for the rest of the run."""
 
 from __future__ import annotations
 
@@ -18,12 +18,19 @@ __all__ = ["SetFact"]
 
 
 class SetFact(TaskModule):
-    """Set variables of the host for the rest of the run, later plays included.
+    """Set host variables for the rest of the run, including later plays.
 
-    Arguments: each is a variable; ``cacheable`` (bool) puts them into ansible_facts too. Facts are
-    not kept between runs.
-    Returns: ansible_facts (the variables). Needs no connection, never counts as a change; the same
-    in check mode. Diff: none. Idempotence: full.
+    The module runs on the controller. Facts are not cached between runs.
+
+    Arguments:
+        ``cacheable`` (bool): also store the variables in ansible_facts.
+        Any other argument becomes a variable.
+
+    Returns: ansible_facts, with the variables.
+
+    Check mode: same as a normal run.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "set_fact"
@@ -31,7 +38,7 @@ class SetFact(TaskModule):
     arguments = arguments(**{"cacheable": Argument("bool", default=False), "*": Argument("raw")})
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:  # noqa: ARG002
-        """Return the variables as facts; `TaskError` for a name that cannot be one."""
+        """Return the variables as facts. Raise `TaskError` for an invalid variable name."""
         facts = {name: value for name, value in arguments.items() if name != "cacheable"}
         if not facts:
             raise TaskError("set_fact has no variable to set")

@@ -1,4 +1,4 @@
-"""`set_stats`: numbers about a run, for whoever reads its results."""
+"""The `set_stats` module: records custom statistics in a task's result."""
 
 from __future__ import annotations
 
@@ -17,11 +17,16 @@ __all__ = ["SetStats"]
 
 
 class SetStats(TaskModule):
-    """Put values into the task's result, for whoever reads the journal.
+    """Record values in the task's result, and so in the journal. It runs on the controller.
 
-    Arguments: ``data`` (mapping, required), ``per_host`` (bool), ``aggregate`` (bool, true).
-    Returns: ansible_stats (data, per_host, aggregate).
-    Needs no connection, never changes anything; the same in check mode. Diff: none.
+    Arguments:
+        ``data`` (mapping, required): the statistics.
+        ``per_host``, ``aggregate`` (bool, default false and true): stored unchanged in the result.
+
+    Returns: ansible_stats, with data, per_host and aggregate.
+
+    Check mode: same as a normal run.
+    Diff: not supported.
     Idempotence: full.
     """
 
@@ -34,7 +39,7 @@ class SetStats(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Return the values; raises `TaskError` for a name that no variable could have."""
+        """Return the statistics. Raise `TaskError` if a key is not a valid variable name."""
         del context
         for name in arguments["data"]:
             if not str(name).isidentifier():

@@ -1,4 +1,4 @@
-"""`setup`: facts about the host, gathered at the start of a play unless it declines."""
+"""The `setup` module: gathers facts, by default at the start of each play."""
 
 from __future__ import annotations
 
@@ -22,23 +22,30 @@ if TYPE_CHECKING:
 __all__ = ["Setup", "may_be_fact"]
 
 _PREFIX: Final = "ansible_"
-# Facts outrank the inventory, so none may set the connection to the host or its user:
-# an interface may be called anything.
+# Facts take precedence over the inventory, so a fact must never set a connection or become
+# variable. This could happen because each network interface becomes a fact of its own name.
 _NEVER: Final = frozenset({*CONNECTION_VARIABLES, "ansible_python_interpreter"})
 
 
 class Setup(TaskModule):
-    """Collect facts about the host, with one command that needs only sh and coreutils.
+    """Gather facts about the host with one command that needs only sh and coreutils.
 
-    Arguments: ``gather_subset`` (list, all: min, hardware, network, virtual, or the name of one
-    part such as date_time; ``!`` excludes; ``min`` is always in unless ``!min`` says otherwise),
-    ``filter`` (list of patterns for names of facts, with ``ansible_`` or without), ``fact_path``
-    (path, /etc/ansible/facts.d: ``*.fact`` files for ``ansible_local``), ``gather_timeout``
-    (seconds for each part that may hang, 10).
-    Returns: ansible_facts. Each fact is a variable (`ansible_hostname`), below play variables, and
-    is in `ansible_facts` without the prefix (`ansible_facts.hostname`). docs/ansible.md names
-    those of Ansible that are missing.
-    Never changes anything; the same in check mode. Diff: none. Idempotence: full.
+    Arguments:
+        ``gather_subset`` (list, default all): min, hardware, network, virtual, or a smaller subset
+            such as date_time. A leading `!` excludes a subset. min is included unless `!min` is
+            given.
+        ``filter`` (list): globs for the fact names to keep, with or without `ansible_`.
+        ``fact_path``: the directory of `*.fact` files for `ansible_local` (default
+            /etc/ansible/facts.d).
+        ``gather_timeout``: the timeout in seconds for each command that could hang (default 10).
+
+    Returns: ansible_facts. Each fact is available as `ansible_hostname` and as
+    `ansible_facts.hostname`. Play variables take precedence over facts. docs/ansible.md lists the
+    Ansible facts that are not gathered.
+
+    Check mode: same as a normal run.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "setup"
@@ -72,13 +79,13 @@ class Setup(TaskModule):
 
 
 def _words(given: Any) -> list[str]:
-    """Return a list of words; one text may hold several, with commas between."""
+    """Flatten a string or a list of comma-separated strings into a list of words."""
     texts = [given] if isinstance(given, str) else given
     return [word.strip() for text in texts for word in str(text).split(",") if word.strip()]
 
 
 def may_be_fact(name: str) -> bool:
-    """Whether a fact may have this name: none may set the connection to the host or its user."""
+    """Return whether a fact is allowed to have this name. Connection variables are reserved."""
     return name not in _NEVER and not name.startswith("ansible_become")
 
 

@@ -1,4 +1,4 @@
-"""`shell`: run a line in a shell."""
+"""The `shell` module: runs a command line in a shell."""
 
 from __future__ import annotations
 
@@ -24,15 +24,23 @@ _NO_SHELL: Final = "raftfleet: no such executable"
 
 
 class Shell(TaskModule):
-    """Run a line in the host's ``/bin/sh``, or in another shell.
+    """Run a command line in the host's `/bin/sh` or in another shell.
 
-    Arguments: ``cmd`` (str, also as plain text), ``executable`` (path of another shell),
-    ``chdir`` (path), ``creates``, ``removes`` (path or pattern: do not run when it exists, or
-    does not), ``stdin`` (str), ``stdin_add_newline`` (bool, true),
-    ``strip_empty_ends`` (bool, true: remove newlines at the end of the output).
-    Returns: cmd (str), rc, stdout, stderr, stdout_lines, stderr_lines, start, end, delta.
-    Check mode: skipped, unless creates or removes tell what would happen. Diff: none.
-    Idempotence: always "changed", unless creates, removes or changed_when prevent it.
+    Arguments:
+        ``cmd`` (or free form): the command line.
+        ``executable``: the path of another shell.
+        ``chdir``: the working directory.
+        ``creates`` (path or glob): skip the command if this exists.
+        ``removes`` (path or glob): skip the command unless this exists.
+        ``stdin``: text for the command's standard input.
+        ``stdin_add_newline`` (bool, default true): append a newline to `stdin`.
+        ``strip_empty_ends`` (bool, default true): remove trailing newlines from the output.
+
+    Returns: cmd, rc, stdout, stderr, stdout_lines, stderr_lines, start, end, delta.
+
+    Check mode: skipped, unless `creates` or `removes` determines the result.
+    Diff: not supported.
+    Idempotence: always "changed", except through `creates`, `removes` or `changed_when`.
     """
 
     name = "shell"
@@ -48,7 +56,7 @@ class Shell(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Run it; an exit status other than 0 is a failure."""
+        """Run the command line. A non-zero exit status fails the task."""
         text = str(arguments["cmd"])
         if not text.strip():
             raise TaskError("the command is empty")

@@ -1,4 +1,4 @@
-"""`slurp`: a file's content as a value."""
+"""The `slurp` module: returns the content of a file on a host."""
 
 from __future__ import annotations
 
@@ -19,19 +19,23 @@ __all__ = ["Slurp"]
 
 
 class Slurp(TaskModule):
-    """Read a small file from the host.
+    """Read a file of up to 4 MiB from the host. Use `fetch` for larger files.
 
-    Arguments: ``src`` (path, required; also ``path``).
-    Returns: content (base64), encoding ("base64"), source.
-    Fails for what is not a file that can be read, and for more than 4 MiB (`fetch` takes those).
-    Never changes anything; the same in check mode. Diff: none. Idempotence: full.
+    Arguments:
+        ``src`` (required; alias: path): a readable file on the host.
+
+    Returns: content (base64), encoding (always "base64"), source.
+
+    Check mode: same as a normal run.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "slurp"
     arguments = arguments(src=Argument("path", required=True, aliases=("path",)))
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Read it."""
+        """Read the file and return its content in base64."""
         host = OnHost(context)
         path = host.path(arguments["src"])
         outcome = host.run(f"export LC_ALL=C; cat -- {word(path)}")

@@ -1,4 +1,4 @@
-"""`stat`: what is at a path."""
+"""The `stat` module: returns the metadata of a path on a host."""
 
 from __future__ import annotations
 
@@ -68,17 +68,26 @@ _ATTRIBUTES: Final = {
 
 
 class Stat(TaskModule):
-    """Return type, mode, owner, size and times of a path.
+    """Return the type, mode, ownership, size and timestamps of a path.
 
-    Arguments: ``path`` (required; also ``dest``, ``name``), ``follow`` (bool: of what a link
-    points to), ``get_checksum`` (bool, true: of a regular file), ``checksum_algorithm`` (md5,
-    sha1, sha224, sha256, sha384, sha512; sha1), ``get_mime``, ``get_attributes`` (bool, true).
-    Returns: ``stat``, a mapping with ``exists``; when it does: path, mode, isdir, isreg, islnk,
-    isblk, ischr, isfifo, issock, size, uid, gid, pw_name, gr_name, atime, mtime, ctime, inode,
-    dev, nlink, rusr ... xoth, isuid, isgid, readable, writeable, executable (for the user of the
-    task), checksum, lnk_target, lnk_source, blocks, block_size, device_type; mimetype and charset
-    where the host has file(1); attributes, attr_flags and version, as lsattr(1) has them.
-    Never changes anything; the same in check mode. Diff: none. Idempotence: full.
+    Arguments:
+        ``path`` (required; aliases: dest, name): the path to inspect.
+        ``follow`` (bool): inspect the target of a symlink.
+        ``get_checksum`` (bool, default true): compute the checksum of a regular file.
+        ``checksum_algorithm``: md5, sha1 (default), sha224, sha256, sha384 or sha512.
+        ``get_mime`` (bool, default true): return mimetype and charset, using file(1).
+        ``get_attributes`` (bool, default true): return attributes, attr_flags and version, using
+            lsattr(1).
+
+    Returns: stat, a mapping with exists. For an existing path it also has path, mode, isdir, isreg,
+    islnk, isblk, ischr, isfifo, issock, size, uid, gid, pw_name, gr_name, atime, mtime, ctime,
+    inode, dev, nlink, the permission bits rusr to xoth, isuid, isgid, checksum, lnk_target,
+    lnk_source, blocks, block_size and device_type. readable, writeable and executable refer to the
+    user that the task runs as.
+
+    Check mode: same as a normal run.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "stat"
@@ -94,7 +103,7 @@ class Stat(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Describe the path."""
+        """Return the metadata of the path."""
         if not arguments["path"]:
             return Result(values={"stat": {"exists": False}})
         host = OnHost(context)
@@ -112,7 +121,7 @@ class Stat(TaskModule):
 
 
 def described(found: Remote) -> dict[str, Any]:
-    """Return what `stat` and `find` register about a path."""
+    """Return the result fields for a path that the `stat` and `find` modules share."""
     return {
         "path": found.path,
         "mode": attributes.as_octal(found.mode),
@@ -133,10 +142,10 @@ def described(found: Remote) -> dict[str, Any]:
 
 
 def _details(host: OnHost, path: str, arguments: Mapping[str, Any]) -> dict[str, Any]:
-    """Return what the task's user may do with it, its blocks, and what file(1) and lsattr(1) say."""
+    """Return a path's access rights, block usage, MIME type and file attributes."""
     follow = "-L " if arguments["follow"] else ""
     lines = (
-        # The mode alone does not tell what is allowed.
+        # The mode alone does not determine the user's access.
         *(f'[ -{flag} "$p" ] && printf {flag}' for flag in "rwx"),
         "printf '\\0'",
         f"stat {follow}-c '%b %o %t %T' -- \"$p\"; printf '\\0'",
@@ -171,7 +180,7 @@ def _mime(said: str) -> dict[str, str]:
 
 
 def _attributes(said: str) -> dict[str, Any]:
-    """Return the attributes that chattr(1) sets; not every file system has them."""
+    """Parse the output of lsattr(1), which is empty on file systems without attributes."""
     words = said.split()
     version, flags = (words[0], words[1].replace("-", "")) if words else (None, "")
     names = [_ATTRIBUTES[flag] for flag in flags if flag in _ATTRIBUTES]
@@ -179,9 +188,9 @@ def _attributes(said: str) -> dict[str, Any]:
 
 
 def _link_targets(host: OnHost, found: Remote) -> dict[str, str]:
-    """Tell where a link points: as it is written, and where it leads in the end."""
+    """Return a symlink's literal target and its fully resolved target."""
     path = word(found.path)
-    # -f needs all but the last part to be there, but every host has it.
+    # Fall back to -f, which every host supports but which requires the parent directories to exist.
     outcome = host.run(f"readlink -m -- {path} 2>/dev/null || readlink -f -- {path}")
     source = outcome.stdout.decode("utf-8", "surrogateescape").removesuffix("\n")
     return {"lnk_target": found.target or "", "lnk_source": source}

@@ -1,4 +1,4 @@
-"""`sysctl`: a parameter of the host's kernel, in a file that is read at boot, and now."""
+"""The `sysctl` module: sets a kernel parameter persistently and in the running kernel."""
 
 from __future__ import annotations
 
@@ -28,15 +28,22 @@ _YES_OR_NO: Final = {
 
 
 class Sysctl(TaskModule):
-    """Set a parameter of the kernel.
+    """Set a kernel parameter in a sysctl file and in the running kernel.
 
-    Arguments: ``name`` (required; also ``key``), ``value`` (also ``val``; yes and no become 1 and
-    0), ``state`` (present, absent; present), ``sysctl_file`` (path; /etc/sysctl.conf), ``reload``
-    (bool, true: the kernel reads the file when it changed, or has another value), ``sysctl_set``
-    (bool: set it now, whatever the file says),
-    ``ignoreerrors`` (bool: of parameters that the kernel does not know).
-    Returns: nothing more.
-    Check mode: predicts. Diff: the file. Idempotence: full.
+    Arguments:
+        ``name`` (required; alias: key): the parameter.
+        ``value`` (alias: val): its value. yes and no become 1 and 0.
+        ``state``: present (default) or absent.
+        ``sysctl_file``: the file to edit (default /etc/sysctl.conf).
+        ``reload`` (bool, default true): run `sysctl -p` if the file or the running value differs.
+        ``sysctl_set`` (bool): also set the running value with `sysctl -w`.
+        ``ignoreerrors`` (bool): ignore parameters that the kernel does not have.
+
+    Returns: only the common result values.
+
+    Check mode: reports what would change.
+    Diff: the text before and after.
+    Idempotence: full.
     """
 
     name = "sysctl"
@@ -51,7 +58,7 @@ class Sysctl(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Change the file, then what the kernel has."""
+        """Update the sysctl file and the running kernel where they differ."""
         name, wanted, state = (arguments[key] for key in ("name", "value", "state"))
         if state == "present" and (wanted is None or not str(wanted).strip()):
             raise TaskError("value is missing")
@@ -71,7 +78,7 @@ class Sysctl(TaskModule):
             ignore = "-e " if arguments["ignoreerrors"] else ""
             what = f"set {name} in the kernel"
             if differs and arguments["sysctl_set"]:
-                # First, for what the kernel refuses is not to stay in the file.
+                # Set the kernel first, so that a rejected value is not written to the file.
                 host.ask(f"sysctl {ignore}-w -- {quote(f'{name}={value}')} >/dev/null", what)
             if after != text:
                 write_file(host, after.encode(), file, Attributes(), follow=True)
@@ -82,9 +89,9 @@ class Sysctl(TaskModule):
 
 
 def _with_value(text: str, name: str, value: str | None) -> str:
-    """Return the text of a file with one line for a parameter, or none.
+    """Return a sysctl file's text with the parameter set, or removed if ``value`` is None.
 
-    As Ansible does, a file that changes has all its lines written as NAME=VALUE.
+    As in Ansible, all settings of a changed file are rewritten as NAME=VALUE.
     """
     kept: list[str] = []
     was = None

@@ -1,4 +1,4 @@
-"""`systemd` and `systemd_service`: units of systemd started, stopped, enabled, masked."""
+"""The `systemd` and `systemd_service` modules: start, stop, enable and mask units."""
 
 from __future__ import annotations
 
@@ -48,18 +48,24 @@ UNIT_ARGUMENTS: Final = {
 
 
 class Systemd(TaskModule):
-    """Start, stop or restart a unit of systemd, and set whether it starts at boot.
+    """Start, stop or restart a systemd unit, and set whether it starts at boot.
 
-    Arguments: ``name`` (also ``service``, ``unit``), ``state`` (started, stopped, restarted,
-    reloaded), ``enabled`` (bool), ``masked`` (bool), ``daemon_reload`` (bool: read the unit files
-    again first), ``daemon_reexec`` (bool), ``scope`` (system, user, global; system), ``no_block``
-    (bool: do not wait until it has started or stopped), ``force`` (bool: replace links when
-    enabling). A name alone reads the unit's status.
-    Returns: name, state, enabled, and ``status``, what `systemctl show` said before anything was
-    done (ActiveState, SubState, MainPID, ...).
-    Check mode: predicts, and neither reloads nor re-executes systemd. Diff: state, enabled and
-    masked before and after.
-    Idempotence: full, except restarted and reloaded. Reloading unit files never counts as a change.
+    Arguments:
+        ``name`` (aliases: service, unit): the unit. Without other arguments, its status is
+            returned.
+        ``state``: started, stopped, restarted or reloaded.
+        ``enabled``, ``masked`` (bool): enable or disable the unit, and mask or unmask it.
+        ``daemon_reload``, ``daemon_reexec`` (bool): run that systemctl command first. This never
+            counts as a change.
+        ``scope``: system (default), user or global.
+        ``no_block`` (bool): do not wait for the unit to start or stop.
+        ``force`` (bool): overwrite existing symlinks when enabling.
+
+    Returns: name, state, enabled, and status (the output of `systemctl show` before any change).
+
+    Check mode: reports what would change, and skips `daemon_reload` and `daemon_reexec`.
+    Diff: state, enabled and masked before and after.
+    Idempotence: full, except for restarted and reloaded.
     """
 
     name = "systemd"
@@ -69,7 +75,7 @@ class Systemd(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Reload if the task says so, then change the unit."""
+        """Reload systemd if requested, then bring the unit to the requested state."""
         _check(arguments)
         manager = prepared(OnHost(context), arguments)
         if arguments["name"] is None:
@@ -80,14 +86,14 @@ class Systemd(TaskModule):
         return apply_unit_state(manager, unit, arguments)
 
 
-class SystemdService(Systemd):  # noqa: D101 - it has the one of `systemd`
+class SystemdService(Systemd):  # noqa: D101 - shares the docstring of `Systemd`
     __doc__ = Systemd.__doc__
 
     name = "systemd_service"
 
 
 def prepared(host: OnHost, arguments: Mapping[str, Any]) -> Manager:
-    """Return the host's systemd, after `daemon_reload` and `daemon_reexec`."""
+    """Return a client for the host's systemd, after any `daemon_reload` or `daemon_reexec`."""
     flags = {"--no-block": arguments["no_block"], "--force": arguments["force"]}
     options = tuple(flag for flag, given in flags.items() if given)
     manager = Manager(host, arguments["scope"], options)
@@ -98,7 +104,7 @@ def prepared(host: OnHost, arguments: Mapping[str, Any]) -> Manager:
 
 
 def unit_name(name: str) -> str:
-    """Return a unit's name; raise `TaskError` for a pattern, and for what can be no name."""
+    """Validate and return a unit name. Raise `TaskError` for a glob or an invalid name."""
     if not name or "\0" in name or any(sign in name for sign in "*?["):
         raise TaskError(f"{name!r} is not the name of one unit", hint="patterns do not work here")
     return name
@@ -134,7 +140,8 @@ def _no_systemd(manager: Manager) -> TaskError:
 _NO_SYSTEMD: Final = 99
 _PROPERTY: Final = re.compile(r"([A-Za-z][A-Za-z0-9]*)=(.*)")
 _RUNNING: Final = frozenset({"active", "activating", "reloading"})
-# What `is-enabled` calls enabled without meaning "at every boot"; enabling such a unit is a change.
+# `is-enabled` succeeds for these states, but the unit does not start at every boot. Enabling such a
+# unit is therefore a change.
 _ENABLED_NOT_AT_BOOT: Final = frozenset({"enabled-runtime", "indirect", "alias"})
 _ACTIONS: Final = {"started": "start", "stopped": "stop"}
 
@@ -149,39 +156,39 @@ class Unit(Record, frozen=True):
 
     @property
     def exists(self) -> bool:
-        """Whether systemd knows it: from a unit file, an init script, or because it runs."""
+        """Whether systemd has the unit, from a unit file, an init script or a transient unit."""
         return self.status.get("LoadState", "not-found") != "not-found"
 
     @property
     def masked(self) -> bool:
-        """Whether starting it is forbidden."""
+        """Whether the unit is masked."""
         return self.enabled_word == "masked"
 
     @property
     def enabled(self) -> bool:
-        """Whether it starts at boot, or as part of something else."""
+        """Whether the unit starts at boot or as a dependency of another unit."""
         return self.enabled_code == 0 and self.enabled_word not in _ENABLED_NOT_AT_BOOT
 
     @property
     def running(self) -> bool:
-        """Whether it runs or is about to."""
+        """Whether the unit is active, activating or reloading."""
         return self.status.get("ActiveState") in _RUNNING
 
     @property
     def stopped(self) -> bool:
-        """Whether it neither runs nor is about to end."""
+        """Whether the unit has fully stopped: it is neither running nor deactivating."""
         return not self.running and self.status.get("ActiveState") != "deactivating"
 
 
 class Manager(Record, frozen=True):
-    """A host's systemd; ``scope`` is system, user or global."""
+    """Runs systemctl on a host. ``scope`` is system, user or global."""
 
     host: OnHost
     scope: str = "system"
     options: tuple[str, ...] = ()
 
     def known(self, unit: str) -> Unit | None:
-        """Ask about a unit; None on a host that systemd does not run."""
+        """Return the state of a unit, or None if the host does not run systemd."""
         outcome = self.host.run(
             f"[ -d /run/systemd/system ] && command -v systemctl >/dev/null || exit {_NO_SYSTEMD}\n"
             f"{self._line('show', unit)}; printf '\\1'; {self._line('is-enabled', unit)}; "
@@ -197,7 +204,10 @@ class Manager(Record, frozen=True):
         return Unit(unit, _properties(shown), word.strip(), int(code))
 
     def do(self, action: str, unit: str | None = None) -> str | None:
-        """Run a verb of systemctl, once however often the connection breaks; return its complaint."""
+        """Run a systemctl command, and return its error message or None on success.
+
+        The command runs only once, even if the connection breaks.
+        """
         outcome = self.host.run(self._line(action, unit), resumable=True)
         return None if outcome.ok else outcome.err.strip() or failure_reason(outcome)
 
@@ -209,7 +219,7 @@ class Manager(Record, frozen=True):
 
 
 def _properties(text: str) -> dict[str, str]:
-    """Read ``systemctl show``; a value may go on over several lines."""
+    """Parse the output of ``systemctl show``, in which a value can span several lines."""
     found: dict[str, str] = {}
     last = None
     for line in text.splitlines():
@@ -223,7 +233,7 @@ def _properties(text: str) -> dict[str, str]:
 
 
 class _Change(Record):
-    """What has been changed so far, or would be."""
+    """Applies changes to a unit, except in check mode, and records them for the diff."""
 
     manager: Manager
     check: bool
@@ -245,9 +255,9 @@ class _Change(Record):
 
 
 def apply_unit_state(manager: Manager, unit: Unit, wanted: Mapping[str, Any]) -> Result:
-    """Bring a unit to the wanted ``masked``, ``enabled`` and ``state``, as far as given.
+    """Bring a unit to the ``masked``, ``enabled`` and ``state`` values that the task sets.
 
-    ``status`` in the result is what was found, before anything was done, as in Ansible.
+    As in Ansible, ``status`` in the result describes the unit before the changes.
     """
     context = manager.host.context
     values: dict[str, Any] = {"name": unit.name, "status": dict(unit.status)}
@@ -287,7 +297,7 @@ def _run(change: _Change, unit: Unit, state: str) -> None:
 
 
 def _check_running(change: _Change, unit: Unit) -> None:
-    """Check that it runs: systemctl reports success when a condition prevented the start."""
+    """Warn if a started unit is not running. systemctl succeeds even if a condition failed."""
     manager = change.manager
     if "--no-block" in manager.options or unit.status.get("Type") == "oneshot":
         return

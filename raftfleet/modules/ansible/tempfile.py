@@ -1,4 +1,4 @@
-"""`tempfile`: a new file or folder with a unique name."""
+"""The `tempfile` module: creates a temporary file or directory on a host."""
 
 from __future__ import annotations
 
@@ -21,25 +21,32 @@ __all__ = ["Tempfile"]
 
 
 class Tempfile(TaskModule):
-    """Make an empty file or folder that only the task's user may enter.
+    """Create an empty file or directory with a unique name, accessible only to its owner.
 
-    Arguments: ``state`` (file, directory; file), ``path`` (folder; ``/tmp``), ``prefix``
-    (text, "ansible."), ``suffix`` (text).
-    Returns: path, state, mode, owner, group, uid, gid, size.
-    Check mode: makes nothing, returns no path. Diff: none. Idempotence: none, always "changed".
     It is not removed automatically.
+
+    Arguments:
+        ``state``: file (default) or directory.
+        ``path``: the parent directory (default /tmp).
+        ``prefix``, ``suffix``: the start (default "ansible.") and the end of the name.
+
+    Returns: path, state, mode, owner, group, uid, gid, size.
+
+    Check mode: creates nothing and returns no path.
+    Diff: not supported.
+    Idempotence: none, it always reports "changed".
     """
 
     name = "tempfile"
     arguments = arguments(
         state=Argument(choices=("file", "directory"), default="file"),
-        path=Argument("path", default="/tmp"),  # noqa: S108 - the host's own, made by mktemp
+        path=Argument("path", default="/tmp"),  # noqa: S108 - on the host, and the name is random
         prefix=Argument(default="ansible."),
         suffix=Argument(default=""),
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Make it."""
+        """Create the file or directory."""
         prefix, suffix = arguments["prefix"], arguments["suffix"]
         if "/" in prefix + suffix:
             raise TaskError("prefix and suffix are parts of a name and hold no '/'")
@@ -47,7 +54,7 @@ class Tempfile(TaskModule):
             return Result(Status.CHANGED, values={"state": arguments["state"]})
         host = OnHost(context)
         folder = host.path(arguments["path"]).rstrip("/")
-        # Not every mktemp knows suffixes. Neither line changes a path that exists.
+        # Not every mktemp supports suffixes. Both commands fail if the path already exists.
         path = f"{folder}/{prefix}{secrets.token_hex(5)}{suffix}"
         make = "mkdir -m 0700 --" if arguments["state"] == "directory" else "umask 077; set -C; : >"
         host.ask(f"{make} {word(path)}", f"make {path}")

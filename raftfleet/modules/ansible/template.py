@@ -1,4 +1,4 @@
-"""`template`: a file rendered from a template."""
+"""The `template` module: renders a Jinja template to a file on a host."""
 
 from __future__ import annotations
 
@@ -48,22 +48,34 @@ _HEADER: Final = "#jinja2:"
 
 
 class Template(TaskModule):
-    r"""Render a template here and write the result to a file on the host.
+    r"""Render a Jinja template on the controller and write the result to a file on the host.
 
-    Arguments: ``src`` (path of the template here, looked up in ``templates``, required), ``dest``
-    (path, required; a folder takes the file under the template's name), ``mode`` (also
-    "preserve"), ``owner``, ``group``, ``force`` (bool, true: replace what differs), ``backup``
-    (bool: copy the old file first), ``validate`` (command with %s, which must accept the new
-    file), ``follow`` (bool: keep a link at ``dest``, and write to its target),
-    ``newline_sequence`` (\n, \r, \r\n), ``trim_blocks`` (bool, true), ``lstrip_blocks`` (bool),
-    ``block_start_string``, ``block_end_string``, ``variable_start_string``,
-    ``variable_end_string``, ``comment_start_string``, ``comment_end_string`` (text: Jinja's
-    marks), ``output_encoding`` (text, utf-8). A first line ``#jinja2: trim_blocks: false`` sets
-    such an option in the template itself.
+    The template can use ansible_managed, template_path, template_fullpath, template_destpath,
+    template_host, template_uid, template_mtime and template_run_date. A first line such as
+    `#jinja2: trim_blocks: false` sets Jinja options inside the template.
+
+    Arguments:
+        ``src`` (required): the template, searched for in `templates`.
+        ``dest`` (required): the destination. If it is a directory, the template's name is used.
+        ``mode``, ``owner``, ``group``: permissions and ownership. `mode: preserve` copies the
+            template's mode.
+        ``force`` (bool, default true): replace an existing file that differs.
+        ``backup`` (bool): keep a timestamped copy of the old file.
+        ``validate``: a command that must accept the new file. %s stands for its path.
+        ``follow`` (bool): if `dest` is a symlink, write to its target.
+        ``newline_sequence``: \n, \r or \r\n.
+        ``trim_blocks``, ``lstrip_blocks`` (bool, default true and false): Jinja's whitespace
+            options.
+        ``block_start_string``, ``block_end_string``, ``variable_start_string``,
+            ``variable_end_string``, ``comment_start_string``, ``comment_end_string``: Jinja's
+            delimiters.
+        ``output_encoding``: the encoding of the file (default utf-8).
+
     Returns: dest, src, checksum (SHA-1), backup_file, state, mode, owner, group, uid, gid, size.
-    A template knows ansible_managed, template_path, template_fullpath, template_destpath,
-    template_host, template_uid, template_mtime and template_run_date.
-    Check mode: predicts. Diff: the text before and after. Idempotence: full, by digest.
+
+    Check mode: reports what would change.
+    Diff: the text before and after.
+    Idempotence: full.
     """
 
     name = "template"
@@ -84,7 +96,7 @@ class Template(TaskModule):
 
     @sets_context
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Render and deliver it."""
+        """Render the template and write it to the host if the result differs."""
         safeguards = BackupAndValidate.of(arguments)
         source = context.find("templates", arguments["src"])
         if source.is_dir():
@@ -113,7 +125,7 @@ def _errors(encoding: str) -> str:
 
 
 def _rendered(source: Path, arguments: Mapping[str, Any], context: ModuleContext) -> str:
-    """Render a template file: the engine takes a text without a mark for a file."""
+    """Render a template file with the Jinja options of the task and of its header line."""
     whole = read_text(source, short_path(source))
     try:
         about = _about(source, arguments, context)
@@ -126,10 +138,10 @@ def _rendered(source: Path, arguments: Mapping[str, Any], context: ModuleContext
     marks = [str(syntax.get(name, mark)) for name, mark in _OPENINGS.items()]
     given = arguments["newline_sequence"]
     if given is None and not any(mark in text for mark in marks):
-        return text  # a file without a template in it keeps the ends of its lines
-    # Jinja ends lines of the template so; those of values stay as they are.
+        return text  # a file without Jinja syntax keeps its line endings
+    # Jinja applies this to the template's own line endings, but not to those inside values.
     newline = syntax["newline_sequence"] = _NEWLINES.get(given, given or "\n")
-    # The template ends where its last line does, and the file as its template does.
+    # Render without the final newline, then restore the template's trailing newlines.
     body = re.sub(r"(\r\n|\r|\n)\Z", "", text)
     begins = Mark(short_path(source), 2 if text is not whole else 1, 1, whole)
     file = TemplateFile(body, tuple(syntax.items()), about, _folders(source, context), begins)
@@ -141,7 +153,7 @@ def _rendered(source: Path, arguments: Mapping[str, Any], context: ModuleContext
 
 
 def _folders(source: Path, context: ModuleContext) -> tuple[str, ...]:
-    """Return where templates that this one includes are looked for: role, playbook, beside it."""
+    """Return the search path for includes: the role, the playbook, then the template's directory."""
     known = [context.variables.get(name) for name in ("role_path", "playbook_dir")]
     places = [Path(str(place)) for place in known if place]
     folders = [folder for place in places for folder in (place / "templates", place)]
@@ -156,7 +168,7 @@ def _newlines_at_end(text: str, newline: str) -> int:
 
 
 def _header(text: str, source: Path) -> tuple[str, dict[str, str | bool]]:
-    """Take the line with options off a template's text, if its first line is one."""
+    """Split off a `#jinja2:` header line. Return the remaining text and the header's options."""
     first, newline, rest = text.partition("\n")
     if not first.startswith(_HEADER) or not newline:
         return text, {}
@@ -179,7 +191,7 @@ def _header(text: str, source: Path) -> tuple[str, dict[str, str | bool]]:
 
 
 def _about(source: Path, arguments: Mapping[str, Any], context: ModuleContext) -> Mapping[str, Any]:
-    """Return the variables about a template file; `OSError` when the file cannot be read."""
+    """Return the `template_*` variables. Raise `OSError` if the file cannot be read."""
     found = source.stat()
     try:
         owner = source.owner()
@@ -193,7 +205,7 @@ def _about(source: Path, arguments: Mapping[str, Any], context: ModuleContext) -
         "template_path": str(arguments["src"]),
         "template_fullpath": str(source.absolute()),
         "template_destpath": arguments["dest"],
-        "template_mtime": dt.datetime.fromtimestamp(found.st_mtime),  # noqa: DTZ006 - as shown
+        "template_mtime": dt.datetime.fromtimestamp(found.st_mtime),  # noqa: DTZ006 - local time
         "template_run_date": dt.datetime.fromtimestamp(context.clock.wall()),  # noqa: DTZ006
     }
 

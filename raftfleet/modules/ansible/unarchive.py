@@ -1,4 +1,4 @@
-"""`unarchive`: what an archive holds, unpacked on the host."""
+"""The `unarchive` module: extracts an archive on a host."""
 
 from __future__ import annotations
 
@@ -38,24 +38,37 @@ __all__ = [
 
 
 class Unarchive(TaskModule):
-    """Unpack an archive into a folder of the host.
+    """Extract an archive into a directory on the host.
 
-    Arguments: ``src`` (path of a .tar, .tar.gz, .tar.bz2, .tar.xz, .tar.zst or .zip here, looked up
-    in ``files``; with ``remote_src`` (bool) on the host, or a URL; required), ``dest`` (folder that
-    exists, required), ``creates`` (path: do nothing when it exists), ``include``, ``exclude``
-    (lists of patterns: of names in the archive, and all below them), ``extra_opts`` (list: options
-    for tar(1)), ``owner``, ``group``, ``mode`` (of all that is unpacked), ``list_files`` (bool),
-    ``validate_certs`` (bool, true: of a URL), ``keep_newer`` (bool: leave files that are newer than
-    in the archive), ``copy`` (bool; false: the same as ``remote_src``), ``decrypt`` (bool, true:
-    refuse what ansible-vault has encrypted).
-    Returns: dest, src, extracted (number of members), files (with ``list_files``); state, mode,
-    owner, group, uid, gid, size of ``dest``.
-    For root tar(1) gives files the owners that the archive names, unless ``owner`` or
-    ``--no-same-owner`` says otherwise; other users own what they unpack. An archive with a member
-    or a link that leaves ``dest``, or with a device, is refused as a whole.
-    Check mode: predicts. Diff: none. Idempotence: full; files are compared by digest and nothing
-    is sent when all are there. The host needs tar(1); every archive is read here, also one of the
-    host's.
+    The host needs tar(1). Every archive is read on the controller, even with `remote_src`. An
+    archive is rejected if it contains a device, or a path or link that leads outside `dest`. Files
+    are compared by checksum, and nothing is uploaded if they all match.
+
+    When run as root, files get the owners stored in the archive, unless `owner` or
+    `--no-same-owner` is given. For other users, the files belong to that user.
+
+    Arguments:
+        ``src`` (required): a .tar, .tar.gz, .tar.bz2, .tar.xz, .tar.zst or .zip file, searched for
+            in `files`, or a URL.
+        ``remote_src`` (bool): `src` is on the host.
+        ``copy`` (bool): the opposite of `remote_src`.
+        ``dest`` (required): an existing directory.
+        ``creates``: skip the task if this path exists.
+        ``include``, ``exclude`` (list): patterns for archive members and everything below them.
+        ``extra_opts`` (list): additional options for tar(1).
+        ``mode``, ``owner``, ``group``: the permissions and ownership of all extracted files.
+        ``keep_newer`` (bool): do not replace files that are newer than those in the archive.
+        ``list_files`` (bool): return the list of files.
+        ``validate_certs`` (bool, default true): verify the TLS certificate of a URL.
+        ``decrypt`` (bool, default true): fail if the source is encrypted with ansible-vault, which
+            is not supported. If false, the source is used unchanged.
+
+    Returns: dest, src, extracted (the number of members), files (with `list_files`), and the state,
+    mode, owner, group, uid, gid and size of `dest`.
+
+    Check mode: reports what would change.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "unarchive"
@@ -80,7 +93,7 @@ class Unarchive(TaskModule):
     exclusive = (("copy", "remote_src"),)
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Unpack it unless all of it is there."""
+        """Extract the archive unless the destination already matches it."""
         host = OnHost(context)
         dest = host.path(arguments["dest"]).rstrip("/") or "/"
         creates = arguments["creates"]
@@ -98,7 +111,7 @@ class Unarchive(TaskModule):
             if _is_zstandard(source):
                 source = _decompressed(host, source, Path(folder))
             if stripped is None:
-                read_archive(source, 0)  # it refuses what leads out of the folder
+                read_archive(source, 0)  # rejects paths that lead outside dest
                 return _left_to_tar(host, dest, source, {**arguments, "src": shown})
             archive = read_archive(repacked(source, Path(folder), choice), stripped)
             if not archive.members:
@@ -116,7 +129,7 @@ def _is_zstandard(source: Path) -> bool:
 
 
 def _decompressed(host: OnHost, source: Path, folder: Path) -> Path:
-    """Return what zstd(1) of the host makes of a file: Python cannot read it."""
+    """Decompress a file with the host's zstd(1), because Python cannot read that format."""
     here = folder / "decompressed"
     with scratch(host) as there:
         install_file(host, source, f"{there}/a.zst", 0o600)
@@ -127,7 +140,7 @@ def _decompressed(host: OnHost, source: Path, folder: Path) -> Path:
 
 
 def _left_to_tar(host: OnHost, dest: str, source: Path, arguments: Mapping[str, Any]) -> Result:
-    """Let the host's tar(1) do all of it, as it knows more options."""
+    """Let the host's tar(1) compare and extract the archive, to support unknown options."""
     values = {"dest": dest, "src": arguments["src"]}
     existing = _folder(host, dest)
     if existing is None:
@@ -139,7 +152,7 @@ def _left_to_tar(host: OnHost, dest: str, source: Path, arguments: Mapping[str, 
 
 
 def _folder(host: OnHost, dest: str) -> Remote | None:
-    """Return the folder to unpack into; None in check mode, when an earlier task may create it."""
+    """Return the destination directory, or None if it does not exist yet in check mode."""
     existing = look(host, dest, follow=True)
     if existing is None and host.context.check_mode:
         return None
@@ -176,7 +189,7 @@ def _unpacked(host: OnHost, dest: str, archive: Archive, arguments: Mapping[str,
 
 
 def _newer(host: OnHost, dest: str, archive: Archive) -> list[str]:
-    """Return which files of the archive are on the host already, and newer than in the archive."""
+    """Return the archive members that have a newer copy on the host."""
     files = [member for member in archive.members if member.kind == "file"]
     lines = [f"stat -L -c %Y -- {word(member.name)} 2>/dev/null || echo 0" for member in files]
     script = "\n".join([f"cd -- {word(dest)} 2>/dev/null || exit 0", *lines, ""])
@@ -186,7 +199,7 @@ def _newer(host: OnHost, dest: str, archive: Archive) -> list[str]:
 
 
 def _is_there(host: OnHost, dest: str, archive: Archive) -> bool:
-    """Return whether the host has all members; a script on the host checks that."""
+    """Return whether all members of the archive already exist on the host and match."""
     outcome = host.run("exec sh -s", stdin=f"cd -- {word(dest)} || exit 2\n{archive.test}".encode())
     if outcome.ok or getattr(outcome, "status", None) == 1:
         return outcome.ok
@@ -203,7 +216,9 @@ def _unpack(host: OnHost, dest: str, archive: Archive, wanted: Attributes, owner
         host.ask(f"export LC_ALL=C; tar -xpf {word(part)} {options}", f"unpack into {dest}")
         apply_to_many(host, dest, archive.names, wanted)
     finally:
-        with contextlib.suppress(RaftfleetError):  # the first error is the one to report
+        with contextlib.suppress(
+            RaftfleetError
+        ):  # a cleanup error must not hide the original error
             host.run(f"rm -f -- {word(part)}")
 
 
@@ -211,12 +226,12 @@ _STRIP: Final = "--strip-components="
 _STRIP_WORDS: Final = ("--strip-components", "--strip")
 _ZSTANDARD: Final = b"\x28\xb5\x2f\xfd"
 _OWN_FILES: Final = "--no-same-owner"
-_REFUSED: Final = ("-P", "--absolute-names")  # files may not get out of the folder
+_REFUSED: Final = ("-P", "--absolute-names")  # would allow files outside dest
 _KNOWN: Final = (_OWN_FILES, "--overwrite", "-v", "--verbose")
 
 
 def _archive_here(host: OnHost, arguments: Mapping[str, Any], folder: Path) -> Path:
-    """Return the archive on this machine, brought here if it is not."""
+    """Return the archive's path on the controller, downloading or fetching it if necessary."""
     given = arguments["src"]
     here = folder / "archive"
     if "://" in given:
@@ -242,7 +257,7 @@ def _archive_here(host: OnHost, arguments: Mapping[str, Any], folder: Path) -> P
 
 
 def _stripped_folders(options: list[str]) -> int | None:
-    """Return how many leading folders to drop; None for options that only tar(1) itself knows."""
+    """Return the value of --strip-components, or None if any option is unknown to raftfleet."""
     count, left = 0, list(options)
     while left:
         option = left.pop(0)

@@ -1,4 +1,4 @@
-"""`uri`: an HTTP request from the host, and its answer."""
+"""The `uri` module: sends an HTTP request from a host."""
 
 from __future__ import annotations
 
@@ -38,29 +38,47 @@ _NONE: Final = -1
 
 
 class Uri(TaskModule):
-    """Send an HTTP request from the host; fail unless the answer's status is an expected one.
+    """Send an HTTP request from the host, and fail unless the status code is an expected one.
 
-    Arguments: ``url`` (http or https, required), ``method`` (GET), ``body`` (any value) with
-    ``body_format`` (raw, json, form-urlencoded, form-multipart; raw), or ``src`` (path of a file
-    here, looked up in ``files``, or with ``remote_src`` (bool) on the host: the body), ``headers``
-    (mapping), ``status_code`` (list of numbers, 200), ``return_content`` (bool), ``dest`` (path:
-    where the answer goes; a folder takes it under its own name), ``timeout`` (seconds for the
-    connecting, and for each wait for data; 30), ``follow_redirects`` (safe: of GET and HEAD; all,
-    none; also yes, no, urllib2), ``unredirected_headers`` (list of headers that are sent once),
-    ``url_username`` (also ``user``), ``url_password`` (also ``password``), ``force_basic_auth``
-    (bool: send them before they are asked for), ``validate_certs`` (bool, true), ``ca_path``,
-    ``client_cert``, ``client_key`` (paths on the host, PEM), ``use_proxy`` (bool, true: those that
-    the task's environment names), ``http_agent`` (text), ``decompress`` (bool, true), ``ciphers`` (list, of OpenSSL's names), ``force``
-    (bool: do not ask whether ``dest`` is out of date), ``creates``, ``removes`` (path or pattern:
-    do not ask when it exists, or does not), ``mode``, ``owner``, ``group`` (of ``dest``). ``use_gssapi`` and ``use_netrc`` (bool) may only be
-    false.
-    Returns: status (-1 without an answer), url, redirected, msg, elapsed (seconds), content (with
-    return_content), json (of a JSON answer), each header by its name in small letters with _
-    for -, cookies, cookies_string, path. No password is returned.
-    The request is made here, over a connection from the host: the host needs no program for it,
-    but its sshd has to allow forwarding. Certificates are judged by this machine's CAs.
-    "Changed" only when ``dest`` is. Check mode: skipped. Diff: of ``dest``. Idempotence: that of
-    what is asked for.
+    The controller sends the request through an SSH tunnel. The host needs no HTTP client, but its
+    sshd must allow TCP forwarding. By default, certificates are verified against the controller's
+    CAs. The task reports "changed" only if it changes `dest`.
+
+    Arguments:
+        ``url`` (required): an http or https URL.
+        ``method``: the HTTP method (default GET).
+        ``body``, ``body_format``: the request body, and its format: raw (default), json,
+            form-urlencoded or form-multipart.
+        ``src``: a file to send as the body, searched for in `files`.
+        ``remote_src`` (bool): `src` is on the host.
+        ``status_code`` (list, default 200): the status codes that count as success.
+        ``return_content`` (bool): return the response body as `content`.
+        ``dest``: save the response body to this file, or into this directory.
+        ``mode``, ``owner``, ``group``: the permissions and ownership of `dest`.
+        ``force`` (bool): do not send If-Modified-Since for an existing `dest`.
+        ``timeout``: seconds to wait for the connection and for each read (default 30).
+        ``follow_redirects``: safe (default, only GET and HEAD), all, none, yes, no or urllib2.
+        ``headers`` (mapping): additional request headers.
+        ``unredirected_headers`` (list): headers that are not sent again after a redirect.
+        ``url_username``, ``url_password``: credentials for HTTP authentication.
+        ``force_basic_auth`` (bool): send the credentials without waiting for a 401 response.
+        ``validate_certs`` (bool, default true): verify the server's TLS certificate.
+        ``ca_path``, ``client_cert``, ``client_key``: PEM files on the host.
+        ``ciphers`` (list): OpenSSL cipher names.
+        ``use_proxy`` (bool, default true): use the proxies set in the task's environment.
+        ``http_agent``: the User-Agent header.
+        ``decompress`` (bool, default true): decompress a gzip-encoded response.
+        ``use_gssapi``, ``use_netrc`` (bool): not supported, so they must be false.
+        ``creates``, ``removes`` (path or glob): skip the request if the path exists, or unless it
+            exists.
+
+    Returns: status (-1 without a response), url (without credentials), redirected, msg, elapsed
+    (seconds), content, json (for a JSON response), cookies, cookies_string and path. Each response
+    header is returned under its lowercase name, with underscores for hyphens.
+
+    Check mode: skipped.
+    Diff: the text of `dest` before and after.
+    Idempotence: depends on the request.
     """
 
     name = "uri"
@@ -90,7 +108,7 @@ class Uri(TaskModule):
 
     @sets_context
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Send the request and check the answer."""
+        """Send the request and check the status code of the response."""
         wanted, method = _statuses(arguments["status_code"]), _method(arguments["method"])
         host = OnHost(context)
         if reason := skipped_because(host, arguments):
@@ -139,7 +157,7 @@ def _method(given: str) -> str:
 
 
 def _content_values(answer: Answer, content: bytes, arguments: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the content as text when the task wants it, and parsed JSON."""
+    """Return `content` if the task requests it, and `json` if the response is valid JSON."""
     head = email.message.Message()
     head["Content-Type"] = answer.headers.get("Content-Type", "application/octet-stream")
     charset = head.get_content_charset("utf-8")
@@ -172,7 +190,7 @@ def _save_answer(
     result: Result,
     arguments: Mapping[str, Any],
 ) -> Result:
-    """Put the answer where it is wanted."""
+    """Write the response body to `dest`."""
     done = write_file(host, content, dest, Attributes.of(arguments), name=file_name(answer))
     values = {key: value for key, value in done.values.items() if key not in {"dest", "checksum"}}
     values |= {**result.values, "path": done.values["dest"]}

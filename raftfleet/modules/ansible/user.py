@@ -1,4 +1,4 @@
-"""`user`: an account on the host."""
+"""The `user` module: manages user accounts."""
 
 from __future__ import annotations
 
@@ -24,7 +24,8 @@ if TYPE_CHECKING:
 
 __all__ = ["User"]
 
-# The groups are those that list the account, which its main group may do too.
+# Prints the passwd entry, the groups that list the user as a member (which can include the primary
+# group), whether the home directory exists, and the shadow fields.
 _ASK: Final = """
 entry=$(by_name passwd "$1"); [ "$entry" ] || exit 0
 echo "$entry"
@@ -33,11 +34,11 @@ echo
 [ -d "$(echo "$entry" | cut -d: -f6)" ] && echo home || echo none
 getent shadow -- "$1" | cut -d: -f2-8
 """
-# A home that is missing, although the account is there.
+# Creates the missing home directory of an existing account.
 _MAKE_HOME: Final = """
 mkdir -p -- "$1" && cp -R "${2:-/etc/skel}/." "$1" && chown -R -- "$3" "$1" && chmod 755 -- "$1"
 """
-# Takes the file, its owner and the comment; the rest goes to ssh-keygen.
+# The arguments are the key file, its owner and the comment. Further arguments go to ssh-keygen.
 _MAKE_KEY: Final = """
 file=$1 owner=$2 comment=${3:-ansible-generated on $(uname -n)} folder=$(dirname -- "$1"); shift 3
 [ -d "$folder" ] || { mkdir -m 700 -- "$folder" && chown -- "$owner" "$folder"; } || exit
@@ -53,7 +54,7 @@ _AGES: Final = (
 
 
 class _Account(Record, frozen=True):
-    """An account as it is on the host."""
+    """The current state of a user account on the host."""
 
     uid: int
     gid: int
@@ -66,28 +67,47 @@ class _Account(Record, frozen=True):
 
     @property
     def password(self) -> str:
-        """Its hash, with ! before it if it is locked; "" if only root may know."""
+        """The password hash, prefixed with ! if locked, or "" if the shadow file is unreadable."""
         return self.shadow[0]
 
 
 class User(TaskModule):
-    """Add, change or remove an account.
+    """Add, change or remove a user account.
 
-    Arguments: ``name`` (required; also ``user``), ``state`` (present, absent; present), ``uid``
-    (int), ``non_unique`` (bool: the number may be taken), ``group`` (the main group), ``groups``
-    (list of all others; [] for none), ``append`` (bool: keep those that it has besides), ``comment``,
-    ``home`` (path), ``shell`` (path), ``create_home`` (bool, true; also ``createhome``),
-    ``move_home`` (bool: with its files), ``skeleton`` (folder of a new home's files), ``system``
-    (bool: a new one gets a number of the system's), ``password`` (its hash), ``update_password``
-    (always, on_create; always), ``remove`` (bool: the home too), ``force`` (bool: also while it
-    is logged in; a key too), ``password_lock`` (bool), ``password_expire_min``, ``password_expire_max``,
-    ``password_expire_warn`` (int: days), ``expires`` (float: seconds since 1970, below 0 for never),
-    ``umask`` (of a new home), ``uid_min``, ``uid_max`` (int: where a new number is looked for),
-    ``generate_ssh_key`` (bool: unless there is one), ``ssh_key_type`` (rsa), ``ssh_key_bits`` (int),
-    ``ssh_key_file`` (path; .ssh/id_TYPE), ``ssh_key_comment``.
-    Returns: name, state, uid, group (number), groups, comment, home, shell; system and create_home
-    of a new one, else append and move_home; with a key ssh_key_file, ssh_fingerprint, ssh_public_key.
-    Check mode: predicts. Diff: none. Idempotence: full.
+    Arguments:
+        ``name`` (required; alias: user): the user name.
+        ``state``: present (default) or absent.
+        ``uid``, ``uid_min``, ``uid_max`` (int): the user ID, or the range from which a new one is
+            chosen.
+        ``non_unique`` (bool): allow a user ID that is already in use.
+        ``system`` (bool): create a system account.
+        ``group``: the primary group.
+        ``groups`` (list): the supplementary groups. An empty list removes all.
+        ``append`` (bool): add to the existing supplementary groups instead of replacing them.
+        ``comment``, ``home``, ``shell``: the GECOS field, home directory and login shell.
+        ``create_home`` (bool, default true; alias: createhome): create the home directory.
+        ``move_home`` (bool): move the files if the home directory changes.
+        ``skeleton``, ``umask``: the skeleton directory and the umask for a new home directory.
+        ``password``: the password hash.
+        ``update_password``: always (default) or on_create.
+        ``password_lock`` (bool): lock or unlock the password.
+        ``password_expire_min``, ``password_expire_max``, ``password_expire_warn`` (int): password
+            ageing, in days.
+        ``expires``: the account's expiry in seconds since the epoch. A negative value means never.
+        ``remove`` (bool): with `state: absent`, also remove the home directory.
+        ``force`` (bool): remove a user who is logged in, or replace an existing SSH key.
+        ``generate_ssh_key`` (bool): generate an SSH key unless one exists.
+        ``ssh_key_bits`` (int): the size of the key.
+        ``ssh_key_type``, ``ssh_key_file``, ``ssh_key_comment``: the key's type (default rsa), path
+            (default .ssh/id_TYPE) and comment.
+
+    Returns: name, state, uid, group (the ID), groups, comment, home and shell. Also system and
+    create_home for a new account, or append and move_home for an existing one. With
+    `generate_ssh_key`, also ssh_key_file, ssh_fingerprint and ssh_public_key.
+
+    Check mode: reports what would change.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "user"
@@ -134,7 +154,7 @@ class User(TaskModule):
     })  # fmt: skip
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Look for the account, and change what differs."""
+        """Create, modify or delete the account if it is not in the requested state."""
         if arguments["groups"] is not None:
             names = [str(one).strip() for one in arguments["groups"]]
             arguments = {**arguments, "groups": list(filter(None, names))}
@@ -142,7 +162,7 @@ class User(TaskModule):
         before = now = _account(host, name)
         values: dict[str, Any] = {"name": name, "state": arguments["state"]}
         if context.check_mode and before is None and arguments["state"] == "present":
-            # Its groups may be those that an earlier task would have made.
+            # Its groups might not exist yet, because an earlier task would create them.
             return Result(Status.CHANGED, values=values)
         lines = list(_lines(arguments, now, host))
         if lines and not context.check_mode:
@@ -162,7 +182,7 @@ class User(TaskModule):
 
 
 def _told(wanted: Mapping[str, Any], now: _Account, *, new: bool) -> dict[str, Any]:
-    """Return what `register` sees of an account."""
+    """Return the result values that describe an account."""
     values: dict[str, Any] = {"uid": now.uid, "group": now.gid, "comment": now.comment}
     values |= {"home": now.home, "shell": now.shell}
     values |= {key: wanted[key] for key in _TOLD[new]}
@@ -174,7 +194,7 @@ def _told(wanted: Mapping[str, Any], now: _Account, *, new: bool) -> dict[str, A
 
 
 def _account(host: OnHost, name: str) -> _Account | None:
-    """Return an account, or None."""
+    """Read an account from the host, or return None if it does not exist."""
     lines = host.ask(f"{BY_NAME}\nset -- {quote(name)}\n{_ASK}\ntrue", f"look for the user {name}")
     entry, *more = lines.decode(errors="replace").split("\n")
     if not entry:
@@ -196,7 +216,7 @@ def _account(host: OnHost, name: str) -> _Account | None:
 def _lines(
     wanted: Mapping[str, Any], now: _Account | None, host: OnHost
 ) -> Iterator[tuple[str, bytes]]:
-    """Yield the shell lines that make an account what is wanted, each with its standard input."""
+    """Yield the shell commands that bring an account to the requested state, with their stdin."""
     name = wanted["name"]
     if wanted["state"] == "absent":
         if now is not None:
@@ -214,7 +234,7 @@ def _lines(
             skeleton = quote(wanted["skeleton"] or "")
             yield f"set -- {home} {skeleton} {now.uid}:{now.gid}\n{_MAKE_HOME}", b""
     if _needs_password(wanted, now):
-        # Other users can see a command line.
+        # Pass the hash on stdin, because other users can see command lines.
         password = "!" * bool(wanted["password_lock"]) + wanted["password"]
         yield "chpasswd -e", f"{name}:{password}\n".encode()
     ages = [
@@ -227,15 +247,15 @@ def _lines(
 
 
 def _needs_password(wanted: Mapping[str, Any], now: _Account | None) -> bool:
-    """Return whether the account gets another password; whether it is locked is another question."""
+    """Return whether the password hash must be changed, ignoring whether it is locked."""
     if wanted["password"] is None or now is None:
         return wanted["password"] is not None
     same = now.password.lstrip("!") == wanted["password"].lstrip("!")
-    return not same and wanted["update_password"] == "always"  # noqa: S105 - no password
+    return not same and wanted["update_password"] == "always"  # noqa: S105 - not a password
 
 
 def _expiry(wanted: Mapping[str, Any], now: _Account | None = None) -> list[str]:
-    """Return the option for the day from which on the account cannot be used, if that is another."""
+    """Return the `-e` option for the account's expiry date, or [] if it needs no change."""
     if wanted["expires"] is None:
         return []
     day = int(wanted["expires"] // 86400) if wanted["expires"] >= 0 else None
@@ -245,7 +265,7 @@ def _expiry(wanted: Mapping[str, Any], now: _Account | None = None) -> list[str]
 
 
 def _added(wanted: Mapping[str, Any], host: OnHost) -> str:
-    """Return the line that adds an account."""
+    """Return the useradd command that creates the account."""
     name, home = wanted["name"], wanted["home"]
     words = ["useradd", *_numbered(wanted)]
     for group in wanted["groups"] or []:
@@ -279,7 +299,7 @@ def _numbered(wanted: Mapping[str, Any]) -> list[str]:
 
 
 def _changes(wanted: Mapping[str, Any], now: _Account, host: OnHost) -> list[str]:
-    """Return what usermod has to change."""
+    """Return the usermod options for the settings that differ."""
     words = _numbered(wanted) if wanted["uid"] not in {None, now.uid} else []
     if wanted["group"] is not None:
         _, gid = _known_group(host, wanted["group"])
@@ -300,7 +320,7 @@ def _changes(wanted: Mapping[str, Any], now: _Account, host: OnHost) -> list[str
 
 
 def _key(host: OnHost, wanted: Mapping[str, Any], now: _Account) -> tuple[bool, dict[str, Any]]:
-    """Make a key for SSH, unless there is one; return whether, and what is told of it."""
+    """Generate an SSH key if needed. Return whether it was generated, and its result values."""
     kind = wanted["ssh_key_type"]
     file = posixpath.join(now.home, wanted["ssh_key_file"] or f".ssh/id_{kind}")
     missing = not host.run(f"[ -e {quote(file)} ] || [ -e {quote(file)}.pub ]").ok
@@ -326,7 +346,7 @@ def _known_group(host: OnHost, given: str) -> tuple[str, int]:
 
 
 def _group(host: OnHost, given: str) -> tuple[str, int] | None:
-    """Return the name and number of a group; either may be given."""
+    """Look up a Unix group by name or ID. Return its name and ID, or None."""
     line = f'{BY_NAME}\nset -- {quote(given)}\ngetent group -- "$1" || by_name group "$1"'
     entry = host.run(line).out.split(":")
     return (entry[0], int(entry[2])) if len(entry) > 2 else None

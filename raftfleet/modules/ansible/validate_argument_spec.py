@@ -1,4 +1,4 @@
-"""`validate_argument_spec`: check the variables of a role against what it says it takes."""
+"""The `validate_argument_spec` module: validates a role's variables against its specification."""
 
 from __future__ import annotations
 
@@ -21,13 +21,20 @@ _FORMATTED: Final = re.compile(r"\s*\{.*\}\s*|.*\w=.*", re.DOTALL)
 
 
 class ValidateArgumentSpec(TaskModule):
-    """Check variables against a specification; runs first in every role that has one.
+    """Validate variables against an argument specification.
 
-    Arguments: ``argument_spec`` (mapping, required: each variable's ``type``, ``required``,
-    ``choices``, ``elements``, ``options``, ``aliases``), ``provided_arguments`` (mapping: values
-    that win over variables, and none of which may be undeclared).
-    Returns: argument_errors (list, if there are any).
-    Needs no connection, never changes anything; the same in check mode. Diff: none.
+    The module runs on the controller, as the first task of every role that has a specification.
+
+    Arguments:
+        ``argument_spec`` (mapping, required): the `type`, `required`, `choices`, `elements`,
+            `options` and `aliases` of each variable.
+        ``provided_arguments`` (mapping): values that take precedence over variables. Each must be
+            declared in the specification.
+
+    Returns: argument_errors, if validation fails.
+
+    Check mode: same as a normal run.
+    Diff: not supported.
     Idempotence: full.
     """
 
@@ -41,7 +48,7 @@ class ValidateArgumentSpec(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Look up the declared variables and name everything that is wrong with them."""
+        """Validate the declared variables, and report all errors together."""
         declared = arguments["argument_spec"]
         known = [name for name in declared if name in context.variables]
         found = {name: context.template("{{ " + name + " }}") for name in known}
@@ -56,7 +63,7 @@ class ValidateArgumentSpec(TaskModule):
 def _errors(
     declared: Mapping[str, Any], given: Mapping[str, Any], inside: str = ""
 ) -> Iterator[str]:
-    """Yield what is wrong with values; ``inside`` names the variable that holds them."""
+    """Yield a message for each invalid value. ``parent`` names the enclosing variable."""
     given = {name: value for name, value in given.items() if not isinstance(value, Omit)}
     where = f" found in {inside}" if inside else ""
     names = {
@@ -95,7 +102,7 @@ def _wrong(name: str, value: Any, option: Mapping[str, Any]) -> Iterator[str]:
 
 
 def _converted(value: Any, kind: str) -> Any:
-    """Return a value as a kind, as far as it is one of ours; a mapping may also come as text."""
+    """Convert a value to a type, if the type is supported. A dict can also be given as a string."""
     if kind == "dict" and isinstance(value, str) and _FORMATTED.fullmatch(value):
         return value
     return KINDS[kind](value) if kind in KINDS else value

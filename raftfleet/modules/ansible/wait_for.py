@@ -1,4 +1,4 @@
-"""`wait_for`: wait for a port to open or close, or for a path or a text in it."""
+"""The `wait_for` module: waits for a port, a path, or text in a file."""
 
 from __future__ import annotations
 
@@ -47,20 +47,32 @@ _SLICE: Final = 2.0
 
 
 class WaitFor(TaskModule):
-    """Wait until something holds on the host; the host looks, with short pauses in between.
+    """Wait for a port or a path to reach a state. The host polls the condition itself.
 
-    Arguments: ``port`` (int, with ``host``, "127.0.0.1", as the host reaches it) or ``path``;
-    without both, ``timeout`` just passes. ``search_regex`` (Python's: the text must be in the
-    file; with ``port``: what the port says first), ``state`` (started or present;
-    stopped or absent; drained: no connections to the port are left; started), ``exclude_hosts``
-    (list of addresses) and ``active_connection_states`` (list), for drained: connections that do
-    not count, and those that do; ``timeout`` (seconds, 300), ``delay`` (seconds before the first
-    look, 0), ``sleep`` (the longest pause between looks, 1), ``connect_timeout`` (seconds, 5),
-    ``msg`` (text for a failure).
-    Returns: elapsed (seconds), state, host, port, path, search_regex, match_groups,
-    match_groupdict. A failure says what was last seen.
-    Never counts as a change. Check mode: skipped. Diff: none. Idempotence: full. A port is tried
-    with bash; a host without bash can only tell whether something listens on its own ports.
+    Ports are probed with bash. A host without bash can only check its own listening ports.
+
+    Arguments:
+        ``port`` (int): the TCP port to wait for.
+        ``host``: the address of the port, as seen from the host (default 127.0.0.1).
+        ``path``: the path to wait for. Without a port or a path, the task sleeps for `timeout`.
+        ``search_regex``: a Python regular expression to find in the file, or in the data that the
+            port sends.
+        ``state``: started (default) or present, stopped or absent, or drained (no connections to
+            the port remain).
+        ``exclude_hosts`` (list): addresses whose connections `drained` ignores.
+        ``active_connection_states`` (list): the TCP states that `drained` counts as connections.
+        ``timeout``: the maximum wait in seconds (default 300).
+        ``delay``: seconds to wait before the first check (default 0).
+        ``sleep``: the maximum interval between checks in seconds (default 1).
+        ``connect_timeout``: the timeout of each connection attempt in seconds (default 5).
+        ``msg``: a custom failure message.
+
+    Returns: elapsed (seconds), state, host, port, path, search_regex, match_groups and
+    match_groupdict. After a timeout, last_seen describes the last observation.
+
+    Check mode: skipped.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "wait_for"
@@ -83,7 +95,7 @@ class WaitFor(TaskModule):
     exclusive = (("port", "path"),)
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Wait for it; a failure when the time is up."""
+        """Wait for the condition, and fail if it is not met before the timeout."""
         _check(arguments)
         if context.check_mode:
             return Result(Status.SKIPPED, "check mode does not wait")
@@ -113,7 +125,7 @@ class WaitFor(TaskModule):
 
 
 def _expected(arguments: Mapping[str, Any], seen: _Observation) -> str:
-    """Describe what did not happen in Ansible's words, which users search for."""
+    """Describe the unmet condition in Ansible's wording, which users search for."""
     port, path, state = arguments["port"], arguments["path"], arguments["state"]
     where = path if port is None else f"{arguments['host']}:{port}"
     if state == "drained":
@@ -140,7 +152,7 @@ def _check(arguments: Mapping[str, Any]) -> None:
 
 
 def _wait(host: OnHost, look: Callable[[float], _Observation], timeout: float) -> _Observation:
-    """Let the host check for a few seconds at a time, to notice an interruption in between."""
+    """Poll on the host in slices of a few seconds, checking for an interruption in between."""
     context = host.context
     end = Deadline.after(min(timeout, host.left), context.clock)
     while True:
@@ -153,7 +165,7 @@ def _wait(host: OnHost, look: Callable[[float], _Observation], timeout: float) -
 
 
 def _looking(host: OnHost, arguments: Mapping[str, Any]) -> Callable[[float], _Observation]:
-    """Return a function that watches for some seconds and returns what it saw."""
+    """Return a function that polls for a number of seconds and returns its last observation."""
     gone = arguments["state"] in _GONE
     longest = arguments["sleep"]
     if arguments["port"] is not None:
@@ -186,7 +198,8 @@ _PAUSES: Final = (0.05, 0.1, 0.2, 0.5)
 _LONGEST: Final = 1.0
 _NOT_YET: Final = 3
 _MOST: Final = 3 * 1024 * 1024
-# /proc/uptime counts in hundredths; a number that starts with 0 would be read as octal.
+# /proc/uptime has hundredths of a second. Leading zeros are removed, or the shell would read the
+# number as octal.
 _LOOP: Final = """
 export LC_ALL=C
 tick() { read -r up idle </proc/uptime; up=${up%.*}${up#*.}; up=${up#0}; up=${up#0}; }
@@ -200,10 +213,11 @@ done
 
 
 class Watch(Record, frozen=True):
-    """A condition as a shell function ``check``, and its output once it holds.
+    """A condition that a shell loop on the host polls.
 
-    The host checks at once and then after 0.05, 0.1, 0.2 ... seconds: the wait ends soon after the
-    event, and neither the connection nor the controller is busy meanwhile.
+    ``check`` is the shell condition, and ``then`` runs once it is true. The host checks immediately
+    and then after 0.05, 0.1, 0.2 ... seconds, up to ``max_interval``. The wait therefore ends soon
+    after the event, without load on the connection or the controller.
     """
 
     check: str
@@ -211,9 +225,9 @@ class Watch(Record, frozen=True):
     then: str = ""
 
     def run(self, host: OnHost, seconds: float, seen: str = "") -> Outcome:
-        """Watch for some seconds; an exit status of 0 means that it holds.
+        """Poll for up to ``seconds``. Exit status 0 means that the condition is true.
 
-        Raises `TaskError` when the host cannot look at all.
+        ``seen`` is passed to the condition as `$seen`. Raise `TaskError` if the check cannot run.
         """
         pauses = [pause for pause in _PAUSES if pause < self.longest]
         pauses.append(max(0.01, min(self.longest, _LONGEST)))
@@ -227,14 +241,15 @@ class Watch(Record, frozen=True):
 
 
 def watch_path(path: str, *, absent: bool, longest: float) -> Watch:
-    """Wait until a path exists, or until it does not."""
+    """Return a watch that waits for a path to exist, or to be absent."""
     return Watch(f"{'! ' if absent else ''}[ -e {word(path)} ]", longest)
 
 
 def watch_content(path: str, *, longest: float) -> Watch:
-    """Watch for a file to differ from its signature, then yield signature and content.
+    """Return a watch that waits for a file to change, then prints its signature and content.
 
-    The signature of a file that is not there is ``none``. Only the end of a large file is read.
+    The signature consists of the device, inode, size and mtime, or is ``none`` for a missing file.
+    Only the end of a large file is printed.
     """
     stat = f"stat -L -c '%d %i %s %.9Y' -- {word(path)} 2>/dev/null"
     check = f'now=$({stat}) || now=none; [ "$now" != "$seen" ]'
@@ -243,7 +258,7 @@ def watch_content(path: str, *, longest: float) -> Watch:
 
 
 def _watch_port(host: str, port: int, *, closed: bool, longest: float, connect: float) -> Watch:
-    """Watch for a TCP port to accept connections, or to accept none any more."""
+    """Return a watch that waits for a TCP port to accept connections, or to stop doing so."""
     tried = f"timeout {connect:g} bash -c ': <\"/dev/tcp/$0/$1\"' {quote(host)} {port} 2>/dev/null"
     without = _listening(port) if _is_loopback(host) else _give_up(host)
     probe = f"if command -v bash >/dev/null; then {tried}; else {without}; fi"
@@ -253,7 +268,7 @@ def _watch_port(host: str, port: int, *, closed: bool, longest: float, connect: 
 
 
 def _is_loopback(host: str) -> bool:
-    """Return whether a name or address always means the host itself."""
+    """Return whether a name or address refers to the loopback interface."""
     try:
         return ipaddress.ip_address(host).is_loopback
     except ValueError:
@@ -261,7 +276,7 @@ def _is_loopback(host: str) -> bool:
 
 
 def _listening(port: int) -> str:
-    """Return a condition that reads the kernel's own list; 0A is the state of a listening socket."""
+    """Return a shell test that finds a listening socket (state 0A) in /proc/net/tcp."""
     return (
         "grep -qsE "
         f"'^ *[0-9]+: [0-9A-F]+:{port:04X} [0-9A-F]+:[0-9A-F]+ 0A ' /proc/net/tcp /proc/net/tcp6"
@@ -277,7 +292,7 @@ _PIECE: Final = 4096
 
 
 class _Observation(Record, frozen=True):
-    """What the last look showed: whether it is what was waited for, and in words."""
+    """The result of a check: whether the condition holds, and a description for messages."""
 
     holds: bool
     words: str
@@ -285,7 +300,7 @@ class _Observation(Record, frozen=True):
 
 
 def _wanted_text(expression: str) -> re.Pattern[str]:
-    """Compile a regular expression; `TaskError` for an invalid one."""
+    """Compile `search_regex`. Raise `TaskError` if it is invalid."""
     try:
         return re.compile(expression, re.MULTILINE)
     except re.error as error:
@@ -295,10 +310,10 @@ def _wanted_text(expression: str) -> re.Pattern[str]:
 def _read_from_port(
     host: OnHost, arguments: Mapping[str, Any], wanted: re.Pattern[str], seconds: float
 ) -> _Observation:
-    """Connect from the host and read for some seconds."""
+    """Connect from the host and search the received data for up to ``seconds``."""
     where, end = (arguments["host"], arguments["port"]), Deadline.after(seconds, host.context.clock)
     received, words = b"", f"{where[0]}:{where[1]} accepts no connection"
-    with contextlib.suppress(OSError):  # refused, or silent: the output tells
+    with contextlib.suppress(OSError):  # refused or timed out: the description says which
         tunnel = host.transport.tunnel(*where, timeout=arguments["connect_timeout"])
         words = f"{where[0]}:{where[1]} sends nothing that matches {wanted.pattern!r}"
         with contextlib.closing(tunnel):
@@ -311,7 +326,7 @@ def _read_from_port(
 
 
 class Reader:
-    """Searches a file again whenever it has changed."""
+    """Searches a file on the host for a pattern each time the file changes."""
 
     def __init__(
         self,
@@ -328,7 +343,7 @@ class Reader:
         self._seen = _Observation(holds=False, words=f"{path} was not checked")
 
     def __call__(self, seconds: float) -> _Observation:
-        """Watch for some seconds, and return the last state."""
+        """Wait up to ``seconds`` for the file to change, and return the latest observation."""
         outcome = self._watch.run(self._host, seconds, self._signature)
         if outcome.ok:
             signature, _, text = outcome.stdout.partition(b"\n")
@@ -350,9 +365,10 @@ _MAPPED: Final = "0000000000000000FFFF0000"
 
 
 def _watch_connections(arguments: Mapping[str, Any], *, longest: float) -> Watch:
-    """Watch for the last connection to a port of the host to close; `TaskError` for invalid arguments.
+    """Return a watch that waits for all connections to a local port to close.
 
-    /proc/net/tcp and tcp6 (proc(5)) have addresses in hexadecimal digits, each four bytes reversed.
+    /proc/net/tcp and tcp6 show addresses in hexadecimal, with each group of four bytes reversed
+    (see proc(5)). Raise `TaskError` for invalid arguments.
     """
     states = "|".join(_state(str(name)) for name in arguments["active_connection_states"])
     here = _addresses([arguments["host"]])
@@ -372,7 +388,7 @@ def _state(name: str) -> str:
 
 
 def _addresses(names: Iterable[str]) -> str:
-    """Return an expression for addresses as the kernel writes them."""
+    """Return a regular expression that matches the addresses in the format of /proc/net/tcp."""
     found = []
     for name in names:
         try:

@@ -1,4 +1,4 @@
-"""`wait_for_connection`: until the host can be reached and its shell works."""
+"""The `wait_for_connection` module: waits until a host is reachable and can run commands."""
 
 from __future__ import annotations
 
@@ -23,14 +23,23 @@ _FIRST: Final = 0.1
 
 
 class WaitForConnection(TaskModule):
-    """Wait until the host can be reached and runs commands, as after a reboot.
+    """Wait until the host is reachable and can run commands, for example after a reboot.
 
-    Arguments: ``timeout`` (seconds, 600), ``delay`` (seconds before the first try, 0; it gives a
-    host that is about to go down the time to do so), ``sleep`` (the longest pause between two
-    tries, in seconds, 1), ``connect_timeout`` (seconds that one try may take, 5).
-    Returns: elapsed (seconds). A failure says what was last seen; the host then counts as failed,
-    not as unreachable. A host key that has changed fails at once.
-    Never counts as a change. Check mode: skipped. Diff: none. Idempotence: full.
+    On a timeout the host counts as failed, not as unreachable. A changed host key fails the task
+    immediately.
+
+    Arguments:
+        ``timeout``: the maximum wait in seconds (default 600).
+        ``delay``: seconds to wait before the first attempt, so that the host can go down first
+            (default 0).
+        ``sleep``: the maximum interval between attempts in seconds (default 1).
+        ``connect_timeout``: the timeout of each attempt in seconds (default 5).
+
+    Returns: elapsed (seconds). After a timeout, last_seen has the last error.
+
+    Check mode: skipped.
+    Diff: not supported.
+    Idempotence: full.
     """
 
     name = "wait_for_connection"
@@ -42,7 +51,7 @@ class WaitForConnection(TaskModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Try until a command runs; a failure when the time is up."""
+        """Retry until a command runs on the host, and fail after the timeout."""
         if context.check_mode:
             return Result(Status.SKIPPED, "check mode does not wait")
         began = context.clock.monotonic()
@@ -66,7 +75,7 @@ class WaitForConnection(TaskModule):
 
 
 def _try(context: ModuleContext, seconds: float) -> str | None:
-    """Run an empty command on the host; return why that did not work, or None."""
+    """Run an empty command on the host. Return the error message, or None on success."""
     try:
         context.transport.connect(timeout=seconds)
         outcome = OnHost(context).run(":", within=seconds)

@@ -1,5 +1,5 @@
-"""Modules that are written for Ansible, run by the Ansible that the user has installed.
+"""Delegates modules and plugins that raftfleet does not implement to the installed Ansible.
 
-`library` finds them, `installed_ansible` finds Ansible, `run_ansible` has it run one task on several
-hosts. Nothing of Ansible is imported: it is another process.
+`library` finds custom Ansible modules, `installed_ansible` locates Ansible, and `run_ansible` runs
+one task on several hosts. Ansible always runs as a subprocess and is never imported.
 """

@@ -1,7 +1,8 @@
-"""Filters, tests and lookups of Ansible, its collections and the project, computed by Ansible.
+"""Evaluates Jinja filters, tests and lookups that only the installed Ansible provides.
 
-One `ansible-playbook` is started for the first of them and answers for the others too: a plugin of ours
-in it, `lookup/raftfleet_calls.py`, reads the calls and writes what they return.
+They come from ansible-core, from collections or from the project's plugins. The first call starts
+one `ansible-playbook` process, and later calls reuse it. Inside that process, the plugin
+`lookup/raftfleet_calls.py` reads each call from a socket and writes back the result.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ __all__ = ["AnsibleFunctions"]
 
 _OF_A_COLLECTION: Final = re.compile(r"[a-z_]\w*(\.[a-z_]\w*){2,}")
 _OF_CORE: Final = frozenset({"password_hash", "vault", "unvault", "config", "url"})
-_LONGEST: Final = 60.0  # seconds for one value
+_LONGEST: Final = 60.0  # timeout for one call, in seconds
 _LOOKUPS: Final = Path(__file__).with_name("lookup")
 _CALLS: Final = {
     "filter": "{{ given.arguments[0] | NAME(*given.arguments[1:], **given.options) }}",
@@ -41,7 +42,7 @@ _CALLS: Final = {
 
 
 class AnsibleFunctions:
-    """Calls Ansible for what a project's templates use; filters and tests once for each value."""
+    """Evaluates filters, tests and lookups in Ansible, and caches filter and test results."""
 
     def __init__(self, plugins: PluginFolders) -> None:
         self._plugins = plugins
@@ -50,7 +51,7 @@ class AnsibleFunctions:
         self._process: _Process | None = None
 
     def knows(self, kind: str, name: str) -> bool:
-        """Whether Ansible is installed and may have such a function: of its own, or the project's."""
+        """Return whether Ansible is installed and might provide this filter, test or lookup."""
         if ansible_playbook() is None:
             return False
         if name in _OF_CORE or self._in_project(kind, name):
@@ -60,31 +61,34 @@ class AnsibleFunctions:
         return bool(of_a_collection) and missing is None
 
     def _in_project(self, kind: str, name: str) -> bool:
-        """Whether the project may have it; a lookup has the name of its file."""
+        """Return whether the project might define the plugin.
+
+        A lookup has the name of its file. A filter or test could be defined in any plugin file.
+        """
         folders = self._plugins.of(kind)
         if kind == "lookup":
             return any((folder / f"{name}.py").is_file() for folder in folders)
         return bool(folders)
 
     def add_folder(self, folder: Path) -> None:
-        """Use the plugins of a playbook or role too."""
+        """Add the directory of a playbook or role to the plugin search path."""
         self._plugins.add(folder)
 
     def call(
         self, kind: str, name: str, arguments: Sequence[Any], options: Mapping[str, Any]
     ) -> Any:
-        """Return its value; raise `TaskError` with what Ansible says when it has none."""
+        """Call a filter, test or lookup. If it fails, raise `TaskError` with Ansible's message."""
         given = plain_data({"arguments": list(arguments), "options": dict(options)})
         call = json.dumps([_CALLS[kind].replace("NAME", name), given])
         with self._lock:
-            if kind == "lookup":  # what it finds may change
+            if kind == "lookup":  # not cached, because its result can change
                 return self._value(call)
             if call not in self._known:
                 self._known[call] = self._value(call)
             return self._known[call]
 
     def close(self) -> None:
-        """End the process, until the next call."""
+        """Stop the Ansible process. The next call starts a new one."""
         with self._lock:
             if self._process is not None:
                 self._process.close()
@@ -101,7 +105,7 @@ class AnsibleFunctions:
 
 
 class _Process:
-    """An `ansible-playbook` that answers calls until this object is gone."""
+    """An `ansible-playbook` process that evaluates calls until it is closed or collected."""
 
     def __init__(self, environment: Mapping[str, str]) -> None:
         program = ansible_playbook()
@@ -135,11 +139,11 @@ class _Process:
         self.close = weakref.finalize(self, _close, ours, self._process, scratch)
 
     def serves(self, environment: Mapping[str, str]) -> bool:
-        """Whether it still runs, and knows the plugins of this environment."""
+        """Return whether the process is still running and was started with these plugin paths."""
         return self._plugins == environment and self.close.alive and self._process.poll() is None
 
     def ask(self, call: str) -> str:
-        """Return the answer to a call; raise `TaskError` when there is none."""
+        """Send a call and return the JSON response. Raise `TaskError` if there is no response."""
         try:
             self._calls.write(f"{call}\n")
             self._calls.flush()
@@ -147,7 +151,7 @@ class _Process:
         except TimeoutError:
             self.close()
             raise TaskError(f"Ansible gave no value within {_LONGEST:g} s") from None
-        except OSError:  # it has ended
+        except OSError:  # the process has exited
             answer = ""
         if answer:
             return answer

@@ -1,4 +1,4 @@
-"""The Ansible of this machine: how it is called, and how it reaches the hosts that raftfleet reaches."""
+"""Locates the Ansible installed on the controller and builds its connection variables."""
 
 from __future__ import annotations
 
@@ -36,10 +36,10 @@ __all__ = [
 ]
 
 AnsibleConnection = Callable[["Host"], dict[str, Any]]
-"""Returns the variables by which Ansible reaches a host."""
+"""A function that returns the variables that Ansible needs to connect to a host."""
 
 COLLECTIONS: Final = "~/.ansible/collections:/usr/share/ansible/collections"
-"""Where Ansible looks for collections when nothing else is said."""
+"""Ansible's default search path for collections."""
 _REDIRECT: Final = re.compile(
     r"^    (\w+):\n(?:      .*\n)*?      redirect: ([\w.]+)$", re.MULTILINE
 )
@@ -49,7 +49,10 @@ _PYTHON = "ansible_python_interpreter"
 
 
 def ansible_connection(known_hosts: Path, otherwise: Mapping[str, object]) -> AnsibleConnection:
-    """Return how Ansible reaches hosts; ``otherwise`` are variables for those that do not set them."""
+    """Return a function that builds Ansible's connection variables for a host.
+
+    ``defaults`` supplies the variables that a host does not set itself.
+    """
 
     def connection(host: Host) -> dict[str, Any]:
         variables = add_defaults(host.variables, otherwise)
@@ -74,9 +77,14 @@ INSTALL: Final = f"{sys.executable} -m pip install ansible-core"
 
 @functools.cache
 def ansible_playbook() -> tuple[str, ...] | None:
-    """Return how `ansible-playbook` is called: the one beside raftfleet, or the one on the PATH."""
+    """Return the command that runs `ansible-playbook`, or None if Ansible is not installed.
+
+    An Ansible in raftfleet's own Python environment is preferred to one on the PATH.
+    """
     found = importlib.util.find_spec("ansible")
-    if found is not None and found.origin is not None:  # a mere folder of that name has none
+    if (
+        found is not None and found.origin is not None
+    ):  # a plain directory named "ansible" has no origin
         return (sys.executable, "-P", "-m", "ansible", "playbook")
     program = shutil.which("ansible-playbook")
     return None if program is None else (program,)
@@ -94,16 +102,16 @@ _USUAL: Final = frozenset({
 
 
 def redirected_modules() -> Collection[str]:
-    """Return the bare names that Ansible takes for modules of collections.
+    """Return the short module names that Ansible redirects to collections.
 
-    Without Ansible these are the usual ones.
+    If Ansible is not installed, return a fixed list of common names.
     """
     return redirected("modules") if ansible_playbook() else _USUAL
 
 
 @functools.cache
 def redirected(kind: str) -> Mapping[str, str]:
-    """Return the full names of what Ansible finds in collections by a bare one."""
+    """Return Ansible's redirects from short names to fully qualified names for a plugin type."""
     for folder in _packages():
         with suppress(OSError):
             text = (folder / "config/ansible_builtin_runtime.yml").read_text(encoding="utf-8")
@@ -114,7 +122,7 @@ def redirected(kind: str) -> Mapping[str, str]:
 
 @functools.cache
 def missing_collection(kind: str, name: str, playbook_dir: Path) -> str | None:
-    """Return the collection that something belongs to and that is not installed, or None."""
+    """Return the collection that a module or plugin needs if it is not installed, else None."""
     space, _, rest = redirected(kind).get(name, name).partition(".")
     collection, dot, _ = rest.partition(".")
     if not dot or (space == "ansible" and collection in {"builtin", "legacy"}):
@@ -133,7 +141,7 @@ def _collection_folder(collection: str, playbook_dir: Path) -> Path | None:
 
 @functools.cache
 def modules_in_group(name: str, playbook_dir: Path) -> frozenset[str]:
-    """Return the full names of the modules in an action group; none where there is no such group."""
+    """Return the fully qualified module names in an action group, or none if it is unknown."""
     found: set[str] = set()
     seen: set[str] = set()
     waiting = [name]
@@ -153,7 +161,7 @@ def modules_in_group(name: str, playbook_dir: Path) -> frozenset[str]:
 
 @functools.cache
 def _action_groups(collection: str, playbook_dir: Path) -> Mapping[str, Sequence[Any]]:
-    """Return the groups that a collection declares."""
+    """Return the action groups that a collection declares."""
     if collection == _CORE:
         files = [folder / "config/ansible_builtin_runtime.yml" for folder in _packages()]
     else:
@@ -168,7 +176,7 @@ def _action_groups(collection: str, playbook_dir: Path) -> Mapping[str, Sequence
 
 
 def _packages() -> list[Path]:
-    """Return where the files of the installed Ansible may be."""
+    """Return the candidate directories of the installed `ansible` Python package."""
     found = importlib.util.find_spec("ansible")
     if found is not None and found.origin is not None:
         return [Path(found.origin).parent]

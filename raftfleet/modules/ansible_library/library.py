@@ -1,4 +1,4 @@
-"""Modules in folders `library` and `action_plugins`, written for Ansible."""
+"""Custom Ansible modules from a project's `library` and `action_plugins` directories."""
 
 from __future__ import annotations
 
@@ -24,7 +24,8 @@ _NOT_MODULES: Final = frozenset({
     ".bak", ".cfg", ".ini", ".json", ".md", ".orig", ".ps1", ".pyc", ".pyo", ".rst", ".swp", ".toml",
     ".txt", ".yaml", ".yml", "~",
 })  # fmt: skip
-# What these do happens on the controller: ansible-core never runs a user's module of the name.
+# These are action plugins that run on the controller. ansible-core never runs a custom module that
+# has one of these names.
 _CONTROLLER_MODULES: Final = frozenset({
     "add_host", "assert", "debug", "fail", "fetch", "gather_facts", "group_by", "include_vars",
     "pause", "raw", "reboot", "script", "set_fact", "set_stats", "shell", "template",
@@ -33,7 +34,7 @@ _CONTROLLER_MODULES: Final = frozenset({
 
 
 class LibraryModule(TaskModule):
-    """A module in a file, run by Ansible; it checks its arguments itself."""
+    """A custom module file that Ansible runs. The module validates its own arguments."""
 
     arguments = arguments(**{"*": Argument("raw")})
     through = "ansible"
@@ -49,20 +50,20 @@ class LibraryModule(TaskModule):
         self._connection = connection
 
     def missing_requirement(self) -> tuple[str, str] | None:
-        """Return that Ansible is missing, and how to install it; None when it is there."""
+        """Return an error message and an install hint if Ansible is not installed, else None."""
         if ansible_playbook() is not None:
             return None
         message = f"the module {self.name} ({self._file}) needs Ansible, which is not installed"
         return message, INSTALL
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Run it on one host."""
+        """Run the module on one host."""
         return dict(self.run_all([(arguments, context)]))[0]
 
     def run_all(
         self, calls: Sequence[tuple[Mapping[str, Any], ModuleContext]]
     ) -> Iterator[tuple[int, Result]]:
-        """Run it on several hosts at once."""
+        """Run the module on several hosts in one Ansible process."""
         from .run_ansible import AnsibleRun  # noqa: PLC0415 - few playbooks need it
 
         is_action = self._plugins.holds_actions(self._file.parent)
@@ -72,9 +73,10 @@ class LibraryModule(TaskModule):
 
 
 class Libraries:
-    """Makes modules of the files in a folder.
+    """Creates a task module for each Ansible module file in a directory.
 
-    ``reserved`` are names that cannot be replaced, ``other_folders`` folders with other files.
+    ``reserved`` lists module names that a file cannot override. ``other_folders`` lists directories
+    to skip because their files are not Ansible modules.
     """
 
     def __init__(
@@ -90,7 +92,10 @@ class Libraries:
         self._other_folders = {folder.resolve() for folder in other_folders}
 
     def __call__(self, folder: Path) -> dict[str, Module]:
-        """Return a folder's modules by name, with and without its ending; none without the folder."""
+        """Return the modules in a directory, keyed by file name with and without the extension.
+
+        The result is empty if the directory does not exist.
+        """
         if not folder.is_dir() or folder.resolve() in self._other_folders:
             return {}
         reserved = self._reserved

@@ -1,4 +1,4 @@
-"""The modules that raftfleet does not have: those of ansible-core and of collections."""
+"""Modules of ansible-core and of collections that raftfleet delegates to Ansible."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ _OF_CORE: Final = (
 _BUILTIN: Final = "ansible.builtin."
 _TAKES_TEXT: Final = frozenset({"raw", "expect"})
 _READS_OUR_FILES: Final = frozenset({"include_vars", "script", "template"})
-"""Ansible would look for these files in a folder that is not the playbook's."""
+"""Modules that cannot be delegated: Ansible would not find their files in the playbook directory."""
 _FALSE: Final = ("False", "false", "no", "off", "0")
 _SOURCE_IS_HERE: Final[Mapping[str, Callable[[Mapping[str, Any]], bool]]] = {
     "assemble": lambda given: str(given.get("remote_src", True)) in _FALSE,
@@ -51,11 +51,11 @@ _SOURCE_IS_HERE: Final[Mapping[str, Callable[[Mapping[str, Any]], bool]]] = {
     "ansible.posix.patch": lambda given: str(given.get("remote_src", False)) in _FALSE,
     "ansible.posix.synchronize": lambda given: given.get("mode", "push") == "push",
 }
-"""Modules whose ``src`` is looked for beside the playbook and in roles, and when that is so."""
+"""For each module, a test of whether its ``src`` is a file on the controller."""
 
 
 class OtherModule(TaskModule):
-    """A module that the user's Ansible runs; it checks its arguments itself."""
+    """A module that the installed Ansible runs. The module validates its own arguments."""
 
     arguments = arguments(**{"*": Argument("raw")})
     through = "ansible"
@@ -69,15 +69,15 @@ class OtherModule(TaskModule):
 
     @property
     def full_name(self) -> str:
-        """The name with its collection; Ansible's own modules have none."""
+        """The fully qualified module name, or the short name for an `ansible.builtin` module."""
         return redirected("modules").get(self.name, self.name).removeprefix(_BUILTIN)
 
     def in_group(self, name: str) -> bool:
-        """Whether the module is in a group, which `module_defaults` calls `group/NAME`."""
+        """Return whether the module is in an action group (`group/NAME` in `module_defaults`)."""
         return self.full_name in modules_in_group(name, self._plugins.playbook_dir)
 
     def missing_requirement(self) -> tuple[str, str] | None:
-        """Return that Ansible or a collection is missing, and how to install it, or None."""
+        """Return an error message and a hint if Ansible or the collection is missing, else None."""
         if ansible_playbook() is None:
             instead = ALTERNATIVES.get(self.name)
             hint = f"{INSTALL}; or write {instead}" if instead else INSTALL
@@ -91,13 +91,13 @@ class OtherModule(TaskModule):
         return message, f"ansible-galaxy collection install {collection}"
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Run it on one host."""
+        """Run the module on one host."""
         return dict(self.run_all([(arguments, context)]))[0]
 
     def run_all(
         self, calls: Sequence[tuple[Mapping[str, Any], ModuleContext]]
     ) -> Iterator[tuple[int, Result]]:
-        """Run it on several hosts at once."""
+        """Run the module on several hosts in one Ansible process."""
         from .run_ansible import AnsibleRun  # noqa: PLC0415 - few playbooks need it
 
         calls = [(self._with_source(given, context), context) for given, context in calls]
@@ -106,7 +106,7 @@ class OtherModule(TaskModule):
     def _with_source(
         self, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Mapping[str, Any]:
-        """Return the arguments with the full path of a file here: Ansible runs in another folder."""
+        """Make a ``src`` on the controller absolute, because Ansible runs in another directory."""
         source = arguments.get("src")
         is_here = _SOURCE_IS_HERE.get(self.full_name)
         if not source or is_here is None or not is_here(arguments) or ":" in str(source):
@@ -117,10 +117,10 @@ class OtherModule(TaskModule):
 
 
 class OtherModules(Mapping[str, "Module"]):
-    """Every module that Ansible may have and raftfleet has not, by name.
+    """The modules that raftfleet can delegate to Ansible, by name.
 
-    Which ones a collection holds only Ansible knows, so every full name is taken for one. What is
-    listed are the names that can be suggested for a misspelt one.
+    Only Ansible can list the contents of a collection, so every fully qualified name is accepted.
+    Iteration yields just the ansible-core names, which are used to suggest fixes for typos.
     """
 
     def __init__(self, connection: AnsibleConnection, plugins: PluginFolders) -> None:

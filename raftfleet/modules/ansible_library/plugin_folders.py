@@ -1,4 +1,4 @@
-"""Where Ansible finds the modules and plugins of a project: beside its playbook, and in its roles."""
+"""The search paths for a project's Ansible modules and plugins."""
 
 from __future__ import annotations
 
@@ -18,9 +18,10 @@ _KINDS: Final = ("action", "filter", "lookup", "test")
 
 
 class PluginFolders:
-    """The folders of a project; what a role brings counts everywhere once the role is read.
+    """The plugin directories next to a project's playbooks and in its roles.
 
-    ``of_settings`` are the folders that `ansible.cfg` names for each kind of plugin.
+    Once a role is loaded, its plugins are available to all tasks. ``configured`` holds the
+    directories that `ansible.cfg` sets for each plugin type.
     """
 
     def __init__(
@@ -31,22 +32,25 @@ class PluginFolders:
         self._of_settings = of_settings
 
     def add(self, folder: Path) -> None:
-        """Add the folder of a role or of another playbook."""
+        """Add the directory of a role or an imported playbook."""
         self._folders.setdefault(folder)
 
     def of(self, kind: str) -> list[Path]:
-        """Return the folders that hold plugins of a kind: action, filter, lookup, test."""
+        """Return the directories for a plugin type: action, filter, lookup or test."""
         return [*self._named(f"{kind}_plugins"), *self._of_settings.get(kind, ())]
 
     def holds_actions(self, folder: Path) -> bool:
-        """Whether the modules in a folder are action plugins: they work on the controller too."""
+        """Return whether a directory holds action plugins, which run on the controller."""
         return folder.name == "action_plugins" or folder in self._of_settings.get("action", ())
 
     def _named(self, name: str) -> list[Path]:
         return [path for folder in [*self._folders] if (path := folder / name).is_dir()]
 
     def environment(self, library: Path | None = None) -> dict[str, str]:
-        """Return the variables that tell Ansible; the modules in ``library`` come before others."""
+        """Return the environment variables that pass the search paths to Ansible.
+
+        Modules in ``library`` take precedence over other modules.
+        """
         first = [] if library is None else [library]
         beside = [folder.with_name("module_utils") for folder in first]
         folders = {

@@ -1,8 +1,8 @@
-"""One task, played by `ansible-playbook` on all its hosts.
+"""Runs one task on several hosts with `ansible-playbook`.
 
-Everything is handed over in a private folder, which is removed when the process has ended: an
-inventory whose hosts hold the finished arguments, a playbook of the one task, and the results.
-Ansible's own configuration on this machine is not used; raftfleet follows `ansible.cfg` itself.
+Data is exchanged through a private temporary directory. It holds an inventory with each host's
+rendered arguments, a playbook with the single task, and the results. Ansible's configuration on the
+controller is ignored, because raftfleet applies `ansible.cfg` itself.
 """
 
 from __future__ import annotations
@@ -41,17 +41,18 @@ __all__ = [
     "write_json",
 ]
 
-_POLL: Final = 0.1  # seconds between two looks at whether the run was interrupted
-_LAST_LOOK: Final = 60.0  # seconds for Ansible to see that a job has ended
-_LEAVING: Final = 5.0  # seconds for Ansible to end what it has started
+_POLL: Final = 0.1  # seconds between checks for an interruption
+_LAST_LOOK: Final = 60.0  # extra seconds for Ansible to notice that an async job has finished
+_LEAVING: Final = 5.0  # seconds for Ansible to stop its child processes
 _KEPT: Final = ("ANSIBLE_HOME",)
 _NO_TRACEBACK: Final = "(traceback unavailable)"
 
 
 class AnsibleRun:
-    """Runs a module; ``connection`` gives the variables to reach a host.
+    """Runs one module through Ansible.
 
-    It is one of the folder ``library``, or one that Ansible finds by itself, perhaps in ``plugins``.
+    The module is either in the directory ``library`` or found by Ansible, which also searches
+    ``plugins``. ``connection`` returns the connection variables for a host.
     """
 
     def __init__(
@@ -72,14 +73,14 @@ class AnsibleRun:
         *,
         with_variables: bool = False,
     ) -> Iterator[tuple[int, Result]]:
-        """Run it for every call; yield each result as it comes, with its call's place.
+        """Run the module for every call, and yield (call index, result) as results arrive.
 
-        ``with_variables``: it also gets the task's variables and files, as an action plugin may want.
+        ``with_variables`` also passes the task's variables and files, which action plugins can use.
         """
         contexts = [context for _, context in calls]
         with tempfile.TemporaryDirectory(prefix="raftfleet-ansible-") as name:
             folder = Path(name)
-            # A host may be acted on for several others, so it is the calls that have names.
+            # With delegate_to, several calls can target one host, so each call gets its own name.
             names = [f"{number}" for number in range(len(calls))]
             hosts = {name: self._variables(*call) for name, call in zip(names, calls, strict=True)}
             if with_variables:
@@ -104,7 +105,7 @@ class AnsibleRun:
                 yield number, Result(Status.FAILED, message)
 
     def _variables(self, arguments: Mapping[str, Any], context: ModuleContext) -> dict[str, Any]:
-        """Return Ansible's variables for a host and its task."""
+        """Return the inventory variables that carry a host's connection and task arguments."""
         return {
             **self._connection(context.host),
             "ansible_become": context.become is not None,
@@ -119,7 +120,6 @@ class AnsibleRun:
         }
 
     def _environment(self, folder: Path, contexts: Sequence[ModuleContext]) -> dict[str, str]:
-        """Return the environment of the process."""
         return {
             **run_environment(folder),
             **self._plugins.environment(self._library),
@@ -128,14 +128,14 @@ class AnsibleRun:
         }
 
     def _lines(self, folder: Path, contexts: Sequence[ModuleContext]) -> Iterator[str]:
-        """Run Ansible, and yield the lines that it writes into the results.
+        """Run Ansible and yield the lines of its results file as they are written.
 
-        It is ended when its time is over or the run was interrupted.
+        Ansible is stopped if the task times out or the run is interrupted.
         """
         program = ansible_playbook()
         if program is None:
             raise TaskError("Ansible is not installed", hint=INSTALL)
-        # Ansible itself ends what runs in the background when its time is over.
+        # Ansible enforces the time limit of an async job itself.
         seconds = min(c.deadline + (c.poll + _LAST_LOOK if c.poll else 0) for c in contexts)
         deadline = Deadline.after(seconds, contexts[0].clock)
         with (folder / "output").open("wb") as output:
@@ -145,7 +145,7 @@ class AnsibleRun:
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=output,
-                start_new_session=True,  # Ctrl-C is for raftfleet, which ends Ansible itself
+                start_new_session=True,  # raftfleet handles Ctrl-C and then stops Ansible
             )
         try:
             with (folder / "results").open(encoding="utf-8") as results:
@@ -166,7 +166,10 @@ class AnsibleRun:
 
 
 def run_environment(folder: Path) -> dict[str, str]:
-    """Return the environment for Ansible, without what others set for it; results go into the folder."""
+    """Return an environment for Ansible that ignores the user's `ANSIBLE_*` settings.
+
+    Also create an empty configuration file and results file in the given directory.
+    """
     for empty in ("ansible.cfg", "results"):
         (folder / empty).touch()
     inherited = {
@@ -180,16 +183,16 @@ def run_environment(folder: Path) -> dict[str, str]:
         "ANSIBLE_STDOUT_CALLBACK": "raftfleet_results",
         "RAFTFLEET_RESULTS": str(folder / "results"),
         "ANSIBLE_INVENTORY_ENABLED": "ansible.builtin.yaml",
-        "ANSIBLE_INJECT_FACT_VARS": "false",  # it warns of arguments out of variables otherwise
+        "ANSIBLE_INJECT_FACT_VARS": "false",  # avoids a warning about templated arguments
         "ANSIBLE_LOCAL_TEMP": str(folder / "tmp"),
-        "ANSIBLE_REMOTE_TEMP": "/tmp",  # noqa: S108 - ~/.ansible would stay behind on the hosts
+        "ANSIBLE_REMOTE_TEMP": "/tmp",  # noqa: S108 - ~/.ansible would be left on the hosts
         "ANSIBLE_PIPELINING": "true",
         "ANSIBLE_NOCOLOR": "true",
     }
 
 
 def end(process: subprocess.Popen[bytes]) -> None:
-    """End Ansible if it still runs; it passes the signal on to all that it has started."""
+    """Stop Ansible if it is still running. Ansible forwards the signal to its children."""
     if process.poll() is None:
         process.terminate()
         with suppress(subprocess.TimeoutExpired):
@@ -215,17 +218,17 @@ def _play(module: str, *, background: bool) -> dict[str, Any]:
 
 
 def without_templates(value: object) -> str:
-    """Return a value in a form in which no text can be taken for a template."""
+    """Encode a value as base64 JSON, so that Ansible cannot treat any of it as a template."""
     return base64.b64encode(json.dumps(value, default=str).encode()).decode()
 
 
 def write_json(path: Path, value: object) -> None:
-    """Write a file that Ansible reads."""
+    """Write a value to a JSON file."""
     path.write_text(json.dumps(value), encoding="utf-8")
 
 
 def _result(status: str, values: dict[str, Any], *, diff: bool) -> Result:
-    """Return a result as `register` sees it under Ansible."""
+    """Convert Ansible's raw result to the values that `register` would store."""
     kept = {
         name: value
         for name, value in values.items()
@@ -245,7 +248,7 @@ def _result(status: str, values: dict[str, Any], *, diff: bool) -> Result:
 
 
 def last_line(folder: Path) -> str:
-    """Return the last line of Ansible's output, after a colon."""
+    """Return the last line of Ansible's output as ": LINE", or "" if there is no output."""
     lines_written = (folder / "output").read_text(encoding="utf-8", errors="replace").split("\n")
     lines = [line.strip() for line in lines_written if line.strip()]
     return f": {lines[-1]}" if lines else ""

@@ -1,4 +1,4 @@
-"""A task's variables and files, as an action plugin of Ansible's looks for them."""
+"""Passes a task's variables and files to an Ansible action plugin."""
 
 from __future__ import annotations
 
@@ -16,7 +16,11 @@ _KINDS: Final = ("files", "templates", "vars")
 
 
 def task_variables(variables: Mapping[str, Any]) -> dict[str, Any]:
-    """Return variables for an inventory: templates are Ansible's to evaluate, other texts stay as they are."""
+    """Return a task's variables in a form that can be written to an Ansible inventory.
+
+    Ansible evaluates the templates that came from the project's files. Other strings are encoded so
+    that Ansible does not template them.
+    """
     from raftfleet.modules.ansible.setup import may_be_fact  # noqa: PLC0415 - slow to import
 
     raw = getattr(variables, "raw", variables.__getitem__)
@@ -40,7 +44,7 @@ def _written(value: Any) -> Any:
 
 
 def link_files(folder: Path, variables: Mapping[str, Any]) -> None:
-    """Put links to the files and templates of a task's role and playbook into a playbook's folder."""
+    """Symlink the files, templates and vars of a task's role and playbook into a directory."""
     for kind in _KINDS:
         (folder / kind).mkdir()
         for place in ("role_path", "playbook_dir"):

@@ -1,1 +1,1 @@
-"""Archives: what they hold, and where they come from."""
+"""Helpers for the `unarchive` module: reading, filtering and extracting archives."""

@@ -1,4 +1,4 @@
-"""A tar archive on this machine: its members, and whether all stay in the target folder."""
+"""Lists a tar archive on the controller and checks that no member escapes the destination."""
 
 from __future__ import annotations
 
@@ -21,11 +21,12 @@ _OPTIONS: Final = {b"\x1f\x8b": "-z", b"BZ": "-j", b"\xfd7": "-J"}
 
 
 class Member(Record, frozen=True):
-    """One thing that is unpacked; ``name`` is relative to the target.
+    """One entry of an archive.
 
-    ``stored_name`` is its name in the archive, ``modified`` its time in seconds since the epoch.
-    ``kind`` is file, directory, link or hard; ``digest`` is a file's SHA-256, ``target`` is where
-    a link points as it is written, or the name of what a hard link joins.
+    ``name`` is its path relative to the destination, and ``stored_name`` is its path in the
+    archive. ``kind`` is file, directory, link or hard. ``digest`` is the SHA-256 of a file.
+    ``target`` is the unresolved target of a symlink, or the member that a hard link refers to.
+    ``modified`` is the modification time in seconds since the epoch.
     """
 
     name: str
@@ -38,7 +39,7 @@ class Member(Record, frozen=True):
 
     @property
     def test(self) -> str:
-        """A shell condition for its presence; the content of a file is not compared."""
+        """A shell test for whether the member exists on the host. It does not compare content."""
         path = quote(f"./{self.name}")
         if self.kind == "directory":
             return f"[ -d {path} ]"
@@ -50,9 +51,10 @@ class Member(Record, frozen=True):
 
 
 class Archive(Record, frozen=True):
-    """An archive whose members all stay in the target folder; ``option`` is what tar needs to read it.
+    """A tar archive whose members are all known to stay inside the destination directory.
 
-    ``holds_folder``: one member stands for the target folder itself.
+    ``option`` is tar's decompression option. ``holds_folder`` is true if the archive has an entry
+    for the destination directory itself.
     """
 
     path: Path
@@ -64,14 +66,14 @@ class Archive(Record, frozen=True):
 
     @property
     def names(self) -> list[str]:
-        """What the archive makes: all members, and the folders right below the target."""
+        """The paths that extraction creates: all members and their top-level directories."""
         names = {member.name for member in self.members}
         itself = {"."} if self.holds_folder else set()
         return sorted(names | {name.split("/", 1)[0] for name in names} | itself)
 
     @property
     def test(self) -> str:
-        """A script for the target folder: its exit status is 0 if all members are there, else 1."""
+        """A script to run in the destination. It exits with 0 if all members match, else with 1."""
         lines = [f"{member.test} || exit 1" for member in self.members]
         sums = [f"{m.digest}  ./{m.name}" for m in self.members if m.kind == "file"]
         if sums:
@@ -84,10 +86,9 @@ class Archive(Record, frozen=True):
 
 
 def read_archive(path: Path, stripped: int = 0) -> Archive:
-    """Read what an archive holds, once for all hosts.
+    """List the members of a tar archive. The result is cached, so all hosts share one read.
 
-    Raises `TaskError` for what is not a tar archive, and for one that would write outside of the
-    target folder.
+    Raise `TaskError` if the file is not a tar archive or would write outside the destination.
     """
     try:
         found = path.stat()
@@ -145,9 +146,10 @@ def _member(opened: tarfile.TarFile, info: tarfile.TarInfo, stripped: int) -> Me
 
 
 def _inside(path: str, stripped: int) -> str | None:
-    """Return a member's path without its first folders; None when nothing remains.
+    """Strip the leading directories from a member's path. Return None if nothing remains.
 
-    Raises `TaskError` when it would lead out of the target, or cannot be compared line by line.
+    Raise `TaskError` if the path escapes the destination, or has characters that the line-based
+    comparison script cannot handle.
     """
     _refuse_special_files(path)
     parts = [part for part in path.split("/") if part not in {"", "."}]
@@ -157,9 +159,9 @@ def _inside(path: str, stripped: int) -> str | None:
 
 
 def _link_inside(name: str, target: str) -> str:
-    """Return where a symbolic link points; `TaskError` unless that is in the target folder.
+    """Return a symlink's target, or raise `TaskError` if it is outside the destination.
 
-    A ``..`` after a name is refused too, because that name may itself be a link.
+    A ``..`` after a name is also rejected, because that name could itself be a symlink.
     """
     _refuse_special_files(target)
     parts = [part for part in target.split("/") if part not in {"", "."}]

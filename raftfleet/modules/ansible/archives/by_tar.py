@@ -1,4 +1,4 @@
-"""Unpacking by the host's tar(1) alone: for options that are not known here."""
+"""Extracts an archive using only the host's tar(1), for `extra_opts` unknown to raftfleet."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["unpacked_by_tar"]
 
-# A folder of which --strip-components leaves no name is missed, too.
+# tar also reports a directory as missing if --strip-components removed its whole name.
 _NO_DIFFERENCE: Final = re.compile(
     r"(?:: (?:Uid|Gid) differs|: : Warning: Cannot stat: .*|: Exiting with failure status.*)$"
 )
@@ -30,7 +30,7 @@ _MODE_DIFFERS: Final = re.compile(r": Mode differs$")
 def unpacked_by_tar(
     host: OnHost, source: Path, dest: str, arguments: Mapping[str, Any]
 ) -> tuple[bool, list[str]]:
-    """Unpack an archive of this machine unless all is there; return whether it was not, and its names."""
+    """Upload and extract an archive unless its files match. Return (changed, member names)."""
     with scratch(host) as folder:
         archive = f"{folder}/archive"
         install_file(host, source, archive, 0o600)
@@ -61,7 +61,7 @@ def _line(what: str, archive: str, dest: str, arguments: Mapping[str, Any]) -> s
 
 
 def _is_there(host: OnHost, archive: str, dest: str, arguments: Mapping[str, Any]) -> bool:
-    """Whether all is as in the archive, but for owners, and a mode that the task sets itself."""
+    """Return whether the files match the archive, ignoring owners and a mode set by the task."""
     outcome = host.run(_line("--diff", archive, dest, arguments))
     said = [*outcome.out.splitlines(), *outcome.err.splitlines()]
     differ = [line for line in said if not _NO_DIFFERENCE.search(line)]

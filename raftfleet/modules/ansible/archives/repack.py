@@ -1,4 +1,4 @@
-"""Rewrites an archive as a plain tar: a zip, or only some members of a tar."""
+"""Converts a zip file, or selected members of a tar archive, to an uncompressed tar archive."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ _LINK_LIMIT = 4096
 
 
 class Choice(Record, frozen=True):
-    """Which members are wanted; patterns as a shell has them, empty ``include``: all.
+    """Selects archive members by shell-style patterns. An empty ``include`` selects all.
 
-    A pattern also stands for all that lies below what it matches. One in ``exclude`` may match
-    anywhere in a name, as tar's own do: `app.ini` leaves out `conf/app.ini` too. For ``zipped``
-    members it stands for whole names only, as unzip has it. ``left`` are names, not patterns.
+    A pattern also matches everything below a matching directory. As in tar, an ``exclude`` pattern
+    can match at any depth, so `app.ini` also excludes `conf/app.ini`. As in unzip, it must match
+    the whole name in a zip file. ``skipped`` lists exact names to leave out.
     """
 
     include: Sequence[str] = ()
@@ -34,7 +34,7 @@ class Choice(Record, frozen=True):
     left: frozenset[str] = frozenset()
 
     def takes(self, name: str, *, zipped: bool = False) -> bool:
-        """Return whether a member is wanted."""
+        """Return whether a member is selected."""
         if name in self.left:
             return False
         parts = name.removeprefix("./").rstrip("/").split("/")
@@ -47,7 +47,7 @@ class Choice(Record, frozen=True):
 
 
 def _leading(parts: Sequence[str]) -> list[str]:
-    """Return a path and every folder on the way to it."""
+    """Return a path and all its parent directories."""
     return ["/".join(parts[:count]) for count in range(1, len(parts) + 1)]
 
 
@@ -57,9 +57,9 @@ def _any_matches(patterns: Sequence[str], names: Sequence[str]) -> bool:
 
 
 def repacked(source: Path, folder: Path, choice: Choice) -> Path:
-    """Return a tar of the wanted members, made in a folder, or the source if that can be used as it is.
+    """Write the selected members to a new tar archive in a directory, and return its path.
 
-    Raises `TaskError` for what cannot be read.
+    Return ``source`` if it needs no conversion. Raise `TaskError` if it cannot be read.
     """
     zipped = zipfile.is_zipfile(source) and not tarfile.is_tarfile(source)
     if not zipped and choice == Choice():
@@ -85,7 +85,8 @@ def _of_zip(source: Path) -> Iterator[tuple[tarfile.TarInfo, IO[bytes] | None]]:
     with zipfile.ZipFile(source) as opened:
         for entry in opened.infolist():
             made = tarfile.TarInfo(entry.filename.rstrip("/"))
-            # The upper half holds the mode if the archive was made on Unix, else it is empty.
+            # The upper 16 bits hold the mode if the archive was created on Unix. Otherwise they are
+            # 0.
             mode = entry.external_attr >> 16
             made.mtime = int(time.mktime((*entry.date_time, 0, 0, -1)))
             if entry.is_dir():

@@ -1,1 +1,1 @@
-"""Runs commands for `command`, `shell` and `script`, also in the background (`async`)."""
+"""Shared code of the `command`, `shell` and `script` modules, including `async` support."""

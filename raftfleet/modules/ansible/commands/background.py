@@ -1,7 +1,7 @@
-"""Commands that continue after their task (`async` with `poll: 0`), and their results.
+"""Starts async jobs (`async` with `poll: 0`) on a host and reads their results.
 
-Each has a folder in the user's home, with its output; its exit status is written last. What Ansible has
-left running has a file there, which Ansible writes.
+Each job has a directory under the user's home that holds its output. The exit status is written
+last. A job that Ansible started has a status file in Ansible's own format instead.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ _FOLDER_OF_ANSIBLE: Final = "~/.ansible_async"
 _NAME_OF_ANSIBLE: Final = re.compile(r"j?[0-9]+\.[0-9]+")
 TIMED_OUT: Final = 124  # exit status of timeout(1)
 
-# The command is $1, the seconds it may take are $2; it keeps the umask that the task would have.
+# $1 is the command and $2 its timeout in seconds. The command keeps the task's normal umask.
 _WRAPPER: Final = """
 trap '' HUP
 timeout "$2" /bin/sh -c "$1" <stdin >stdout 2>stderr
@@ -38,7 +38,7 @@ echo $? >status.new && mv status.new status
 def start(
     host: OnHost, line: str, seconds: float, *, stdin: bytes = b"", cwd: str | None = None
 ) -> dict[str, Any]:
-    """Start a shell line and return at once, with the name of the job."""
+    """Start a shell command in the background, and return the task values with its job ID."""
     job = secrets.token_hex(8)
     folder = f"{host.path(_FOLDER)}/{job}"
     inside = f"cd {word(cwd)} && {{ {line}\n}}" if cwd else line
@@ -53,7 +53,10 @@ def start(
 
 
 def look_at(host: OnHost, job: str) -> tuple[int, bytes, bytes] | None:
-    """Return exit status, output and errors of a job that has ended, or None; `LookupError` if there is no such job."""
+    """Return a job's exit status, stdout and stderr, or None if it is still running.
+
+    Raise `LookupError` if the job does not exist.
+    """
     folder = _folder(host, job)
     status = host.ask(
         f"[ -d {folder} ] || {{ echo none; exit; }}; cat {folder}/status 2>/dev/null || :",
@@ -68,9 +71,9 @@ def look_at(host: OnHost, job: str) -> tuple[int, bytes, bytes] | None:
 
 
 def record_of_ansible(host: OnHost, job: str) -> dict[str, Any] | None:
-    """Return what is known of a job that Ansible started, or None for one of ours.
+    """Return the status of a job that Ansible started, or None if the ID is not Ansible's.
 
-    `LookupError` if there is no such job.
+    Raise `LookupError` if the job does not exist.
     """
     if not _NAME_OF_ANSIBLE.fullmatch(job):
         return None
@@ -79,13 +82,13 @@ def record_of_ansible(host: OnHost, job: str) -> dict[str, Any] | None:
         raise LookupError(job)
     try:
         found: dict[str, Any] = json.loads(text)
-    except ValueError:  # it is being written
+    except ValueError:  # Ansible is still writing the file
         return {"started": True, "finished": False}
     return found
 
 
 def forget(host: OnHost, job: str) -> str:
-    """Remove the files of a job."""
+    """Remove a job's files, and return their path."""
     folder = _folder(host, job)
     host.ask(f"rm -rf -- {folder}", "remove the job's folder")
     return folder

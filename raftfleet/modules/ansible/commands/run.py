@@ -1,4 +1,4 @@
-"""Runs a command for `command`, `shell` and `script`: `creates`, `removes`, check mode, the result."""
+"""Runs the command of a `command`, `shell` or `script` task and builds its result."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ __all__ = ["CONDITIONS", "Invocation", "decode_output", "run_command", "skipped_
 
 QUOTE: Final = "'"
 _CANNOT_ENTER: Final = 125
-_SHOWN: Final = 20  # characters before a byte that is not text
+_SHOWN: Final = 20  # characters of context shown before an invalid byte
 CONDITIONS: Final = {
     "chdir": Argument("path"),
     "creates": Argument("path"),
@@ -32,10 +32,10 @@ CONDITIONS: Final = {
 
 
 class Invocation(Record, frozen=True):
-    """A command that is about to run; ``shown`` is what is registered as ``cmd``.
+    """A shell command to run for a task.
 
-    ``skipped_status`` is the result when it does not have to run; ``relative`` says whether
-    `creates` and `removes` are meant inside of `chdir`.
+    ``shown`` is the value registered as ``cmd``. ``skipped_status`` is the task's status if
+    `creates` or `removes` skips the command. ``relative`` makes those paths relative to `chdir`.
     """
 
     line: str
@@ -47,7 +47,7 @@ class Invocation(Record, frozen=True):
 
 
 def given_input(arguments: Mapping[str, Any]) -> bytes:
-    """Return the standard input that `stdin` and `stdin_add_newline` describe."""
+    """Return the command's standard input, from `stdin` and `stdin_add_newline`."""
     text: str | None = arguments["stdin"]
     if text is None:
         return b""
@@ -73,7 +73,7 @@ def run_command(host: OnHost, invocation: Invocation, arguments: Mapping[str, An
         job = background.start(host, invocation.line, seconds, stdin=invocation.stdin, cwd=chdir)
         return Result(Status.CHANGED, values=job)
     began = host.context.clock.wall()
-    # It may not be harmless to run a user's command twice.
+    # A user's command might not be safe to run twice.
     outcome = host.run(
         invocation.line,
         stdin=invocation.stdin,
@@ -91,16 +91,16 @@ def run_command(host: OnHost, invocation: Invocation, arguments: Mapping[str, An
         return Result(Status.CHANGED, values=values | {"msg": ""})
     if chdir is not None and _chdir_failed(outcome):
         return _chdir_failure(outcome, values)
-    # It ran, so what it changed before it failed counts.
+    # The command did run, so it might have changed something before it failed.
     return Result(Status.FAILED, _failure(outcome), values | {"changed": True})
 
 
 def decode_output(data: bytes, stream: str, *, truncated: bool = False) -> str:
-    """Return output as text; `TaskError` for bytes that are not UTF-8."""
+    """Decode a command's output. Raise `TaskError` if it is not valid UTF-8."""
     try:
         return data.decode()
     except UnicodeDecodeError as error:
-        if truncated:  # where the middle is left out, half a character may stay
+        if truncated:  # truncation can split a multi-byte character
             return data.decode(errors="replace")
         before = data[: error.start].decode().rpartition("\n")[2][-_SHOWN:]
         raise TaskError(
@@ -110,12 +110,12 @@ def decode_output(data: bytes, stream: str, *, truncated: bool = False) -> str:
 
 
 def _depends(host: OnHost, arguments: Mapping[str, Any]) -> bool:
-    """Whether `creates` or `removes` may skip the command."""
+    """Return whether `creates`, `removes` or check mode could skip the command."""
     return bool(host.context.check_mode or arguments["creates"] or arguments["removes"])
 
 
 def _chdir_failure(outcome: Exited | Signalled, values: Mapping[str, Any]) -> Result:
-    """Return the failure for a `chdir` folder that cannot be entered."""
+    """Return the failed result for a `chdir` directory that cannot be entered."""
     nothing: dict[str, Any] = {"rc": None, "stderr": "", "stderr_lines": [], "changed": False}
     data = f"Unable to change directory before execution: {outcome.err.strip()}"
     return Result(Status.FAILED, data, {**values, **nothing})
@@ -124,7 +124,7 @@ def _chdir_failure(outcome: Exited | Signalled, values: Mapping[str, Any]) -> Re
 def skipped_because(
     host: OnHost, arguments: Mapping[str, Any], chdir: str | None = None
 ) -> str | None:
-    """Return why `creates` and `removes` skip the command, or None; patterns are allowed."""
+    """Return the reason why `creates` or `removes` skips the command, or None. Globs work."""
     for name, wanted in (("creates", True), ("removes", False)):
         path = arguments[name]
         if path and _matches(host, host.path(path), chdir) is wanted:
@@ -133,7 +133,7 @@ def skipped_because(
 
 
 def _matches(host: OnHost, pattern: str, chdir: str | None) -> bool:
-    # Without IFS the unquoted variable is neither split nor evaluated: only its * ? [ count.
+    # With an empty IFS, the unquoted variable is globbed but not split into words.
     line = f'IFS=; p={word(pattern)}; set -- $p; [ -e "$1" ] || [ -L "$1" ]'
     return host.run(line, cwd=chdir).ok
 
@@ -158,7 +158,7 @@ def _values(invocation: Invocation, status: int, out: str, err: str) -> dict[str
 
 
 def _status(outcome: Exited | Signalled) -> int:
-    """Return the exit status; a signal counts as its negative number."""
+    """Return the exit status, or the negated signal number if a signal ended the command."""
     if isinstance(outcome, Exited):
         return outcome.status
     known = signal.Signals.__members__.get(f"SIG{outcome.signal}")
@@ -166,7 +166,7 @@ def _status(outcome: Exited | Signalled) -> int:
 
 
 def _chdir_failed(outcome: Exited | Signalled) -> bool:
-    """Return whether it was the transport that could not enter the folder."""
+    """Return whether the transport failed to enter the working directory."""
     if not isinstance(outcome, Exited) or outcome.status != _CANNOT_ENTER:
         return False
     return outcome.err.startswith("cannot enter ")
@@ -179,7 +179,7 @@ def _failure(outcome: Exited | Signalled) -> str:
 
 
 def _times(began: float, ended: float) -> dict[str, str]:
-    """Return when it ran, for people; durations for measuring come from the journal."""
+    """Return start, end and delta in wall-clock time. Measurements use the journal instead."""
     start = dt.datetime.fromtimestamp(began, tz=dt.UTC)
     end = dt.datetime.fromtimestamp(max(began, ended), tz=dt.UTC)
     return {"start": f"{start:%F %T.%f}", "end": f"{end:%F %T.%f}", "delta": str(end - start)}

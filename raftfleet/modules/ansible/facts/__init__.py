@@ -1,7 +1,7 @@
-"""Facts for `setup`: collected by one POSIX-sh command on the host, parsed on the controller.
+"""Fact gathering for the `setup` module: one POSIX sh command, parsed on the controller.
 
-``snippets`` holds the shell code of each fact and its subset; the other files parse the output,
-each those of one subject. Fact names here lack the prefix ``ansible_``; `setup` puts it on.
+``snippets`` holds the shell code for each subset of facts, and the other files parse its output.
+Fact names in this package omit the prefix ``ansible_``, which `setup` adds.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Facts of processors, memory, file systems, the board and virtualization."""
+"""Parses the facts about processors, memory, mounts, DMI and virtualization."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _ESCAPE: Final = re.compile(r"\\([0-7]{3})")
 
 
 def cpu(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read /proc/cpuinfo; a kernel that shows no sockets has one processor for each line."""
+    """Parse /proc/cpuinfo. If it lists no sockets, each processor entry counts as one socket."""
     info, _, usable = text.partition("\1")
     described: list[str] = []
     sockets = set[str]()
@@ -54,7 +54,7 @@ def cpu(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def memory(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read /proc/meminfo; all in MB, rounded down."""
+    """Parse /proc/meminfo into memory facts in MB, rounded down."""
     kb = {}
     for line in text.splitlines():
         name, _, value = line.partition(":")
@@ -82,12 +82,12 @@ def memory(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def uptime(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read how long the host has been up, in whole seconds."""
+    """Parse /proc/uptime into the uptime in whole seconds."""
     return {"uptime_seconds": int(float(text.split(maxsplit=1)[0]))}
 
 
 def mounts(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read /proc/mounts with each file system's sizes; those of no device are left out."""
+    """Parse /proc/mounts and the file system sizes, skipping mounts that have no device."""
     table, _, sizes = text.partition("\1")
     known = {}
     for line in sizes.splitlines():
@@ -112,7 +112,7 @@ def mounts(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _unescaped(word: str) -> str:
-    """Return a word of /proc/mounts, in which spaces and such are octal numbers."""
+    """Decode the octal escapes that /proc/mounts uses for spaces and other special characters."""
     return _ESCAPE.sub(lambda match: chr(int(match[1], 8)), word)
 
 
@@ -132,12 +132,12 @@ def _sizes(numbers: tuple[int, ...]) -> dict[str, int]:
 
 
 def dmi(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read the board's identification; ``NA`` where it is empty."""
+    """Parse the DMI fields of the BIOS, board and product. An empty field becomes ``NA``."""
     values = dict(line.split("\t", 1) for line in text.splitlines())
     return {fact_name: values.get(name) or "NA" for name, fact_name in _DMI.items()}
 
 
-# Signs, and what they show; the innermost first: a container before the machine it runs on.
+# (pattern, type, role). The first match wins, so containers are listed before virtual machines.
 _SIGNS: Final[tuple[tuple[str, str, str], ...]] = (
     ("/docker[/-]", "docker", "guest"),
     ("/lxc/|container=lxc", "lxc", "guest"),
@@ -168,7 +168,7 @@ _SIGNS: Final[tuple[tuple[str, str, str], ...]] = (
 
 
 def virtualization(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Tell the kind of machine, and whether it is a guest of such or a host of such."""
+    """Detect the virtualization type, and whether this machine is a guest or a host."""
     seen = [line.rstrip() for line in text.splitlines()]
     for pattern, kind, role in _SIGNS:
         match = next(filter(None, (re.fullmatch(pattern, sign) for sign in seen)), None)

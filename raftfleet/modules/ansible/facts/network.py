@@ -1,4 +1,4 @@
-"""Facts of interfaces and addresses."""
+"""Parses the facts about network interfaces and addresses."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING, Any, Final
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-# ARPHRD_* of <linux/if_arp.h>, as Ansible words them.
+# The ARPHRD_* values of <linux/if_arp.h>, mapped to Ansible's interface types.
 _KINDS: Final = {"1": "ether", "32": "infiniband", "512": "ppp", "772": "loopback"}
 _PROMISCUOUS: Final = 0x100  # IFF_PROMISC of <linux/if.h>
 _NO_ADDRESS: Final = "00:00:00:00:00:00"
 
 
 def devices(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read /sys/class/net: one fact for each interface, and their names."""
+    """Parse /sys/class/net into one fact per interface and a list of interface names."""
     found: dict[str, Any] = {}
     for line in text.splitlines():
         name, kind, mac, mtu, state, number, flags, speed = line.split("\t")
@@ -36,7 +36,7 @@ def devices(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def addresses(text: str, before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read `ip -o addr` and the two routes into the world."""
+    """Parse the output of `ip -o addr` and the default IPv4 and IPv6 routes."""
     table, way4, way6 = text.split("\1")
     found: dict[str, Any] = {"all_ipv4_addresses": [], "all_ipv6_addresses": []}
     for line in table.splitlines():
@@ -53,7 +53,7 @@ def addresses(text: str, before: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _entry(name: str, before: Mapping[str, Any]) -> tuple[str, dict[str, Any]]:
-    """Return the fact of an interface as it is so far."""
+    """Return an interface's fact name and a copy of the values gathered for it so far."""
     device = name.split("@", maxsplit=1)[0]
     return _fact(device), dict(before.get(_fact(device), {"device": device}))
 
@@ -92,7 +92,7 @@ def _add_v6(found: dict[str, Any], entry: dict[str, Any], words: list[str]) -> N
 
 
 def _default(fields: str, facts: Mapping[str, Any], *, four: bool) -> dict[str, Any]:
-    """Return by which interface and address the host reaches the world; empty when it cannot."""
+    """Return the interface and source address of the default route, or {} if there is none."""
     words = fields.split()
     route = dict(pairwise(words))
     if not {"dev", "src"} <= route.keys():

@@ -1,4 +1,4 @@
-"""Parses the output of the snippets into facts."""
+"""Parses the output of the fact-gathering script into facts."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 __all__ = ["read_facts"]
 
-# In this order: a reader may look at what those before it found.
+# The order matters, because a parser can use the facts of earlier parsers.
 _READERS: Final[Mapping[str, Callable[[str, Mapping[str, Any]], dict[str, Any]]]] = {
     "platform": system.platform,
     "distribution": system.distribution,
@@ -43,12 +43,12 @@ _READERS: Final[Mapping[str, Callable[[str, Mapping[str, Any]], dict[str, Any]]]
 
 
 def read_facts(answer: str) -> dict[str, Any]:
-    """Return the facts in what `script` printed, by their names without ``ansible_``.
+    """Parse the output of `script` into facts, named without the prefix ``ansible_``.
 
-    When the output of a snippet cannot be parsed, only its own facts are missing.
+    If the output of a snippet cannot be parsed, only the facts of that snippet are omitted.
     """
     parts = answer.split("\0")
-    # Before the first name there is nothing; the environment comes last, because it holds NULs.
+    # The output starts with a NUL. The environment comes last, because it contains NULs itself.
     answers: dict[str, str] = {}
     rest = parts[1:]
     while rest:

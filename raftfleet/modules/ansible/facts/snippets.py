@@ -1,8 +1,8 @@
-"""The shell snippets that collect facts, each with its subset.
+"""The shell snippets that gather facts, and the subset that each belongs to.
 
-Only sh, coreutils and /proc are taken for granted. Where something is missing, a snippet prints nothing,
-and its facts are absent. Cheap snippets come first: nothing is read twice,
-and most answers are files that the shell or one ``cat`` reads.
+They require only sh, coreutils and /proc. If a tool or file is missing, the snippet prints nothing
+and its facts are omitted. Cheap snippets come first. Nothing is read twice, and most snippets only
+read a file.
 """
 
 from __future__ import annotations
@@ -22,7 +22,10 @@ _NOT_COLLECTED: Final = frozenset({"facter", "ohai"})
 
 
 class Snippet(Record, frozen=True):
-    """One snippet; ``names`` are what `gather_subset` may call it beside its own name and group."""
+    """Shell code that gathers related facts.
+
+    `gather_subset` selects it by its ``name``, by its ``group``, or by an alias in ``names``.
+    """
 
     name: str
     group: str
@@ -30,10 +33,10 @@ class Snippet(Record, frozen=True):
     names: tuple[str, ...] = ()
 
 
-# Parts of a file, or several values, are separated by the character 1.
+# The byte 0x01 separates the parts of a snippet's output.
 _APART: Final = r"printf '\1'"
 
-# The path of each package manager, and Ansible's name for it; the last that exists counts.
+# The path of each package manager, mapped to Ansible's name for it. The last match wins.
 PACKAGE_MANAGERS: Final = {
     "/usr/bin/rpm-ostree": "atomic_container",
     "/usr/bin/yum": "yum",
@@ -47,7 +50,7 @@ PACKAGE_MANAGERS: Final = {
     "/usr/bin/xbps-install": "xbps",
 }
 
-# Name, content and status of each file.
+# Prints the name, content and exit status of each local fact file.
 _LOCAL: Final = r"""for f in "$rf_local"/*.fact; do
   [ -f "$f" ] || continue
   f_name=${f##*/}; printf '\1%s\1' "${f_name%.fact}"
@@ -65,7 +68,8 @@ _DEVICES: Final = r"""for d in /sys/class/net/*; do
   echo
 done"""
 
-# One command reads the sizes of all file systems; a dead server of one does not block the rest.
+# Reads the sizes of all file systems with one command. The timeout keeps an unresponsive network
+# file system from blocking the remaining facts.
 _MOUNTS: Final = rf"""cat /proc/self/mounts; {_APART}
 set --
 while read -r device at rest; do
@@ -198,10 +202,11 @@ QUESTIONS: Final = (
 
 
 def choose_snippets(subsets: Sequence[str]) -> tuple[Snippet, ...]:
-    """Return the questions of a `gather_subset`, in their order.
+    """Return the snippets that a `gather_subset` list selects, in execution order.
 
-    As in Ansible: ``min`` is always in unless ``!min`` takes it out, so exclusions alone leave the
-    smallest set; named subsets outrank excluded ones, and some never come alone. Raises `TaskError` for an unknown subset.
+    The rules are Ansible's. ``min`` is included unless ``!min`` is given, so a list of only
+    exclusions selects just ``min``. A subset that is named overrides an exclusion, and some subsets
+    pull in others. Raise `TaskError` for an unknown subset.
     """
     named, removed, wanted = set[str](), set[str](), _members("min")
     for subset in map(str.strip, subsets):
@@ -236,9 +241,10 @@ def _members(subset: str) -> set[str]:
 def script(
     questions: Iterable[Snippet], *, python: str = "", local: str = "", limit: float = 10
 ) -> str:
-    """Return the command that asks them all; an answer comes after its name, between NULs.
+    """Return a script that runs the snippets. Each output follows its NUL-delimited name.
 
-    ``python`` and ``local`` are quoted already; ``limit`` bounds what may hang, in seconds.
+    ``python`` and ``local`` must already be shell-quoted. ``limit`` is the timeout in seconds for
+    commands that could hang.
     """
     lines = ["exec 2>/dev/null", f"rf_python={python}", f"rf_local={local}", f"rf_limit={limit:g}"]
     for question in questions:

@@ -1,4 +1,4 @@
-"""Facts of the operating system and the user: the subset ``min``."""
+"""Parses the facts about the operating system and the user, which form the subset ``min``."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 
-# os-release's ID, and the name that Ansible gives the distribution.
+# Maps the ID in os-release to Ansible's name for the distribution.
 _NAMES: Final = {
     "almalinux": "AlmaLinux",
     "alpine": "Alpine",
@@ -69,7 +69,7 @@ _SHORT: Final = re.compile(r"\bi[3-6]86\b|\bi86pc\b")
 
 
 def platform(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read uname, the full name and the machine's id."""
+    """Parse the output of uname, the FQDN and the machine ID."""
     uname, full, machine_id = text.split("\1")
     name, node, release, machine, version, *bits = uname.splitlines()
     fqdn = full.strip() or node
@@ -100,7 +100,7 @@ _LSB: Final = {
 
 
 def distribution(text: str, before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read os-release(5); Debian's minor version is in another file."""
+    """Parse os-release(5), and /etc/debian_version for Debian's minor version."""
     release, _, debian = text.partition("\1")
     release_info = _settings(release)
     if not release_info:
@@ -128,7 +128,7 @@ def distribution(text: str, before: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def lsb(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read /etc/lsb-release, or what lsb_release says."""
+    """Parse /etc/lsb-release or the output of lsb_release."""
     found = {}
     for line in text.splitlines():
         name, _, value = line.partition("=" if line.startswith("DISTRIB_") else ":")
@@ -140,7 +140,7 @@ def lsb(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _settings(text: str) -> dict[str, str]:
-    """Read lines ``NAME=value`` as a shell would, without anything to evaluate."""
+    """Parse shell-style ``NAME=value`` lines without evaluating them."""
     found = {}
     for line in text.splitlines():
         if match := _SETTING.fullmatch(line.strip()):
@@ -149,7 +149,7 @@ def _settings(text: str) -> dict[str, str]:
 
 
 def user(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read who the task acts as."""
+    """Parse the IDs and the passwd entry of the user that the task runs as."""
     effective, group, real, real_group, name, *line = text.splitlines()
     found: dict[str, Any] = {
         "effective_user_id": int(effective),
@@ -167,7 +167,7 @@ def user(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def date_time(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read the wall clock; the parts are texts, as in Ansible."""
+    """Parse the host's date and time. As in Ansible, all values are strings."""
     year, month, day, hour, minute, second, weekday, number, week, epoch, offset, zone, *nanos = (
         text.split()
     )
@@ -208,7 +208,7 @@ _FIRST_PROCESSES: Final = {
 
 
 def service_mgr(text: str, before: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the service manager: the first process, if its name is known."""
+    """Detect the service manager from the name of PID 1, or else from the installed tools."""
     first, *seen = text.splitlines() or [""]
     if first and first != "init" and not first.endswith("sh"):
         return {"service_mgr": _FIRST_PROCESSES.get(first, first)}
@@ -220,7 +220,7 @@ def service_mgr(text: str, before: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def pkg_mgr(text: str, before: Mapping[str, Any]) -> dict[str, Any]:
-    """Tell the package manager that the distribution itself supports, where several are there."""
+    """Detect the package manager, preferring the distribution's own if there are several."""
     lines = text.splitlines()
     installed = [PACKAGE_MANAGERS[line] for line in lines if line in PACKAGE_MANAGERS]
     family = before.get("os_family")
@@ -232,7 +232,7 @@ def pkg_mgr(text: str, before: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def python(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Tell which Python is there; a host needs none."""
+    """Parse the path and version of the host's Python, if it has one."""
     path, release_info = text.splitlines()[:2]
     major, minor, micro = re.fullmatch(
         r"Python (\d+)\.(\d+)\.(\d+)\S*", release_info.strip()
@@ -248,7 +248,7 @@ def python(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def selinux(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Tell whether SELinux is on."""
+    """Parse the status and mode of SELinux."""
     enforcing, *config = text.splitlines() or [""]
     if enforcing not in {"0", "1"}:
         return {"selinux": {"status": "disabled"}}
@@ -261,19 +261,19 @@ def selinux(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def apparmor(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Tell whether AppArmor is on."""
+    """Parse whether AppArmor is enabled."""
     return {"apparmor": {"status": text.strip() or "disabled"}}
 
 
 def fips(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Tell whether the kernel is in FIPS mode."""
+    """Parse whether the kernel is in FIPS mode."""
     return {"fips": text.strip() == "1"}
 
 
 def cmdline(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read the kernel's command line; a word without a value is true.
+    """Parse the kernel command line. A parameter without a value is true.
 
-    ``proc_cmdline`` has all values of a name that comes several times, ``cmdline`` the last.
+    For a repeated parameter, ``proc_cmdline`` has all values and ``cmdline`` has the last.
     """
     found: dict[str, list[str | bool]] = {}
     for word in text.split():
@@ -288,7 +288,7 @@ def cmdline(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def dns(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read resolv.conf(5)."""
+    """Parse resolv.conf(5)."""
     found: dict[str, Any] = {}
     for line in text.splitlines():
         key, *values = line.split() or ["#"]
@@ -305,19 +305,19 @@ def dns(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def loadavg(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read the load averages of one, five and fifteen minutes."""
+    """Parse the 1, 5 and 15 minute load averages."""
     one, five, fifteen = map(float, text.split()[:3])
     return {"loadavg": {"1m": one, "5m": five, "15m": fifteen}}
 
 
 def systemd(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Tell systemd's version, where it is installed."""
+    """Parse the version and features of systemd, if it is installed."""
     first, *features = text.splitlines()
     return {"systemd": {"version": int(first.split()[1]), "features": " ".join(features)}}
 
 
 def ssh_pub_keys(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read the host's public keys, one fact for each kind."""
+    """Parse the host's SSH public keys into facts per key type."""
     found: dict[str, Any] = {}
     for line in text.splitlines():
         kind, key = line.split()[:2]
@@ -329,15 +329,15 @@ def ssh_pub_keys(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def env(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read the environment of the task's user."""
+    """Parse the environment of the user that the task runs as."""
     pairs = (entry.partition("=") for entry in text.split("\0") if "=" in entry)
     return {"env": {name: value for name, _, value in pairs if not name.startswith("RAFTFLEET_")}}
 
 
 def local(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
-    """Read each file as JSON, else as INI; for others the error takes the place of the facts.
+    """Parse each local fact file as JSON or INI. If both fail, its value is an error message.
 
-    A program that failed, or took too long, has no facts.
+    An executable fact file that failed or timed out is omitted.
     """
     parts = text.split("\1")[1:]
     files = zip(parts[0::3], parts[1::3], parts[2::3], strict=True)

@@ -1,1 +1,1 @@
-"""Files on a host: look at them, write, copy, search and remove them."""
+"""Shared code of the file modules: inspects, writes, copies, finds and removes files on a host."""

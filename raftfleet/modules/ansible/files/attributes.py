@@ -1,4 +1,4 @@
-"""Mode, owner and group as a task asks for them, and the commands that set them."""
+"""A file's requested mode, owner and group, and the shell commands that set them."""
 
 from __future__ import annotations
 
@@ -35,15 +35,15 @@ _SPECIAL: Final = {"u": ("s", 0o4000), "g": ("s", 0o2000), "o": ("t", 0o1000)}
 
 
 def as_octal(mode: int) -> str:
-    """Return a mode as Ansible shows it: four octal digits."""
+    """Format a mode as four octal digits, as Ansible does."""
     return f"{mode & 0o7777:04o}"
 
 
 def resolve_mode(wanted: str | int, current: int, *, directory: bool = False) -> int:
-    """Return the permission bits that a wanted mode means for a file that has ``current``.
+    """Return the permission bits that result from applying a numeric or symbolic mode.
 
-    Symbols have Ansible's meaning: = takes set-id bits of a directory away too, where
-    chmod(1) leaves them. A clause without u, g, o or a leaves out what a umask of 022 masks.
+    Symbolic modes follow Ansible's rules. Unlike chmod(1), `=` also clears the setuid and setgid
+    bits of a directory. A clause without u, g, o or a is masked with a umask of 022.
     """
     if isinstance(wanted, int):
         return wanted & 0o7777
@@ -62,7 +62,7 @@ def resolve_mode(wanted: str | int, current: int, *, directory: bool = False) ->
 
 
 def _change(mode: int, who: str, how: str, what: str, *, directory: bool) -> int:
-    """Return a mode after one change: class by class, so that a later one sees what went before."""
+    """Apply one symbolic change to each user class in turn, so later classes see earlier results."""
     for one in "ugo" if not who or "a" in who else who:
         bits = _bits(mode, one, what, directory=directory, masked=not who)
         if how == "=":
@@ -72,7 +72,7 @@ def _change(mode: int, who: str, how: str, what: str, *, directory: bool) -> int
 
 
 def _bits(mode: int, one: str, what: str, *, directory: bool, masked: bool) -> int:
-    """Return the bits that some letters mean for one class."""
+    """Return the bits that permission letters such as `rwX` stand for in one user class."""
     if what in _SHIFT:
         return ((mode >> _SHIFT[what]) & 0o7) << _SHIFT[one]
     bits = sum(_BITS[letter] for letter in set(what) & _BITS.keys())
@@ -84,7 +84,7 @@ def _bits(mode: int, one: str, what: str, *, directory: bool, masked: bool) -> i
 
 
 class Attributes(Record, frozen=True):
-    """Mode, owner and group that a task asks for; None leaves one as it is."""
+    """The mode, owner and group that a task requests. None leaves an attribute unchanged."""
 
     mode: str | int | None = None
     owner: str | None = None
@@ -92,27 +92,27 @@ class Attributes(Record, frozen=True):
 
     @classmethod
     def of(cls, arguments: Mapping[str, Any]) -> Attributes:
-        """Read them from a task's arguments."""
+        """Read the attributes from a task's arguments."""
         return cls(arguments.get("mode"), arguments.get("owner"), arguments.get("group"))
 
     def like(self, source: Path) -> Attributes:
-        """Return these with a mode "preserve" made that of a file here."""
+        """Return a copy in which mode "preserve" is replaced by the mode of a controller file."""
         if self.mode != "preserve":
             return self
         return replace(self, mode=as_octal(stat.S_IMODE(source.stat().st_mode)))
 
     def as_of(self, existing: Remote) -> Attributes:
-        """Return these with a mode "preserve" made that of something on the host."""
+        """Return a copy in which mode "preserve" is replaced by the mode of a file on the host."""
         return replace(self, mode=as_octal(existing.mode)) if self.mode == "preserve" else self
 
     def mode_for(self, now: Remote) -> int:
-        """Return the permission bits that something should have."""
+        """Return the permission bits that an existing file should end up with."""
         if self.mode is None:
             return now.mode & 0o7777
         return resolve_mode(self.mode, now.mode, directory=now.is_directory)
 
     def lines(self, now: Remote) -> list[str]:
-        """Return the shell lines that set what differs; none when nothing does."""
+        """Return the shell commands that set the attributes that differ from the file's."""
         lines = []
         itself = "-h " if now.is_link else ""
         if self.owner is not None and self.owner not in {now.owner, str(now.uid)}:
@@ -126,11 +126,11 @@ class Attributes(Record, frozen=True):
         return lines
 
     def recursive(self, path: str) -> list[str]:
-        """Return the shell lines for all below a directory; they name what they change."""
+        """Return shell commands that set the attributes recursively and print each change."""
         return [f"{command} {word(path)}" for command in self.commands("-Rc", "chmod -Rc --")]
 
     def commands(self, options: str, chmod: str) -> list[str]:
-        """Return what sets owner, group and mode, each without the files that it is for."""
+        """Return the chown, chgrp and chmod commands, without their file operands."""
         owners = (("chown", self.owner), ("chgrp", self.group))
         commands = [
             f"{program} {options} -- {word_of(name)}"
@@ -149,21 +149,21 @@ def _chmod_mode(mode: str | int) -> str:
 
 
 def _exactly(mode: int) -> str:
-    """Return a mode for chmod(1), which with fewer digits leaves a directory its set-id bits."""
+    """Format a mode as five digits. With fewer, chmod(1) keeps a directory's set-id bits."""
     return f"{mode:05o}"
 
 
 def word_of(name: str) -> str:
-    """Return a user's or group's name for a command line; `TaskError` if it cannot be one."""
+    """Quote a user or group name for the shell. Raise `TaskError` if the name is invalid."""
     if not name or not all(letter.isalnum() or letter in "_.-$@+\\" for letter in name):
         raise TaskError(f"{name!r} is not the name of a user or group")
     return f"'{name}'"
 
 
 def apply_attributes(host: OnHost, now: Remote, wanted: Attributes) -> tuple[bool, Remote]:
-    """Set the wanted mode and owner; return whether that changed anything, and what is there.
+    """Set a file's mode and ownership. Return whether they changed, and the file's metadata.
 
-    In check mode nothing is done, and what is returned is what would be there.
+    In check mode nothing is changed, and the current metadata is returned.
     """
     lines = wanted.lines(now)
     if not lines:
@@ -175,7 +175,7 @@ def apply_attributes(host: OnHost, now: Remote, wanted: Attributes) -> tuple[boo
 
 
 def apply_to_many(host: OnHost, folder: str, names: Iterable[str], wanted: Attributes) -> bool:
-    """Set mode and owner of some names in a folder; return whether any had others."""
+    """Set the mode and ownership of several paths in a directory. Return whether any changed."""
     listed = "".join(f"./{name}\0" for name in names).encode("utf-8", "surrogateescape")
     output = b""
     for command in wanted.commands("-hc", f"sh -c {quote(_CHMOD_BUT_LINKS)} sh"):

@@ -1,4 +1,4 @@
-"""`backup` and `validate`: a copy of the old file, and a test of the new content."""
+"""The `backup` and `validate` arguments of the modules that write files."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ _PLACE: Final = "%s"
 
 
 class BackupAndValidate(Record, frozen=True):
-    """Whether to keep what is replaced, and the command that has to accept the new content.
+    """Whether to back up a replaced file, and the command that must accept the new content.
 
-    ``validate`` holds ``%s`` where the path of a draft goes; it is run without a shell.
+    In ``validate``, ``%s`` stands for the path of a temporary copy. It is run without a shell.
     """
 
     backup: bool = False
@@ -36,7 +36,7 @@ class BackupAndValidate(Record, frozen=True):
 
     @classmethod
     def of(cls, arguments: Mapping[str, Any]) -> BackupAndValidate:
-        """Read them from a task's arguments; `TaskError` for a validate without ``%s``."""
+        """Read `backup` and `validate` from a task. Raise `TaskError` if ``%s`` is missing."""
         validate = arguments.get("validate")
         if validate is not None and _PLACE not in validate:
             raise TaskError(
@@ -46,7 +46,7 @@ class BackupAndValidate(Record, frozen=True):
         return cls(bool(arguments.get("backup")), validate)
 
     def keep(self, host: OnHost, path: str) -> str:
-        """Copy what is about to be replaced, with mode, owner and times; return where, or nothing."""
+        """Back up a file with its attributes. Return the backup's path, or "" if `backup` is off."""
         if not self.backup:
             return ""
         stamp = f"{secrets.token_hex(3)}.$(date +%Y-%m-%d@%H:%M:%S)~"
@@ -55,7 +55,10 @@ class BackupAndValidate(Record, frozen=True):
         return output if path.startswith("/") else output.removeprefix("./")
 
     def test(self, host: OnHost, name: str, draft: Callable[[str], None]) -> None:
-        """Raise `TaskError` unless the command accepts the draft that ``draft`` writes to a path."""
+        """Run the `validate` command on the new content, and raise `TaskError` if it fails.
+
+        ``write_draft`` writes the new content to the temporary path that it is given.
+        """
         if self.validate is None:
             return
         with scratch(host) as folder:
@@ -81,10 +84,12 @@ def _split(command: str) -> list[str]:
 
 @contextlib.contextmanager
 def scratch(host: OnHost) -> Iterator[str]:
-    """Yield a new folder of the host, which is removed with all that is in it."""
+    """Yield a temporary directory on the host, and remove it with its contents afterwards."""
     made = host.ask("mktemp -d", "make a temporary directory").decode().strip()
     try:
         yield made
     finally:
-        with contextlib.suppress(RaftfleetError):  # the first error is the one to report
+        with contextlib.suppress(
+            RaftfleetError
+        ):  # a cleanup error must not hide the original error
             host.run(f"rm -rf -- {word(made)}")

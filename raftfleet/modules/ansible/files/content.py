@@ -1,4 +1,4 @@
-"""The content for a file on a host: bytes, a file here, or another file of the host."""
+"""The source of a file's content: bytes, a file on the controller, or a file on the host."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _VAULT: Final = b"$ANSIBLE_VAULT;"
 
 
 class HostFile(Record, frozen=True):
-    """A file that is on the host already, with its SHA-1 and its size in bytes."""
+    """A source file that is already on the host, with its SHA-1 and its size in bytes."""
 
     path: str
     checksum: str
@@ -35,7 +35,7 @@ Content = bytes | Path | HostFile
 
 
 def digest(content: Content) -> tuple[str, int]:
-    """Return SHA-1, which is what `copy` registers as checksum, and size."""
+    """Return the SHA-1 and the size of the content. `copy` registers the SHA-1 as `checksum`."""
     if isinstance(content, HostFile):
         return content.checksum, content.size
     if isinstance(content, bytes):
@@ -49,13 +49,13 @@ def digest(content: Content) -> tuple[str, int]:
 
 @functools.lru_cache(maxsize=64)
 def _file_digest(path: Path, _changed_ns: int, _inode: int) -> str:
-    """Hash a file once for all hosts it goes to."""
+    """Return a file's SHA-1. The result is cached, so all hosts share one read."""
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha1").hexdigest()
 
 
 def refuse_encrypted(content: Content, *, decrypt: bool) -> None:
-    """Raise `TaskError` for a local file that ansible-vault has encrypted, if it must be decrypted."""
+    """Raise `TaskError` if a file is encrypted with ansible-vault and ``decrypt`` is set."""
     if not decrypt or not isinstance(content, Path):
         return
     try:
@@ -71,14 +71,14 @@ def refuse_encrypted(content: Content, *, decrypt: bool) -> None:
 
 
 def small(content: Content, size: int) -> bytes | None:
-    """Return content that one command can take on its standard input, else None."""
+    """Return the content as bytes if it is small enough to send on stdin, else None."""
     if size > _SMALL or isinstance(content, HostFile):
         return None
     return content if isinstance(content, bytes) else content.read_bytes()
 
 
 def difference(host: OnHost, now: Remote | None, content: Content) -> tuple[str, str]:
-    """Return the text before and after, to be shown."""
+    """Return the old and the new text of a file for `--diff`."""
     size = digest(content)[1]
     if size > _MOST_SHOWN or (now is not None and now.size > _MOST_SHOWN):
         return "", "(too large to be shown)\n"

@@ -1,4 +1,4 @@
-"""Copying a folder with all that is in it, from here or from another place of the host: `copy`."""
+"""Copies a directory tree for the `copy` module, from the controller or within the host."""
 
 from __future__ import annotations
 
@@ -33,10 +33,10 @@ _NEW_FOLDER: Final = "0755"
 
 
 class Tree(Record, frozen=True):
-    """What is to be copied: names relative to its root, the outermost folders first.
+    """A directory tree to copy. Paths are relative to its root, with parents before children.
 
-    ``modes`` holds the permission bits, those of the root under the name "". ``of_host``: it lies
-    on the host, as does the copy.
+    ``modes`` maps paths to permission bits, and the root has the path "". ``on_host`` is true if
+    the source is on the host (`remote_src`).
     """
 
     name: str
@@ -48,9 +48,9 @@ class Tree(Record, frozen=True):
 
 
 def tree_here(source: Path, *, follow: bool) -> Tree:
-    """Look through a folder of this machine; with ``follow`` links are what they lead to.
+    """Scan a directory on the controller. With ``follow``, symlinks are dereferenced.
 
-    A link to a folder that contains it is left out: following it would never end.
+    A symlink to one of its own parent directories is skipped, because it would form a loop.
     """
     found = list(_below(source, follow=follow, above=(source.resolve(),)))
     links = [path for path in found if path.is_symlink() and (not follow or not path.exists())]
@@ -76,7 +76,7 @@ def _below(folder: Path, *, follow: bool, above: tuple[Path, ...]) -> Iterator[P
 
 
 def tree_there(host: OnHost, top: Remote) -> Tree:
-    """Look through a folder of the host."""
+    """Scan a directory on the host."""
     path = top.path
     seen = find_files(host, path, EVERYTHING)
     if seen.skipped:
@@ -113,10 +113,10 @@ def _target(host: OnHost, path: str) -> str:
 
 
 def copy_tree(host: OnHost, tree: Tree, arguments: Mapping[str, Any]) -> Result:
-    """Copy all that is in a tree; nothing on the host is removed.
+    """Copy a tree to the host without removing any existing files.
 
-    From here, `mode` is that of the files. From another place of the host it is that of the folder
-    itself, as Ansible has it: what is in there keeps the modes that it has.
+    For a source on the controller, `mode` applies to the files. For a source on the host, it
+    applies only to the top directory and the contents keep their modes, as in Ansible.
     """
     refuse_context_of_many(host, arguments)
     root = host.path(arguments["dest"]).rstrip("/") or "/"

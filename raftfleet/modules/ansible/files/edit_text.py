@@ -1,6 +1,7 @@
-"""Editing a text file of the host: fetched, changed here, written back only if it differs.
+"""Edits a text file on a host by fetching it, changing it locally and writing it back.
 
-So regular expressions are Python's on every host, and a file appears whole or not at all.
+Regular expressions therefore have Python's syntax on every host. The file is replaced atomically,
+and only if it changed.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ _IS_MISSING = 257
 
 
 class Original(Record, frozen=True):
-    """A text file as it is on the host; ``text`` of one that is not there is empty."""
+    """A text file on the host before an edit. ``text`` is empty if the file does not exist."""
 
     path: str
     text: str
@@ -42,7 +43,7 @@ class Original(Record, frozen=True):
 
     @property
     def exists(self) -> bool:
-        """Whether it is there."""
+        """Whether the file exists."""
         return self.found is not None
 
 
@@ -54,7 +55,7 @@ class Edited(Record, frozen=True):
 
 
 def compiled(expression: str, name: str, flags: re.RegexFlag = re.NOFLAG) -> re.Pattern[str]:
-    """Compile the regular expression of an argument; `TaskError` if it is invalid."""
+    """Compile a regular expression argument. Raise `TaskError` if it is invalid."""
     try:
         return re.compile(expression, flags)
     except re.error as error:
@@ -62,7 +63,7 @@ def compiled(expression: str, name: str, flags: re.RegexFlag = re.NOFLAG) -> re.
 
 
 def read_text(host: OnHost, path: str, *, encoding: str = "utf-8") -> Original | Result:
-    """Return a file's text, or the failure that it is a directory."""
+    """Fetch a text file from the host. Return a failed result if the path is a directory."""
     path = host.path(path)
     found = look(host, path, follow=True)
     if found is None:
@@ -81,14 +82,14 @@ def read_text(host: OnHost, path: str, *, encoding: str = "utf-8") -> Original |
 
 
 def _unreadable(encoding: str) -> str:
-    """Bytes that are not text come back as they were in UTF-8; other encodings are taken strictly."""
+    """Return the codec error handler: UTF-8 preserves invalid bytes, other encodings are strict."""
     return (
         "surrogateescape" if encoding.lower().replace("_", "-") in {"utf-8", "utf8"} else "strict"
     )
 
 
 def missing(path: str, hint: str) -> Result:
-    """Return the failure that a file is not there."""
+    """Return the failed result for a file that does not exist."""
     return Result(Status.FAILED, f"{path} does not exist: {hint}", {"rc": _IS_MISSING})
 
 
@@ -98,7 +99,7 @@ def deliver_edited(
     arguments: Mapping[str, Any],
     edit: Callable[[str], Edited],
 ) -> Result:
-    """Make the file have its new text, mode and owner; links to it stay links to it."""
+    """Apply an edit to a file and set its mode and ownership. Symlinks to it are preserved."""
     edited = edit(original.text)
     wanted, safeguards = Attributes.of(arguments), BackupAndValidate.of(arguments)
     if edited.text == original.text and not original.exists:
@@ -115,5 +116,5 @@ def deliver_edited(
     if original.found is not None and wanted.lines(original.found):
         msg = " and ".join(filter(None, [msg, "ownership, perms or SE linux context changed"]))
     values = {key: value for key, value in result.values.items() if key != "checksum"}
-    # An empty message is registered too: tasks ask whether it is.
+    # Register msg even if it is empty, because playbooks test its value.
     return Result(result.status, values=values | {"msg": msg}, diff=result.diff)

@@ -1,4 +1,4 @@
-"""Creates folders and their missing parents."""
+"""Creates directories and their missing parents on a host."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ __all__ = ["make_folders"]
 
 
 def make_folders(host: OnHost, path: str, wanted: Attributes) -> Remote:
-    """Make a folder and those above it that are missing; each new one gets mode and owner."""
+    """Create a directory and its missing parents, applying the attributes to each new one."""
     made = None
     for folder in _missing(host, path.rstrip("/") or "/"):
         host.ask(f"mkdir -- {word(folder)} || [ -d {word(folder)} ]", f"create {folder}")
@@ -33,7 +33,7 @@ def make_folders(host: OnHost, path: str, wanted: Attributes) -> Remote:
 
 
 def _missing(host: OnHost, path: str) -> list[str]:
-    """Return the folders that have to be made, the outermost first."""
+    """Return the directories of a path that do not exist yet, parents first."""
     line = (
         f'p={word(path)}; while [ ! -e "$p" ] && [ ! -L "$p" ]; do printf "%s\\0" "$p"; '
         "case $p in */*) p=${p%/*} ;; *) break ;; esac; p=${p:-/}; done"

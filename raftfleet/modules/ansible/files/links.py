@@ -1,4 +1,4 @@
-"""Symbolic and hard links, for `file`."""
+"""Creates symbolic links and hard links for the `file` module."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _FORCE = "force: true replaces it"
 def make_link(
     host: OnHost, path: str, now: Remote | None, source: str | None, *, force: bool
 ) -> tuple[bool, Remote | None]:
-    """Make a path a symbolic link to ``source``, which is relative to the link's own folder."""
+    """Make a path a symlink to ``source``. A relative source starts at the link's directory."""
     if source is None:
         if now is not None and now.is_link:
             return False, now
@@ -44,7 +44,7 @@ def make_link(
 def make_hard_link(
     host: OnHost, path: str, now: Remote | None, source: str | None, *, force: bool
 ) -> tuple[bool, Remote | None]:
-    """Make a path another name of the file ``source``."""
+    """Make a path a hard link to the file ``source``."""
     if source is None:
         if now is not None and now.state == "hard":
             return False, now
@@ -69,9 +69,9 @@ def _require_force(path: str, now: Remote, *, force: bool) -> None:
 
 
 def _replace(host: OnHost, path: str, now: Remote | None, link: str) -> tuple[bool, Remote | None]:
-    """Make the link under another name and rename it, so that the path is never missing.
+    """Create the link under a temporary name and rename it, so that the change is atomic.
 
-    An empty directory at that path is removed.
+    An empty directory at the path is removed first.
     """
     if host.context.check_mode:
         return True, now

@@ -1,4 +1,4 @@
-"""A path on a host, and what is there."""
+"""Reads the metadata of a path on a host with stat(1)."""
 
 from __future__ import annotations
 
@@ -15,17 +15,19 @@ if TYPE_CHECKING:
 
 __all__ = ["FORMAT", "SUMS", "Remote", "described_by", "look", "look_lines", "parent", "parsed"]
 
-# No name of a user holds a slash; BusyBox knows neither --printf nor fractions of a second.
+# A slash separates the fields, because no user name contains one. BusyBox supports neither --printf
+# nor fractional seconds.
 FORMAT: Final = "%f/%h/%u/%g/%U/%G/%s/%i/%d/%.9X/%.9Y/%.9Z"
 _ABSENT: Final = ("No such file or directory", "Not a directory")
 SUMS: Final = ("md5", "sha1", "sha224", "sha256", "sha384", "sha512")
 
 
 class Remote(Record, frozen=True):
-    """Something that exists on a host; times in seconds since the epoch by the host's clock.
+    """The metadata of a file, directory or link on a host.
 
-    ``mode`` holds type and permissions as stat(2) gives them. ``checksum`` is of a regular file
-    when it was requested and could be read. ``target`` is where a symbolic link points.
+    ``mode`` holds the file type and permissions, as in stat(2). Times are seconds since the epoch
+    on the host's clock. ``checksum`` is set for a readable regular file if it was requested.
+    ``target`` is the target of a symlink.
     """
 
     path: str
@@ -46,22 +48,22 @@ class Remote(Record, frozen=True):
 
     @property
     def is_directory(self) -> bool:
-        """Whether it is a directory."""
+        """Whether the path is a directory."""
         return stat.S_ISDIR(self.mode)
 
     @property
     def is_link(self) -> bool:
-        """Whether it is a symbolic link."""
+        """Whether the path is a symbolic link."""
         return stat.S_ISLNK(self.mode)
 
     @property
     def is_file(self) -> bool:
-        """Whether it is a regular file."""
+        """Whether the path is a regular file."""
         return stat.S_ISREG(self.mode)
 
     @property
     def state(self) -> str:
-        """The word that `file` has for it."""
+        """The path's `state` as the `file` module reports it: link, directory, hard or file."""
         if self.is_link:
             return "link"
         if self.is_directory:
@@ -69,7 +71,7 @@ class Remote(Record, frozen=True):
         return "hard" if self.is_file and self.links > 1 else "file"
 
     def values(self) -> dict[str, Any]:
-        """Return what modules register about a path."""
+        """Return the state, mode, ownership and size that file modules include in their results."""
         return {
             "state": self.state,
             "mode": f"0{self.mode & 0o7777:03o}",
@@ -84,10 +86,10 @@ class Remote(Record, frozen=True):
 def look(
     host: OnHost, path: str, *, follow: bool = False, checksum: str | None = None
 ) -> Remote | None:
-    """Return what is at a path, or None; one round trip.
+    """Return the metadata of a path in one round trip, or None if the path does not exist.
 
-    ``checksum`` names an algorithm (`SUMS`). Raises `TaskError` when it cannot be known, as in a
-    directory that may not be entered.
+    ``checksum`` is an algorithm from `SUMS`. Raise `TaskError` if the path cannot be inspected, for
+    example because access to its directory is denied.
     """
     line = f"export LC_ALL=C; p={word(path)}; {look_lines(follow=follow, checksum=checksum)}"
     outcome = host.run(line)
@@ -100,7 +102,7 @@ def look(
 
 
 def look_lines(*, follow: bool, checksum: str | None) -> str:
-    """Return the shell lines that describe what is at ``$p``, for `parsed`."""
+    """Return shell code that prints the metadata of the path in ``$p``, for `parsed`."""
     option, unless_link = ("-L ", "") if follow else ("", ' && [ ! -L "$p" ]')
     lines = f"stat {option}-c '{FORMAT}' -- \"$p\" || exit 1"
     lines += '; [ ! -L "$p" ] || readlink -n -- "$p"; printf "\\0"'
@@ -143,5 +145,5 @@ def described_by(
 
 
 def parent(path: str) -> str:
-    """Return the directory that a path lies in."""
+    """Return the parent directory of a path."""
     return posixpath.dirname(path.rstrip("/")) or ("/" if path.startswith("/") else ".")

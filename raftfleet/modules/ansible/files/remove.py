@@ -1,4 +1,4 @@
-"""Removing paths, for `file: state=absent`: everything in them, but never the system itself."""
+"""Removes paths for `file` with `state: absent`, and refuses to remove system directories."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ _BELOW: Final = {
 
 
 def is_protected(path: str) -> bool:
-    """Return whether a normal absolute path is ``/`` or a directory that the system itself needs."""
+    """Return whether a normalized absolute path is ``/`` or an essential system directory."""
     parts = [part for part in path.split("/") if part]
     if not parts:
         return True
@@ -54,10 +54,9 @@ def is_protected(path: str) -> bool:
 
 
 def remove(host: OnHost, path: str, now: Remote | None) -> bool:
-    """Remove a file, a link or a directory with all that is in it; return whether it was there.
+    """Remove a file, link or directory tree, and return whether it existed.
 
-    Raises `TaskError` for a directory that the system itself needs, also when links or ``..``
-    lead to it.
+    Raise `TaskError` for a system directory, even if it is reached through symlinks or ``..``.
     """
     if posixpath.basename(path) in {"", ".", ".."} or (
         path.startswith("/") and is_protected(posixpath.normpath(path))
@@ -83,10 +82,10 @@ def _refuse(path: str) -> TaskError:
 
 
 def _resolved(host: OnHost, path: str) -> str:
-    """Return the path with the links in its folder resolved; the last part may stay a link."""
+    """Resolve the symlinks in a path's parent directories, but not in its last component."""
     folder, name = posixpath.split(path)
     line = f"CDPATH= cd -P -- {word(folder or '.')} && pwd -P"
     output = host.ask(line, f"look at {folder or '.'}").decode("utf-8", "surrogateescape")
-    # POSIX leaves open what two leading slashes mean, so some shells keep them.
+    # The meaning of two leading slashes is implementation-defined, so some shells keep them.
     inside = output.removesuffix("\n").strip("/")
     return posixpath.join("/", inside, name)

@@ -1,7 +1,7 @@
-"""Walking through folders of a host, and testing what is there: for `find`.
+"""Searches directories on a host and filters the results, for the `find` module.
 
-The host's find(1) lists and stat(1) describes; a random mark comes before each
-description, so that no file name can be mistaken for one.
+The host lists files with find(1) and prints their metadata with stat(1). A random marker precedes
+each record, so that a file name cannot be mistaken for the start of a record.
 """
 
 from __future__ import annotations
@@ -39,7 +39,10 @@ _SUMS_AT_ONCE: Final = 500
 
 
 class FoundFiles(Record, frozen=True):
-    """The files that were found; ``now`` is the host's clock, ``skipped`` the reasons by path."""
+    """The result of a directory search.
+
+    ``now`` is the time on the host. ``skipped`` maps each unreadable path to the reason.
+    """
 
     found: Sequence[Remote] = ()
     examined: int = 0
@@ -48,13 +51,13 @@ class FoundFiles(Record, frozen=True):
 
 
 def find_files(host: OnHost, path: str, wanted: Filter) -> FoundFiles:
-    """Return the files that find(1) selects below a folder, described by stat(1)."""
+    """Return the metadata of the files below a directory that pass the find(1) tests."""
     mark = secrets.token_hex(8)
     levels = "" if wanted.levels is None else f" -maxdepth {wanted.levels}"
     option = "-L " if wanted.follow else ""
     count = f"-exec sh -c 'echo \"{mark}=$#\"' sh {{}} +"
     describe = f"-exec stat -c '{mark}:{FORMAT}/%n' -- {{}} +"
-    # A slash at the end makes find enter a folder behind a link.
+    # A trailing slash makes find follow a symlink to a directory.
     top = f"{word(path).removesuffix('/')}/"
     line = (
         f"export LC_ALL=C; [ -d {word(path)} ] || {{ echo 'is not a directory' >&2; exit 9; }}; "
@@ -95,7 +98,7 @@ def _read(output: str, mark: str, complaints: str, path: str) -> FoundFiles:
 
 
 def checksums(host: OnHost, files: Sequence[Remote], algorithm: str) -> dict[str, dict[str, str]]:
-    """Return the checksums of the regular files among these, by path."""
+    """Return the checksums of the given files by path, skipping all but regular files."""
     regular = [one.path for one in files if one.is_file]
     sums: dict[str, dict[str, str]] = {}
     for start in range(0, len(regular), _SUMS_AT_ONCE):
@@ -122,7 +125,7 @@ _IS: Final[Mapping[str, Callable[[int], bool]]] = {
 
 
 class Filter(Record, frozen=True, kw_only=True):
-    """The criteria for files, except for their content; ``size`` and ``age`` as in the task."""
+    """The `find` criteria on a file's name and metadata. A negative size or age means "at most"."""
 
     patterns: tuple[re.Pattern[str], ...]
     excludes: tuple[re.Pattern[str], ...]
@@ -139,7 +142,7 @@ class Filter(Record, frozen=True, kw_only=True):
 
     @classmethod
     def of(cls, arguments: Mapping[str, Any]) -> Filter:
-        """Read a task's arguments; `TaskError` for an invalid one."""
+        """Build the filter from a task's arguments. Raise `TaskError` if one is invalid."""
         regex = arguments["use_regex"]
         globs = [] if regex else [str(one) for one in arguments["patterns"]]
         limit, depth = arguments["limit"], arguments["depth"]
@@ -161,7 +164,7 @@ class Filter(Record, frozen=True, kw_only=True):
         )
 
     def tests(self) -> str:
-        """Return the tests that find(1) can do; they keep every file that `accepts` would."""
+        """Return find(1) tests that narrow the search without dropping a file that `accepts` keeps."""
         tests = [] if self.hidden else ["! -name '.*'"]
         if self.file_type in _TYPES and not self.follow:
             tests.append(f"-type {_TYPES[self.file_type]}")
@@ -227,14 +230,14 @@ def _amount(name: str, text: str | None, units: Mapping[str, int]) -> int | None
 
 
 def _reaches(value: float, wanted: int | None) -> bool:
-    """Return whether a value is at least what is wanted; a negative one means at most."""
+    """Return whether a value is at least the threshold. A negative threshold means "at most"."""
     if wanted is None:
         return True
     return value >= wanted if wanted >= 0 else value <= -wanted
 
 
 class Contents(Record, frozen=True):
-    """What must be in a file; None: anything."""
+    """The `contains` criterion of `find`. Without a pattern, every file matches."""
 
     wanted: re.Pattern[str] | None
     whole: bool
@@ -242,14 +245,14 @@ class Contents(Record, frozen=True):
 
     @classmethod
     def of(cls, arguments: Mapping[str, Any]) -> Contents:
-        """Read it from a task's arguments."""
+        """Build the criterion from a task's arguments."""
         expression = arguments["contains"]
         applies = expression is not None and arguments["file_type"] == "file"
         wanted = compiled(expression, "contains") if applies else None
         return cls(wanted, arguments["read_whole_file"], arguments["encoding"])
 
     def match(self, host: OnHost, one: Remote) -> bool:
-        """Fetch a file and search it; one that cannot be read matches nothing."""
+        """Fetch a file and return whether its content matches. An unreadable file never does."""
         if self.wanted is None:
             return True
         with tempfile.TemporaryDirectory(prefix="raftfleet-") as folder:

@@ -1,4 +1,4 @@
-"""The SELinux context that a task gives a file; on a host without SELinux it has no effect."""
+"""Sets the SELinux context of a file. This has no effect on a host without SELinux."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 __all__ = ["refuse_context_of_many", "sets_context"]
 
-_BY_POLICY: Final = "_default"  # it stays what the policy gives the file
+_BY_POLICY: Final = "_default"  # keep the value that the policy assigns
 _OPTIONS: Final = dict(zip(SELINUX, "urtl", strict=True))
 
 _ENABLED: Final = "{ selinuxenabled 2>/dev/null || [ -e /sys/fs/selinux/enforce ]; }"
@@ -36,13 +36,13 @@ done)" ] || exit 0
 
 
 def _given(arguments: Mapping[str, Any]) -> dict[str, str]:
-    """Return the parts of the context that a task gives."""
+    """Return the SELinux arguments that a task sets."""
     parts = {name: arguments.get(name) for name in SELINUX}
     return {name: part for name, part in parts.items() if part and part != _BY_POLICY}
 
 
 def refuse_context_of_many(host: OnHost, arguments: Mapping[str, Any]) -> None:
-    """Raise `TaskError` when a task gives a context to all files that it is about to write."""
+    """Raise `TaskError` if a task that writes many files sets a context on an SELinux host."""
     if (wanted := _given(arguments)) and host.run(_ENABLED).ok:
         raise TaskError(
             f"{' and '.join(wanted)}: only a single file can be given an SELinux context here",
@@ -51,7 +51,7 @@ def refuse_context_of_many(host: OnHost, arguments: Mapping[str, Any]) -> None:
 
 
 def sets_context(run: Run) -> Run:
-    """Let a module that writes a file also set its context."""
+    """Decorate a file module's `run` method so that it also sets the SELinux context."""
 
     @functools.wraps(run)
     def labelling(module: Any, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
@@ -68,7 +68,7 @@ def sets_context(run: Run) -> Run:
 
 
 def _set(host: OnHost, path: str, wanted: Mapping[str, str], arguments: Mapping[str, Any]) -> bool:
-    """Set what differs; return whether anything did."""
+    """Set the SELinux context if it differs, and return whether it did."""
     everything_below = arguments.get("recurse")
     options = " ".join(f"-{_OPTIONS[name]} {quote(part)}" for name, part in wanted.items())
     how = "-hR" if everything_below else "-h"

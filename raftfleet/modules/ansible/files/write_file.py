@@ -1,7 +1,7 @@
-"""Writes files on a host: only what differs, and whole or not at all.
+"""Writes files on a host atomically, and only if their content differs.
 
-A small file takes one command, which also says what is there: round trips and processes take most
-of the time. Larger ones are sent first and then moved into place.
+Round trips and process starts dominate the cost, so a single command both writes a small file and
+reports its metadata. A larger file is uploaded first and then renamed into place.
 """
 
 from __future__ import annotations
@@ -46,14 +46,17 @@ def write_file(
     checksum: str | None = None,
     usual: int | None = None,
 ) -> Result:
-    """Make a file on the host have this content, mode and owner.
+    """Ensure that a file on the host has the given content, mode and ownership.
 
-    When ``dest`` is a directory or ends with a slash, the file is ``name`` inside it. Mode and
-    owner of an existing file stay unless the task sets them; a new one gets 0644, or the mode that is
-    ``usual``, which a file with another content gets too. With ``force`` off
-    an existing file is left alone. A link there is replaced, with ``follow`` what it leads to is;
-    None replaces it only for another content. Folders that have to be made get ``directory_mode``.
-    In check mode nothing is done. ``checksum`` is the SHA-1 that the content must have.
+    If ``dest`` is a directory or ends with a slash, the file is ``name`` inside it. Directories
+    that have to be created get ``directory_mode``. If ``force`` is false, an existing file is not
+    changed. ``checksum`` is the SHA-1 that the content must have. Check mode changes nothing.
+
+    An existing file keeps its mode and ownership unless the task sets them, and a new file gets
+    mode 0644. If ``default_mode`` is set, it replaces both defaults whenever content is written.
+
+    If ``dest`` is a symlink, ``follow=True`` writes to its target and ``follow=False`` replaces the
+    link. ``follow=None`` replaces the link only if the content differs.
     """
     sha1, size = digest(content)
     _require(checksum, sha1)
@@ -72,7 +75,7 @@ def write_file(
     folder = Attributes(directory_mode, wanted.owner, wanted.group)
     target, now = _target(host, path, now, name, folder)
     is_link = now is not None and now.target is not None
-    # It is not there, and nothing was written: it is a link without a target.
+    # The path does not resolve, yet nothing was written, so it is a dangling symlink.
     leads_nowhere = now is None and data is not None and target == path
     if follow and (is_link or leads_nowhere):
         target = _resolve_links(host, target)
@@ -106,7 +109,7 @@ def _require(checksum: str | None, sha1: str) -> None:
 
 
 def _at_once(host: OnHost, path: str, safeguards: BackupAndValidate) -> bool:
-    """Return whether a new file may be put in place before it is known what is there."""
+    """Return whether a new file can be written without inspecting the path first."""
     look_first = (
         host.context.check_mode or host.fenced is not None or safeguards.validate is not None
     )
@@ -114,7 +117,6 @@ def _at_once(host: OnHost, path: str, safeguards: BackupAndValidate) -> bool:
 
 
 def _resolve_links(host: OnHost, path: str) -> str:
-    """Return where a path leads when links are followed."""
     output = host.ask(f"readlink -f -- {word(path)}", f"follow {path}")
     return output.decode("utf-8", "surrogateescape").removesuffix("\n")
 
@@ -122,7 +124,7 @@ def _resolve_links(host: OnHost, path: str) -> str:
 def _target(
     host: OnHost, path: str, now: Remote | None, name: str | None, folder: Attributes
 ) -> tuple[str, Remote | None]:
-    """Return the path of the file to write, and what is there now."""
+    """Return the path of the file to write, and its current metadata."""
     if path.endswith("/") or (now is not None and now.is_directory):
         if name is None:
             raise TaskError(f"{path} is a directory", hint="name the file: dest: /path/to/file")
@@ -136,9 +138,9 @@ def _target(
 
 
 def _may_be_in(host: OnHost, folder: str) -> bool:
-    """Return whether a file may be written to a folder.
+    """Return whether a directory exists.
 
-    In check mode an earlier task may have predicted that it makes the folder.
+    In check mode a missing directory is accepted, because an earlier task might create it.
     """
     missing = f" || [ ! -e {word(folder)} ]" if host.context.check_mode else ""
     return host.run(f"[ -d {word(folder)} ]{missing}").ok
@@ -147,7 +149,7 @@ def _may_be_in(host: OnHost, folder: str) -> bool:
 def _put_content(
     host: OnHost, content: Content, target: str, wanted: Attributes, now: Remote | None, mode: int
 ) -> Remote:
-    """Put content in place and return what is there, with the wanted owner, else that of before."""
+    """Write the content and return the new metadata. By default the old ownership is kept."""
     data = small(content, digest(content)[1]) if host.fenced is None else None
     if data is not None:
         after = _replace_file(host, data, target, wanted, mode, before=now, over=True)[1]
@@ -166,7 +168,7 @@ def _put_content(
 
 
 def _apply_attributes(host: OnHost, after: Remote, wanted: Attributes) -> Remote:
-    """Give what has been written its owner; its mode, which is right, comes back with it."""
+    """Set the ownership of a newly written file, and restore the mode bits that chown clears."""
     return apply_attributes(
         host, after, Attributes(attributes.as_octal(after.mode), wanted.owner, wanted.group)
     )[1]
@@ -189,7 +191,7 @@ _ARRIVED: Final = b"arrived\n"
 _DENIED: Final = "Permission denied"
 _REGULAR: Final = 0o666
 
-# A part that has not changed for ten minutes was left behind by another run.
+# A temporary file that has not changed for ten minutes was left by an interrupted run.
 _MOVE_INTO_PLACE: Final = f"""
 [ -d {{folder}} ] || {{{{ stat -L -- {{folder}} >/dev/null; exit {_NO_FOLDER}; }}}}
 q=$p.part.{{token}}
@@ -218,12 +220,13 @@ def _replace_file(
     before: Remote | None = None,
     over: bool = False,
 ) -> tuple[bool, Remote | None]:
-    """Put a small file in place; return whether that was done, and what is there.
+    """Write a small file with one command. Return whether it was written, and its metadata.
 
-    Unless ``over``, an existing file is left and described: links followed, with a
-    SHA-1; None for a link that leads nowhere. The file gets the wanted owner, else that of the one
-    that it replaces (``before``), as far as the task's user may give it.
-    Raises `TaskError` when it cannot be put there, or when there is no such folder.
+    Unless ``overwrite`` is set, an existing file is left unchanged and its metadata is returned,
+    with symlinks followed and a SHA-1. The metadata of a dangling symlink is None.
+
+    If the task sets no owner or group, the file gets those of ``before`` where the user's
+    privileges allow it. Raise `TaskError` if the directory is missing or the write fails.
     """
     line = f"export LC_ALL=C; p={word(path)}"
     if not over:
@@ -254,7 +257,7 @@ def _replace_file(
 
 
 def no_folder(path: str) -> TaskError:
-    """Return the error that there is no folder for a file."""
+    """Return the error for a destination whose parent directory does not exist."""
     folder = parent(path)
     return TaskError(
         f"the directory {folder} does not exist",
@@ -263,18 +266,18 @@ def no_folder(path: str) -> TaskError:
 
 
 def _attribute_commands(wanted: Attributes, mode: int, before: Remote | None) -> str:
-    """Return the lines that give a part its owner, and its mode after that."""
+    """Return shell code that sets the ownership of the temporary file, and then its mode."""
     uid, gid = (before.uid, before.gid) if before is not None else (None, None)
     lines = [_owning("chown", "$o", "$u", wanted.owner, uid)]
     lines.append(_owning("chgrp", "$h", "$g", wanted.group, gid))
-    # Default ACLs of the folder may change the mode, and chown clears set-id bits.
+    # The directory's default ACL can change the mode, and chown clears the set-id bits.
     as_octal = f"{0o100000 | mode:x}"
     lines.append(f'case $c$s in {as_octal}/*) ;; *) chmod {mode:04o} -- "$q" || drop; seen ;; esac')
     return "c=; " + "\n".join(lines)
 
 
 def _owning(tool: str, name: str, number: str, wanted: str | None, kept: int | None) -> str:
-    """Return the line that gives a part the wanted owner, or may give it the one of before."""
+    """Return shell code that sets the requested owner or group, or tries to keep the old one."""
     if wanted is not None:
         who = word_of(wanted)
         either = f'[ "{name}" = {who} ] || [ "{number}" = {who} ]'
@@ -285,10 +288,10 @@ def _owning(tool: str, name: str, number: str, wanted: str | None, kept: int | N
 
 
 def install_file(host: OnHost, content: Content, target: str, mode: int) -> None:
-    """Send content to a path of the host, whatever its size.
+    """Write content of any size to a path on the host.
 
-    A host that fences is sent it under another name: a transfer takes long, and whether the lock
-    is still ours must be looked at by the very command that puts the file in its place.
+    If commands are fenced by the cluster lock, the file is uploaded under a temporary name. The
+    upload can take long, so the lock is checked by the command that renames the file.
     """
     if isinstance(content, HostFile):
         part = word(f"{target}.part")

@@ -1,1 +1,1 @@
-"""HTTP for `uri` and `get_url`: requests are made here, over a TCP connection from the host."""
+"""The HTTP client of `uri` and `get_url`. It runs on the controller and connects from the host."""

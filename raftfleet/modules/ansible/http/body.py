@@ -1,4 +1,4 @@
-"""The body of a request, in the formats that `uri` knows."""
+"""Encodes a request body in the formats that the `uri` module supports."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ if TYPE_CHECKING:
 
 __all__ = ["body_of"]
 
-_FORM: Final = "application/x-www-form-urlencoded"  # what urllib calls a body of no known type
+_FORM: Final = "application/x-www-form-urlencoded"  # urllib's default content type
 
 
 def body_of(arguments: Mapping[str, Any], host: OnHost) -> tuple[dict[str, str], bytes | None]:
-    """Return the content headers, unless the task sets them, and the body."""
+    """Return the Content-Type header, unless the task sets its own, and the encoded body."""
     if arguments["src"] is not None:
         kind, encoded = _FORM, _file(arguments, host)
         return _typed(kind, arguments), encoded
@@ -60,13 +60,13 @@ def _raw(body: Any, _find: Callable[[str, str], Path]) -> tuple[str, bytes]:
 
 
 def _json(body: Any, _find: Callable[[str, str], Path]) -> tuple[str, bytes]:
-    """Encode a value; a text is taken for JSON already."""
+    """Encode a value as JSON. A string is assumed to be JSON already."""
     text = body if isinstance(body, str) else json.dumps(body)
     return "application/json", text.encode()
 
 
 def _form(body: Any, _find: Callable[[str, str], Path]) -> tuple[str, bytes]:
-    """Encode a mapping, or a list of pairs; a list as value repeats the name."""
+    """URL-encode a mapping or a list of pairs. A list value repeats its field name."""
     kind = _FORM
     if isinstance(body, str):
         return kind, body.encode()
@@ -83,7 +83,11 @@ def _form(body: Any, _find: Callable[[str, str], Path]) -> tuple[str, bytes]:
 
 
 def _multipart(body: Any, find: Callable[[str, str], Path]) -> tuple[str, bytes]:
-    """Encode a mapping: a text, or filename (looked up in `files`), content, mime_type."""
+    """Encode a mapping as multipart form data.
+
+    Each value is a string, or a mapping with filename (searched for in `files`), content and
+    mime_type.
+    """
     from urllib3.fields import RequestField  # noqa: PLC0415 - only where it is used
     from urllib3.filepost import encode_multipart_formdata  # noqa: PLC0415
 

@@ -1,4 +1,4 @@
-"""What `uri` and `get_url` share: arguments, credentials, redirects, cookies."""
+"""The HTTP client shared by `uri` and `get_url`: authentication, redirects and cookies."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ _UNAUTHORIZED: Final = 401
 
 
 class HttpClient(Record):
-    """Makes the requests of a task from a host."""
+    """Sends a task's HTTP requests from its host."""
 
     host: OnHost
     arguments: Mapping[str, Any]
@@ -67,16 +67,16 @@ class HttpClient(Record):
 
     @property
     def cookies(self) -> dict[str, str]:
-        """The cookies that answers have set."""
+        """The cookies that the responses have set."""
         return {cookie.name: cookie.value or "" for cookie in self._jar}
 
     @contextlib.contextmanager
     def ask(
         self, method: str, headers: Mapping[str, str], body: bytes | None = None
     ) -> Iterator[Answer]:
-        """Yield the answer that redirects and a request for credentials lead to.
+        """Send a request, handle redirects and authentication, and yield the final response.
 
-        Raises `NoAnswerError` when there is none.
+        Raise `NoAnswerError` if no response is received.
         """
         given = self.arguments
         for name in ("use_gssapi", "use_netrc"):
@@ -93,7 +93,7 @@ class HttpClient(Record):
             seconds=given["timeout"],
             tls=tls_of(self.host, given),
         )
-        first.server  # noqa: B018 - refuses what is no URL
+        first.server  # noqa: B018 - raises for an invalid URL
         request = self._with_credentials(first) if self._known_user and self._at_once else first
         for left in range(_MOST_REDIRECTS, -2, -1):
             with send_request(self.host, self._with_cookies(request), self._proxies) as answer:
@@ -109,7 +109,7 @@ class HttpClient(Record):
         return Proxies(self.host.context.environment if self.arguments["use_proxy"] else {})
 
     def _next(self, request: Request, answer: Answer, first: Request) -> Request | None:
-        """Return the request that an answer makes necessary, or None."""
+        """Return the follow-up request for a redirect or an authentication challenge, or None."""
         if answer.status == _UNAUTHORIZED and self._known_user:
             same = urllib.parse.urlsplit(first.url)[:2] == request.parts[:2]
             if same and not _has(request.headers, "Authorization"):
@@ -125,7 +125,7 @@ class HttpClient(Record):
         return self.follow in {"all", "yes", "urllib2"}
 
     def _moved(self, request: Request, url: str, status: int) -> Request:
-        """Return the request for where an answer points to; credentials stay with their origin."""
+        """Return the request that follows a redirect. Credentials are not sent to another origin."""
         method, body = request.method, request.body
         dropped = {str(name).lower() for name in self.arguments["unredirected_headers"]}
         if (status in {302, 303} and method != "HEAD") or (status == 301 and method == "POST"):
@@ -156,7 +156,7 @@ class HttpClient(Record):
         return replace(request, headers={**request.headers, "Authorization": f"Basic {word}"})
 
     def _answering(self, request: Request, challenges: list[str]) -> Request | None:
-        """Return the request with the login that a server asks for, as a password or a digest."""
+        """Return the request with Basic or Digest credentials, as the server's challenge demands."""
         for challenge in challenges:
             scheme, _, rest = challenge.partition(" ")
             if scheme.lower() == "basic":
@@ -184,7 +184,7 @@ def _has(headers: Mapping[str, str], name: str) -> bool:
 
 
 def _digest_proof(request: Request, challenge: str, user: tuple[str, str]) -> str:
-    """Return the digest that RFC 7616 asks for, made by the standard library."""
+    """Return the Authorization header for Digest authentication (RFC 7616)."""
     known = urllib.request.HTTPPasswordMgrWithDefaultRealm()
     known.add_password(None, request.url, *user)
     urllib_request = urllib.request.Request(request.url, method=request.method)  # noqa: S310 - never opened

@@ -1,4 +1,4 @@
-"""The connection to a web server: proxies and the settings of TLS."""
+"""Proxy and TLS settings for HTTP connections."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ _LONGEST_HEAD: Final = 64 * 1024
 
 
 class Proxies(Record, frozen=True):
-    """The proxies that the task's environment names."""
+    """The HTTP proxies that are set in a task's environment."""
 
     environment: Mapping[str, str] = field(default_factory=dict)
 
     def for_server(self, scheme: str, server: tuple[str, int]) -> urllib.parse.SplitResult | None:
-        """Return the proxy on the way to a server, or None."""
+        """Return the proxy to use for a server, or None for a direct connection."""
         named = {key.lower(): value for key, value in self.environment.items()}
         host, port = server
         unproxied = {"no": named.get("no_proxy", "")}
@@ -48,13 +48,13 @@ class Proxies(Record, frozen=True):
 def pass_through(
     tunnel: Tunnel, authority: str, headers: Mapping[str, str], seconds: float
 ) -> None:
-    """Have a proxy connect to the server; its answer ends with an empty line."""
+    """Open a tunnel to the server through a proxy, with an HTTP CONNECT request."""
     more = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
     head = f"CONNECT {authority} HTTP/1.1\r\nHost: {authority}\r\n{more}\r\n"
     tunnel.sendall(head.encode("latin-1"), timeout=seconds)
     response = b""
     while b"\r\n\r\n" not in response:
-        piece = tunnel.recv(1, timeout=seconds)  # what comes after belongs to TLS
+        piece = tunnel.recv(1, timeout=seconds)  # read no further than the header: TLS data follows
         if not piece or len(response) > _LONGEST_HEAD:
             raise ConnectionError("the proxy closed the connection")
         response += piece
@@ -64,19 +64,19 @@ def pass_through(
 
 
 def authorization(proxy: urllib.parse.SplitResult) -> dict[str, str]:
-    """Return the header with the user and password that a proxy's URL names, if it does."""
+    """Return the Proxy-Authorization header if the proxy's URL contains credentials."""
     return {"Proxy-Authorization": _basic(proxy)} if proxy.username else {}
 
 
 def _basic(parts: urllib.parse.SplitResult) -> str:
-    """Return the header for the user and password that a URL names."""
+    """Return the Basic authentication value for the credentials in a URL."""
     user = urllib.parse.unquote(parts.username or "")
     password = urllib.parse.unquote(parts.password or "")
     return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
 
 
 def tls_of(host: OnHost, given: Mapping[str, Any]) -> ssl.SSLContext:
-    """Return the settings of TLS; what the task names as files is read from the host."""
+    """Build the TLS context for a task. Certificate and key files are read from the host."""
     with tempfile.TemporaryDirectory(prefix="raftfleet-") as folder:
         files = {
             name: _fetched(host, given[name], Path(folder, name))

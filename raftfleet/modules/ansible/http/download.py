@@ -1,4 +1,4 @@
-"""The checksum that a download must have: given, or in a list on the web."""
+"""Helpers for downloads: checksum verification, file names and conditional requests."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _GNU: Final = re.compile(r"(?P<sum>\w+)\s+[*]?(?:\./)?(?P<name>.+)")
 
 
 def require_checksum(here: Path, algorithm: str, digest: str) -> None:
-    """Raise `TaskError` unless a file here has the digest, if one is given."""
+    """Raise `TaskError` if a digest is given and the downloaded file does not match it."""
     if not digest:
         return
     with here.open("rb") as file:
@@ -47,7 +47,7 @@ def require_checksum(here: Path, algorithm: str, digest: str) -> None:
 
 
 def wanted_checksum(web: HttpClient, arguments: Mapping[str, Any]) -> tuple[str, str]:
-    """Return the algorithm and digest that the task names, empty for none."""
+    """Return the algorithm and digest from `checksum`, or two empty strings if it is not set."""
     given = arguments["checksum"].strip()
     if not given:
         return "", ""
@@ -66,7 +66,7 @@ def wanted_checksum(web: HttpClient, arguments: Mapping[str, Any]) -> tuple[str,
 
 
 def _listed(web: HttpClient, url: str, name: str) -> str:
-    """Return the digest that a list on the web gives for a file."""
+    """Download a checksum file and return the digest that it lists for a file name."""
     asking = HttpClient(web.host, {**web.arguments, "url": url})
     try:
         with asking.ask("GET", {}) as answer:
@@ -88,7 +88,7 @@ def _listed(web: HttpClient, url: str, name: str) -> str:
 
 
 def file_name(answer: Answer) -> str:
-    """Return the name that an answer gives its file, else the last part of its URL."""
+    """Return the file name from Content-Disposition, or else the last segment of the URL."""
     head = email.message.Message()
     head["Content-Disposition"] = answer.headers.get("Content-Disposition", "")
     given = head.get_param("filename", header="content-disposition")
@@ -103,7 +103,7 @@ def _url_file_name(url: str) -> str:
 
 
 def since(existing: Remote | None) -> dict[str, str]:
-    """Return the header that asks only for what is newer than a file."""
+    """Return an If-Modified-Since header with a file's modification time, if the file exists."""
     if existing is None or not existing.is_file:
         return {}
     return {"If-Modified-Since": email.utils.formatdate(existing.modified, usegmt=True)}

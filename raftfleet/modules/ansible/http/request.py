@@ -1,9 +1,9 @@
-"""One HTTP request and its answer, over a connection that the host makes.
+"""Sends one HTTP request through a TCP connection that originates on the host.
 
-The TCP connection begins at the host, with the host's way of resolving names, its routes and its
-loopback; this machine speaks HTTP on it. So a host needs no curl, wget or python3, an answer
-is read the same way everywhere, and no password is ever on a command line. The price: what is
-downloaded passes through this machine, and the host's sshd has to forward (`AllowTcpForwarding`).
+The connection uses the host's DNS, routes and loopback interface, while the HTTP client runs on the
+controller. The host therefore needs no curl, wget or Python, responses are parsed the same way for
+every host, and no password appears on a command line. The drawbacks are that downloads pass through
+the controller and that the host's sshd needs `AllowTcpForwarding`.
 """
 
 from __future__ import annotations
@@ -50,11 +50,11 @@ _BLOCK: Final = 256 * 1024
 
 
 class NoAnswerError(Exception):
-    """There was no answer; the message is the reason."""
+    """An HTTP request received no complete response. The message gives the reason."""
 
 
 class Request(Record, frozen=True, kw_only=True):
-    """A request; ``seconds`` is the timeout for connecting and for each wait for data."""
+    """An HTTP request. ``seconds`` is the timeout for connecting and for each read."""
 
     method: str
     url: str
@@ -70,7 +70,7 @@ class Request(Record, frozen=True, kw_only=True):
 
     @property
     def server(self) -> tuple[str, int]:
-        """The server's host and port; `TaskError` for a URL without a host."""
+        """The server's host and port. Raises `TaskError` if the URL is not a valid HTTP(S) URL."""
         parts = self.parts
         with contextlib.suppress(ValueError):
             if parts.scheme in _PORTS and parts.hostname:
@@ -82,7 +82,7 @@ class Request(Record, frozen=True, kw_only=True):
 
 
 class Answer(Record):
-    """An answer whose body is still to be read."""
+    """An HTTP response whose body has not been read yet."""
 
     url: str
     status: int
@@ -93,11 +93,11 @@ class Answer(Record):
     _seconds: float
 
     def pieces(self) -> Iterator[bytes]:
-        """Yield the body as it comes; raises `NoAnswerError` when it breaks off."""
+        """Yield the body in chunks. Raise `NoAnswerError` if it is incomplete."""
         with _translate_errors():
             while True:
                 self._socket.until = time.monotonic() + self._seconds
-                # read1 alone would not notice that a body of known length was cut short.
+                # read1 would not detect that a body is shorter than its Content-Length.
                 piece = self.response.read(_BLOCK)
                 if not piece:
                     break
@@ -108,16 +108,16 @@ class Answer(Record):
                 )
 
     def info(self) -> Message:
-        """Return the headers, as a cookie jar asks for them."""
+        """Return the headers. `http.cookiejar` requires this method."""
         return self.headers
 
 
 @contextlib.contextmanager
 def send_request(host: OnHost, request: Request, proxies: Proxies) -> Iterator[Answer]:
-    """Send a request from the host; yield the answer, and close the connection after that.
+    """Send a request from the host, yield the response, and then close the connection.
 
-    Raises `NoAnswerError` when there is none, `TaskError` when the host's sshd does not forward,
-    and `raftfleet.errors.UnreachableError` when the host itself cannot be reached.
+    Raise `NoAnswerError` if no response is received, `TaskError` if the host's sshd does not allow
+    forwarding, and `raftfleet.errors.UnreachableError` if the host is unreachable.
     """
     seconds = min(request.seconds, host.left)
     until = time.monotonic() + seconds
@@ -128,7 +128,7 @@ def send_request(host: OnHost, request: Request, proxies: Proxies) -> Iterator[A
     ):
         sock = DeadlineSocket(tunnel, until)
         connection = http.client.HTTPConnection(*request.server)
-        connection.sock = sock  # all of a socket that it uses
+        connection.sock = sock  # implements the socket methods that http.client uses
         connection.default_port = _PORTS[request.parts.scheme]
         connection.request(
             request.method, _target(request, proxy), request.body, dict(request.headers)
@@ -143,7 +143,7 @@ def send_request(host: OnHost, request: Request, proxies: Proxies) -> Iterator[A
 def _connected(
     host: OnHost, request: Request, proxy: urllib.parse.SplitResult | None, seconds: float
 ) -> Tunnel:
-    """Connect from the host, through a proxy if there is one, and under TLS if the URL says so."""
+    """Connect from the host, through the proxy if there is one, and with TLS for https."""
     name, port = request.server
     where = (proxy.hostname or "", proxy.port or _PORTS["http"]) if proxy else (name, port)
     tunnel = host.transport.tunnel(*where, timeout=seconds)
@@ -168,7 +168,7 @@ def _target(request: Request, proxy: urllib.parse.SplitResult | None) -> str:
 
 
 def bare_url(url: str) -> str:
-    """Return a URL without user and password."""
+    """Return a URL with its credentials removed."""
     with contextlib.suppress(ValueError):
         parts = urllib.parse.urlsplit(url)
         return parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl()
@@ -199,7 +199,7 @@ def _translate_errors() -> Iterator[None]:
 
 
 def content_of(answer: Answer, *, decompress: bool, most: int) -> bytes:
-    """Return the whole body; `TaskError` when it is larger than ``most`` bytes."""
+    """Return the whole body. Raise `TaskError` if it is larger than ``most`` bytes."""
     pieces, size = [], 0
     for piece in answer.pieces():
         size += len(piece)
@@ -218,7 +218,7 @@ def content_of(answer: Answer, *, decompress: bool, most: int) -> bytes:
 
 
 def values_of(answer: Answer, cookies: Mapping[str, str]) -> dict[str, Any]:
-    """Return what an answer registers: status, url, msg, cookies, and each header by its name."""
+    """Return a response's result values: status, url, msg, cookies and one value per header."""
     values: dict[str, Any] = {}
     for name in answer.headers:
         values[name.lower().replace("-", "_")] = ", ".join(answer.headers.get_all(name) or [])

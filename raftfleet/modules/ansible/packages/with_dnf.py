@@ -1,8 +1,9 @@
-# noqa: INP001 - only hosts import it: here is no dnf
-"""Brings rpm packages into a wanted state, on their host: `dnf.py` starts it with the Python of dnf itself.
+# noqa: INP001 - runs only on hosts, where the dnf library is installed
+"""The host-side script of the `dnf` module, run with the Python interpreter that dnf uses.
 
-Standard input is a JSON object: the arguments of the module, and ``check``. What is printed last is
-one too: ``changed``, ``failed``, ``msg``, ``results``, ``rc``, and after a failure ``failures``.
+It reads a JSON object from stdin, with the module's arguments and ``check`` for check mode. It
+prints a JSON object with ``changed``, ``failed``, ``msg``, ``results``, ``rc`` and, after a
+failure, ``failures``.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ KINDS = ("mandatory", "default", "conditional")
 
 
 class FailedError(Exception):
-    """Nothing more can be done; ``failures`` says what is wrong with which name."""
+    """The task failed. ``failures`` has one message for each package that caused an error."""
 
     def __init__(self, message: str, *failures: str) -> None:
         super().__init__(message)
@@ -31,7 +32,7 @@ class FailedError(Exception):
 
 
 class Packages:
-    """What dnf knows, and what is to be done with it."""
+    """A dnf session that collects the requested package changes and applies them."""
 
     def __init__(self, wanted: dict[str, Any]) -> None:
         self.wanted = wanted
@@ -47,10 +48,10 @@ class Packages:
         if wanted["update_cache"]:
             self.base.update_cache()
         self.base.fill_sack(load_system_repo="auto")
-        self.base.conf.sslverify = wanted["validate_certs"]  # from here on for single files
+        self.base.conf.sslverify = wanted["validate_certs"]  # from now on this applies to RPM URLs
 
     def configure(self, conf: Any) -> None:
-        """Set what holds for all repositories."""
+        """Apply the settings that are common to all repositories."""
         wanted = self.wanted
         if wanted["conf_file"]:
             if not os.access(wanted["conf_file"], os.R_OK):
@@ -83,7 +84,7 @@ class Packages:
         conf.install_weak_deps = wanted["install_weak_deps"]
 
     def choose_repositories(self) -> None:
-        """Read the repositories, and switch them on and off."""
+        """Load the repositories, and apply `enablerepo` and `disablerepo`."""
         self.base.read_all_repos()
         for pattern in self.wanted["disablerepo"]:
             self.base.repos.get_matching(pattern).disable()
@@ -93,10 +94,10 @@ class Packages:
             for one in self.base.repos.iter_enabled():
                 one.gpgcheck = one.repo_gpgcheck = False
 
-    # --- what is wanted ---------------------------------------------------------------------------
+    # --- marking packages ------------------------------------------------------------
 
     def mark(self) -> None:
-        """Mark all that is to be installed, upgraded or removed."""
+        """Mark the requested packages for installation, upgrade or removal."""
         names, state = self.wanted["name"], self.wanted["state"]
         if names == ["*"] and state == "latest":
             self.base.upgrade_all()
@@ -105,7 +106,7 @@ class Packages:
         groups = [name for name in names if name.startswith("@")]
         if state == "absent" and files:
             raise FailedError("Cannot remove paths -- please specify package name.")
-        self.mark_files(files)  # these have to be the first
+        self.mark_files(files)  # RPM files must be marked first
         for name in groups:
             if not self.mark_stream(name[1:].strip(), state):
                 self.mark_group(name[1:].strip(), state)
@@ -119,7 +120,7 @@ class Packages:
             self.base.autoremove()
 
     def mark_files(self, files: list[str]) -> None:
-        """Mark files and addresses of packages."""
+        """Mark RPM files and URLs for installation."""
         try:
             for package in self.base.add_remote_rpms(files):
                 there = (
@@ -137,12 +138,12 @@ class Packages:
         self.told += [f"Installed {file}" for file in files]
 
     def mark_stream(self, name: str, state: str) -> bool:
-        """Mark a module, which is a stream of versions to choose from; return whether the name is one."""
+        """Mark a dnf module stream. Return False if the name is not a module."""
         modules = dnf.module.module_base.ModuleBase(self.base)
         found, named = modules.get_modules(name)
         if not found:
             return False
-        enabled = self.base._moduleContainer.getEnabledStream(named.name)  # noqa: SLF001 - nothing else tells
+        enabled = self.base._moduleContainer.getEnabledStream(named.name)  # noqa: SLF001 - there is no public API for this
         there = bool(enabled) and named.stream in {None, "", enabled}
         done = {"present": "installed", "latest": "upgraded", "absent": "removed"}[state]
         if there is not (state == "present"):
@@ -156,7 +157,7 @@ class Packages:
         return True
 
     def mark_group(self, name: str, state: str) -> None:
-        """Mark a group, or an environment, which is a group of groups."""
+        """Mark a package group, or an environment (a set of package groups)."""
         self.base.read_comps()
         group = self.base.comps.group_by_pattern(name)
         found = group or self.base.comps.environment_by_pattern(name)
@@ -164,11 +165,11 @@ class Packages:
             raise FailedError(f"No group {name} available.")
         act = "group" if group else "environment"
         if state == "absent":
-            with suppress(dnf.exceptions.CompsError):  # it is not installed
+            with suppress(dnf.exceptions.CompsError):  # not installed
                 getattr(self.base, f"{act}_remove")(found.id)
             return
         if state == "latest":
-            with suppress(dnf.exceptions.CompsError):  # as above
+            with suppress(dnf.exceptions.CompsError):  # not installed
                 getattr(self.base, f"{act}_upgrade")(found.id)
                 self.told += [f"Group {found.id} upgraded."] * bool(group)
                 return
@@ -180,14 +181,14 @@ class Packages:
         )
 
     def mark_removed(self, name: str) -> None:
-        """Mark a package that is to go."""
+        """Mark a package for removal."""
         try:
             self.base.remove(name)
         except dnf.exceptions.MarkingError as error:
             self.told.append(f"{error.value}: {name}")
 
     def mark_installed(self, name: str, *, latest: bool) -> None:
-        """Mark a package, or all that a pattern finds; what is missing is a failure, unless broken ones are skipped."""
+        """Mark a package or glob for installation. A missing one fails unless `skip_broken` is set."""
         try:
             there = self.mark_upgrade(name, upgrade=latest or self.wanted["update_only"])
             if there is None and self.wanted["update_only"]:
@@ -203,7 +204,10 @@ class Packages:
             self.failures.append(f"{name} {error}")
 
     def mark_upgrade(self, name: str, *, upgrade: bool) -> bool | None:
-        """Upgrade what is there; return whether that is all there is to do, None if it is not there."""
+        """Mark an installed package for upgrade if that is requested.
+
+        Return True if no installation is needed, False if it is, and None if the package is absent.
+        """
         subject = dnf.subject.Subject(name)
         if dnf.util.is_glob_pattern(name):
             if upgrade:
@@ -219,7 +223,7 @@ class Packages:
         return True
 
     def is_newer(self, subject: Any) -> bool:
-        """Whether a version is named, and a newer one is installed."""
+        """Return whether a version is requested and a newer version is already installed."""
         found = subject.get_best_solution(self.base.sack)
         query, named = found["query"], found["nevra"]
         if not query or named is None or named.has_just_name():
@@ -229,10 +233,10 @@ class Packages:
             for one in self.base.sack.query().installed().filter(name=named.name)
         )
 
-    # --- doing it ---------------------------------------------------------------------------------
+    # --- running the transaction ------------------------------------------------------------
 
     def change(self) -> dict[str, Any]:
-        """Do what is marked; return the result."""
+        """Resolve and run the transaction, and return the task's result."""
         erase = self.wanted["allowerasing"] or self.wanted["state"] == "absent"
         if not self.base.resolve(allow_erasing=erase):
             self.fail_if_any()
@@ -260,15 +264,15 @@ class Packages:
         return {"changed": True, "msg": "", "results": self.told}
 
     def fail_if_any(self) -> None:
-        """Do nothing at all where one name is wrong."""
+        """Raise `FailedError` if any requested package caused an error."""
         if self.failures:
             raise FailedError("Failed to install some of the specified packages", *self.failures)
 
     def check_signature(self, package: Any) -> None:
-        """Refuse a package that is not signed by a known key, or one that its repository names."""
+        """Reject a package unless it is signed by a known key or by its repository's key."""
         verdict, why = self.base.package_signature_check(package)
         try:
-            if verdict == 1:  # its key may be missing
+            if verdict == 1:  # the key might not be imported yet
                 self.base.package_import_key(package)
         except dnf.exceptions.Error:
             verdict = 2
@@ -276,7 +280,7 @@ class Packages:
             raise FailedError(f"Failed to validate GPG signature for {package}: {why}")
 
     def listed(self, what: str) -> list[dict[str, str]]:
-        """Return repositories, or packages by a word such as `installed`, or by their names."""
+        """Return the result of `list`: repositories, or packages by category or name."""
         if what in {"repos", "repositories"}:
             return [
                 {"repoid": one.id, "state": "enabled"} for one in self.base.repos.iter_enabled()
@@ -290,7 +294,7 @@ class Packages:
 
 
 def described(package: Any) -> dict[str, str]:
-    """Return what `list` tells of a package."""
+    """Return the fields that `list` reports for a package."""
     full = f"{package.epoch}:{package.name}-{package.version}-{package.release}.{package.arch}"
     return {
         **{
@@ -305,7 +309,7 @@ def described(package: Any) -> dict[str, str]:
 
 
 def work(wanted: dict[str, Any]) -> dict[str, Any]:
-    """Do what the module's arguments say."""
+    """Carry out the task and return its result."""
     if os.geteuid() and not (wanted["download_only"] or wanted["list"]):
         raise FailedError("This command has to be run under the root user.")
     try:
@@ -325,7 +329,7 @@ def work(wanted: dict[str, Any]) -> dict[str, Any]:
 
 
 def main() -> None:
-    """Keep what others print away from the result."""
+    """Run the task. Other output goes to stderr, so that stdout carries only the JSON result."""
     answer = os.fdopen(os.dup(1), "w")
     os.dup2(2, 1)
     try:

@@ -1,4 +1,4 @@
-"""Writes a task's results into a file; loaded by Ansible, not by raftfleet."""
+"""An Ansible callback plugin that writes task results to a file for raftfleet to read."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from ansible.plugins.callback import CallbackBase
 
 
 class CallbackModule(CallbackBase):  # type: ignore[misc]
-    """Takes the place of what `ansible-playbook` prints."""
+    """Replaces the output of `ansible-playbook` with one JSON line per task result."""
 
     CALLBACK_VERSION = 2.0
     CALLBACK_TYPE = "stdout"
@@ -23,17 +23,17 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
             file.write(f"{line}\n")
 
     def v2_runner_on_ok(self, result: Any) -> None:
-        """Write a success."""
+        """Record a successful result."""
         self._write("ok", result)
 
     def v2_runner_on_failed(self, result: Any, ignore_errors: bool = False) -> None:  # noqa: ARG002, FBT001, FBT002 - Ansible's own signature
-        """Write a failure."""
+        """Record a failed result."""
         self._write("failed", result)
 
     def v2_runner_on_skipped(self, result: Any) -> None:
-        """Write that it was skipped, as modules without check mode are."""
+        """Record a skipped task, such as a module that does not support check mode."""
         self._write("skipped", result)
 
     def v2_runner_on_unreachable(self, result: Any) -> None:
-        """Write that the host did not answer."""
+        """Record that the host was unreachable."""
         self._write("unreachable", result)

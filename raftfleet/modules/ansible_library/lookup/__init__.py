@@ -1,1 +1,1 @@
-"""The plugin that Ansible loads; raftfleet itself imports nothing from here."""
+"""A lookup plugin for Ansible to load. raftfleet never imports this package."""

@@ -1,4 +1,4 @@
-"""Answers calls of filters, tests and lookups until nobody asks any more; loaded by Ansible, not by raftfleet."""
+"""An Ansible lookup plugin that evaluates filters, tests and lookups for raftfleet."""
 
 from __future__ import annotations
 
@@ -12,10 +12,13 @@ from ansible.template import trust_as_template
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]
-    """Finds nothing; what it is for happens meanwhile."""
+    """Serves raftfleet's calls until the socket closes, then returns an empty result."""
 
     def run(self, terms: list[str], variables: Any = None, **_: Any) -> list[Any]:  # noqa: ARG002 - Ansible's own signature
-        """Read a call a line: an expression, and the variable `given` for it; write what it returns."""
+        """Evaluate the calls read from the socket, one JSON line each, and write the results.
+
+        A call is a Jinja expression and the value of the variable `given` that the expression uses.
+        """
         with (
             socket.socket(fileno=int(os.environ["RAFTFLEET_CALLS"])) as connection,
             connection.makefile("rw", encoding="utf-8") as calls,
@@ -26,7 +29,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
                 try:
                     answer = [True, templar.template(trust_as_template(expression))]
                     written = json.dumps(answer, default=str)
-                except Exception as error:  # noqa: BLE001 - whatever a plugin raises is for its user
+                except Exception as error:  # noqa: BLE001 - any plugin error is reported to the user
                     written = json.dumps([False, str(error)])
                 calls.write(f"{written}\n")
                 calls.flush()
