@@ -74,7 +74,7 @@ class TaskModule:
 
 def exactly_one(given: Mapping[str, Any], *names: str) -> str:
     """Return the one argument among ``names`` that is set. Otherwise raise `TaskError`."""
-    found = [name for name in names if given.get(name) is not None]
-    if len(found) != 1:
-        raise TaskError(f"exactly one of {', '.join(names)} is required, not {len(found)}")
-    return found[0]
+    present = [name for name in names if given.get(name) is not None]
+    if len(present) != 1:
+        raise TaskError(f"exactly one of {', '.join(names)} is required, not {len(present)}")
+    return present[0]

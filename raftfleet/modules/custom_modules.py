@@ -38,7 +38,7 @@ __all__ = ["GROUP", "GuardedModule", "MakeError", "check", "load_custom_modules"
 GROUP: Final = "raftfleet.modules"
 """The entry point group under which installed packages register task modules."""
 
-_TAKEN: Final = {*DYNAMIC, *STATIC, *BLOCK, *HANDLER}
+_KEYWORDS: Final = {*DYNAMIC, *STATIC, *BLOCK, *HANDLER}
 
 
 class _FoundModule(Record, frozen=True):
@@ -49,61 +49,67 @@ class _FoundModule(Record, frozen=True):
     make_error: MakeError
 
 
-def load_custom_modules(folders: Iterable[Path], shipped: Collection[str]) -> dict[str, Module]:
+def load_custom_modules(directories: Iterable[Path], shipped: Collection[str]) -> dict[str, Module]:
     """Return the custom modules of the given directories and of installed packages, by name.
 
     ``shipped`` lists the names of the built-in modules. If a module cannot be loaded, is incomplete
     or reuses a name, raise `SourceError` (for a file) or `UsageError` (for a package).
     """
-    known: dict[str, _FoundModule] = {}
-    for found in (*_of_packages(), *_of_folders(folders)):
-        check(found.module, found.make_error)
-        name = found.module.name
-        if name in shipped or name in _TAKEN:
-            what = "a module that ships with raftfleet" if name in shipped else "a playbook keyword"
-            raise found.make_error(f"the name {name!r} is that of {what}", "give it another name")
-        if name in known:
-            other = known[name].where
-            raise found.make_error(f"there is another module {name!r}: {other}", None)
-        known[name] = found
-    return {name: GuardedModule(found.module) for name, found in known.items()}
+    modules: dict[str, _FoundModule] = {}
+    for loaded in (*_from_packages(), *_from_directories(directories)):
+        check(loaded.module, loaded.make_error)
+        name = loaded.module.name
+        if name in shipped or name in _KEYWORDS:
+            owner = "a built-in module" if name in shipped else "a playbook keyword"
+            raise loaded.make_error(
+                f"the name {name!r} is already used by {owner}", "rename the module"
+            )
+        if name in modules:
+            other = modules[name].where
+            raise loaded.make_error(f"there is another module {name!r}: {other}", None)
+        modules[name] = loaded
+    return {name: GuardedModule(loaded.module) for name, loaded in modules.items()}
 
 
 # --- loading ------------------------------------------------------------
 
 
-def _of_folders(folders: Iterable[Path]) -> Iterator[_FoundModule]:
-    for folder in folders:
-        for path in sorted(folder.glob("*.py")):
+def _from_directories(directories: Iterable[Path]) -> Iterator[_FoundModule]:
+    for directory in directories:
+        for path in sorted(directory.glob("*.py")):
             if not path.name.startswith("_"):
-                yield from _of_file(path)
+                yield from _from_file(path)
 
 
-def _of_file(path: Path) -> Iterator[_FoundModule]:
+def _from_file(path: Path) -> Iterator[_FoundModule]:
     """Yield the modules that a file defines. Raise `SourceError` if it defines none."""
-    loaded = _loaded(path)
+    loaded = _import_file(path)
     classes = [
-        kind
-        for kind in vars(loaded).values()
-        if inspect.isclass(kind) and kind.__module__ == loaded.__name__ and _is_module(kind)
+        module_class
+        for module_class in vars(loaded).values()
+        if inspect.isclass(module_class)
+        and module_class.__module__ == loaded.__name__
+        and _is_module(module_class)
     ]
     if not classes:
         raise SourceError(
-            "there is no module in this file: a class with a name and a method run",
+            "this file defines no module: expected a class with a `name` attribute and a `run` method",
             _mark(path, 1),
-            hint="a file whose name begins with _ is ignored",
+            hint="to have a helper file ignored, start its name with an underscore",
         )
-    for kind in classes:
-        yield _made(kind, _place_of(kind, path))
+    for module_class in classes:
+        yield _instantiate(module_class, _error_factory(module_class, path))
 
 
-def _is_module(kind: type) -> bool:
+def _is_module(module_class: type) -> bool:
     """Whether a class looks like a task module."""
-    looks_like_module = hasattr(kind, "run") and hasattr(kind, "name")
-    return not kind.__name__.startswith("_") and (looks_like_module or issubclass(kind, TaskModule))
+    looks_like_module = hasattr(module_class, "run") and hasattr(module_class, "name")
+    return not module_class.__name__.startswith("_") and (
+        looks_like_module or issubclass(module_class, TaskModule)
+    )
 
 
-def _loaded(path: Path) -> ModuleType:
+def _import_file(path: Path) -> ModuleType:
     """Import a file under a unique name, so that files with the same base name do not clash."""
     name = f"raftfleet_own_{abs(hash(str(path.resolve())))}_{path.stem}"
     spec = importlib.util.spec_from_file_location(name, path)
@@ -115,7 +121,7 @@ def _loaded(path: Path) -> ModuleType:
         spec.loader.exec_module(loaded)
     except SyntaxError as error:
         raise SourceError(
-            f"this is not Python: {error.msg}", _mark(path, error.lineno or 1, error.offset or 1)
+            f"invalid Python syntax: {error.msg}", _mark(path, error.lineno or 1, error.offset or 1)
         ) from None
     except Exception as error:  # noqa: BLE001 - any error in the user's file is reported
         raise SourceError(
@@ -125,28 +131,30 @@ def _loaded(path: Path) -> ModuleType:
     return loaded
 
 
-def _of_packages() -> Iterator[_FoundModule]:
+def _from_packages() -> Iterator[_FoundModule]:
     for offer in offers(GROUP):
         loaded = offer.load()
         if inspect.isclass(loaded):
-            yield _made(loaded, offer.error, offer.package)
+            yield _instantiate(loaded, offer.error, offer.package)
         else:
             yield _FoundModule(cast("Module", loaded), offer.package, offer.error)
 
 
-def _made(kind: type, make_error: MakeError, where: str = "") -> _FoundModule:
+def _instantiate(module_class: type, make_error: MakeError, where: str = "") -> _FoundModule:
     try:
-        module = kind()
+        module = module_class()
     except Exception as error:  # noqa: BLE001 - any error in the user's class is reported
-        problem = f"{kind.__name__}() raises {type(error).__name__}: {error}"
-        raise make_error(problem, "a module is made without arguments") from None
+        problem = f"{module_class.__name__}() raises {type(error).__name__}: {error}"
+        raise make_error(
+            problem, "the constructor of a module must work without arguments"
+        ) from None
     return _FoundModule(module, where or str(make_error("", None)).partition(": ")[0], make_error)
 
 
-def _place_of(kind: type, path: Path) -> MakeError:
+def _error_factory(module_class: type, path: Path) -> MakeError:
     """Return a function that builds errors pointing at the first line of a class."""
     try:
-        line = inspect.getsourcelines(kind)[1]
+        line = inspect.getsourcelines(module_class)[1]
     except (OSError, TypeError):
         line = 1
     return lambda message, hint: SourceError(message, _mark(path, line), hint=hint)
@@ -194,7 +202,7 @@ class GuardedModule:
             where = f"{_short(Path(frame.filename))}:{frame.lineno}"
             raise TaskError(f"{type(error).__name__}: {error} ({where})") from error
         if not isinstance(result, Result):
-            raise TaskError(f"the module {self.name} returned {result!r}, and not a Result")
+            raise TaskError(f"the module {self.name} returned {result!r} instead of a Result")
         return result
 
 
@@ -203,13 +211,13 @@ def check(module: Module, make_error: MakeError) -> None:
     name = getattr(module, "name", None)
     if not isinstance(name, str) or not _NAME.fullmatch(name):
         raise make_error(
-            f"name is {name!r}, but must be the name that tasks use for the module",
-            'small letters, digits and _: name = "restart_app"',
+            f"{name!r} is not a valid module name",
+            'use lowercase letters, digits and underscores: name = "restart_app"',
         )
     run = getattr(type(module), "run", None)
     if not callable(run) or run is TaskModule.run:
         raise make_error(
-            f"the module {name!r} has no method run",
+            f"the module {name!r} has no `run` method",
             "def run(self, arguments, context): ... return Result(...)",
         )
     _check_arguments(GuardedModule(module), make_error)
@@ -221,27 +229,30 @@ def _check_arguments(module: Module, make_error: MakeError) -> None:
         raise make_error(
             f"arguments of {module.name!r} is not a mapping", 'arguments = {"path": Argument()}'
         )
-    for word, argument in arguments.items():
-        if not isinstance(word, str) or not isinstance(argument, Argument):
+    for name, argument in arguments.items():
+        if not isinstance(name, str) or not isinstance(argument, Argument):
             raise make_error(
-                f"arguments of {module.name!r}: {word!r} is declared as {argument!r}",
-                "each is an Argument: Argument(kind='path', required=True)",
+                f"arguments of {module.name!r}: {name!r} is declared as {argument!r}",
+                "declare each argument with Argument, for example Argument(kind='path', required=True)",
             )
         if argument.kind not in KINDS:
             raise make_error(
-                f"arguments of {module.name!r}: {word} is of the unknown kind {argument.kind!r}",
-                f"kinds: {', '.join(sorted(KINDS))}",
+                f"arguments of {module.name!r}: {name} has the unknown kind {argument.kind!r}",
+                f"valid kinds: {', '.join(sorted(KINDS))}",
             )
     if module.free_form is not None and module.free_form not in arguments:
         raise make_error(
-            f"free_form of {module.name!r} names no argument: {module.free_form!r}", None
+            f"free_form of {module.name!r} refers to an undeclared argument: {module.free_form!r}",
+            None,
         )
     if not set(module.raw) <= set(arguments):
         unknown = ", ".join(sorted(set(module.raw) - set(arguments)))
-        raise make_error(f"raw of {module.name!r} names no argument: {unknown}", None)
+        raise make_error(
+            f"raw of {module.name!r} refers to an undeclared argument: {unknown}", None
+        )
 
 
 def _short(path: Path) -> Path:
     """Return a path relative to the current directory if it is inside it."""
-    here = Path.cwd()
-    return path.relative_to(here) if path.is_relative_to(here) else path
+    cwd = Path.cwd()
+    return path.relative_to(cwd) if path.is_relative_to(cwd) else path

@@ -28,14 +28,14 @@ def quoted_but_expanded(text: str) -> str:
     """
     home = _HOME.match(text)
     parts = [home[0]] if home else []
-    at = home.end() if home else 0
-    for found in _VARIABLE.finditer(text, at):
-        name = found["bare"] or found["braced"]
+    position = home.end() if home else 0
+    for match in _VARIABLE.finditer(text, position):
+        name = match["bare"] or match["braced"]
         if name in _SHELL_VARIABLES:
             continue
-        parts += [_quoted(text[at : found.start()]), _variable(name, found[0])]
-        at = found.end()
-    return "".join([*parts, _quoted(text[at:])]) or "''"
+        parts += [_quoted(text[position : match.start()]), _variable(name, match[0])]
+        position = match.end()
+    return "".join([*parts, _quoted(text[position:])]) or "''"
 
 
 def _quoted(text: str) -> str:

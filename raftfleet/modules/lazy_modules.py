@@ -21,24 +21,24 @@ class LazyModules(Mapping[str, "Module"]):
     package. ``arguments`` are passed to the constructor of each class.
     """
 
-    def __init__(self, places: Mapping[str, str], *arguments: object) -> None:
-        self._places = dict(sorted(places.items()))
+    def __init__(self, locations: Mapping[str, str], *arguments: object) -> None:
+        self._locations = dict(sorted(locations.items()))
         self._arguments = arguments
-        self._made: dict[str, Module] = {}
+        self._instances: dict[str, Module] = {}
 
     def __getitem__(self, name: str) -> Module:
         """Return a module. All threads get the same instance."""
-        if name not in self._made:
-            file, _, kind = self._places[name].partition(":")
-            found = getattr(import_module(f"raftfleet.modules.{file}"), kind)
-            self._made.setdefault(name, cast("Module", found(*self._arguments)))
-        return self._made[name]
+        if name not in self._instances:
+            file, _, class_name = self._locations[name].partition(":")
+            module_class = getattr(import_module(f"raftfleet.modules.{file}"), class_name)
+            self._instances.setdefault(name, cast("Module", module_class(*self._arguments)))
+        return self._instances[name]
 
     def __contains__(self, name: object) -> bool:
-        return name in self._places
+        return name in self._locations
 
     def __iter__(self) -> Iterator[str]:
-        return iter(self._places)
+        return iter(self._locations)
 
     def __len__(self) -> int:
-        return len(self._places)
+        return len(self._locations)

@@ -34,7 +34,7 @@ def failure_reason(outcome: Outcome) -> str:
         return messages[-1].strip()
     if isinstance(outcome, Exited):
         return f"exit status {outcome.status}"
-    return f"ended by signal {outcome.signal}" if isinstance(outcome, Signalled) else "no answer"
+    return f"ended by signal {outcome.signal}" if isinstance(outcome, Signalled) else "no response"
 
 
 def failure(outcome: Outcome, message: str, *, hint: str | None = None) -> CommandFailedError:
@@ -60,7 +60,7 @@ class OnHost:
         self.context = context
         self.fenced = fenced
         self.transport = context.transport
-        self.cuts = 0
+        self.retries = 0
         self._deadline = Deadline.after(context.deadline, context.clock)
 
     @property
@@ -104,7 +104,7 @@ class OnHost:
             outcome = self.transport.run(command, timeout=left, stdin=stdin)
             if command.resumable or not (repeatable and interrupted(outcome)):
                 break
-            self.cuts += 1
+            self.retries += 1
         if isinstance(outcome, (Exited, Signalled)):
             return outcome
         raise self._unfinished(outcome, seconds)
@@ -114,12 +114,12 @@ class OnHost:
         if isinstance(outcome, Lost):
             return UnreachableError(
                 f"{name}: the connection was lost ({outcome.reason})",
-                hint="whether the command ran to its end is not known",
+                hint="the command may or may not have completed on the host",
             )
         if isinstance(outcome, TimedOut) and not outcome.ended_remote:
-            return UnreachableError(f"{name} did not answer within {seconds:g} s")
+            return UnreachableError(f"{name} did not respond within {seconds:g} s")
         return TaskError(
-            f"not done within {seconds:g} s; the command was stopped",
+            f"the command timed out after {seconds:g} s and was stopped",
             hint="give the task a longer `timeout:`",
         )
 
@@ -133,7 +133,7 @@ class OnHost:
         if not outcome.ok:
             raise failure(outcome, f"cannot {what}: {failure_reason(outcome)}")
         if outcome.truncated:
-            raise TaskError(f"cannot {what}: the answer is too long")
+            raise TaskError(f"cannot {what}: the output is too large")
         return outcome.stdout
 
     def path(self, path: str) -> str:
@@ -146,7 +146,7 @@ class OnHost:
             return path
         # A shell started by a service can have no HOME, so look it up by the user's name.
         line = f'HOME=${{HOME:-$(eval "echo ~$(id -un)")}}; printf %s {quoted_but_expanded(path)}'
-        found = self.ask(line, f"find {path}").decode("utf-8", "surrogateescape")
-        if found.startswith("~"):
-            raise TaskError(f"there is no user {found[1:].partition('/')[0]!r} on the host")
-        return found
+        expanded = self.ask(line, f"expand {path}").decode("utf-8", "surrogateescape")
+        if expanded.startswith("~"):
+            raise TaskError(f"there is no user {expanded[1:].partition('/')[0]!r} on the host")
+        return expanded

@@ -21,8 +21,8 @@ if TYPE_CHECKING:
 
 __all__ = ["PromptOptions", "ask", "has_terminal"]
 
-_TURN: Final = 0.25  # seconds between checks for an interruption
-_LONGEST: Final = 4096  # the terminal's limit on the bytes in a line
+_POLL_INTERVAL: Final = 0.25  # seconds between checks for an interruption
+_MAX_LINE_BYTES: Final = 4096  # the terminal's limit on the bytes in a line
 
 
 class PromptOptions(Record, frozen=True):
@@ -46,7 +46,7 @@ def has_terminal() -> bool:
     return True
 
 
-def ask(question: str, waiting: PromptOptions, *, echo: bool) -> str:
+def ask(question: str, options: PromptOptions, *, echo: bool) -> str:
     """Show a prompt and return the line that the user types, or "" at end of input.
 
     Raise `TaskError` on a timeout, and `InterruptedRun` if the run is interrupted.
@@ -55,28 +55,28 @@ def ask(question: str, waiting: PromptOptions, *, echo: bool) -> str:
     sys.stderr.write(f"\n{shown}:\n")
     sys.stderr.flush()
     terminal = sys.stdin.fileno()
-    deadline = Deadline.after(waiting.deadline, waiting.clock)
-    with _as_typed(terminal, echo=echo):
-        while not select.select([terminal], [], [], min(_TURN, deadline.left))[0]:
-            if waiting.stopping():
+    deadline = Deadline.after(options.deadline, options.clock)
+    with _echo_mode(terminal, echo=echo):
+        while not select.select([terminal], [], [], min(_POLL_INTERVAL, deadline.left))[0]:
+            if options.stopping():
                 raise InterruptedRun("interrupted while waiting for an answer")
             if deadline.passed:
                 raise TaskError(
-                    f"nobody answered within {waiting.deadline:g} s",
+                    f"the prompt received no input within {options.deadline:g} s",
                     hint="give the task a longer `timeout:`",
                 )
-        return os.read(terminal, _LONGEST).decode(errors="replace").rstrip("\r\n")
+        return os.read(terminal, _MAX_LINE_BYTES).decode(errors="replace").rstrip("\r\n")
 
 
 @contextmanager
-def _as_typed(terminal: int, *, echo: bool) -> Iterator[None]:
+def _echo_mode(terminal: int, *, echo: bool) -> Iterator[None]:
     """Turn the terminal's echo on or off, and restore its settings afterwards."""
-    before = termios.tcgetattr(terminal)
-    wanted = list(before)
-    wanted[3] = before[3] | termios.ECHO if echo else before[3] & ~termios.ECHO
+    original = termios.tcgetattr(terminal)
+    modified = list(original)
+    modified[3] = original[3] | termios.ECHO if echo else original[3] & ~termios.ECHO
     termios.tcflush(terminal, termios.TCIFLUSH)  # discard input typed before the prompt
-    termios.tcsetattr(terminal, termios.TCSADRAIN, wanted)
+    termios.tcsetattr(terminal, termios.TCSADRAIN, modified)
     try:
         yield
     finally:
-        termios.tcsetattr(terminal, termios.TCSADRAIN, before)
+        termios.tcsetattr(terminal, termios.TCSADRAIN, original)

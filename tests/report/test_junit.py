@@ -7,11 +7,11 @@ from typing import Any
 from xml.etree import ElementTree as ET
 
 import pytest
-from tests.analysis.test_allowed_losses import configured, failover
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.reader import Journal
 from raftfleet.report import junit_xml
+from tests.analysis.test_allowed_losses import configured, failover
 from tests.checks.test_verdict import good
 
 STARTED = ev.RunStarted(run="r1", argv=(), versions={"raftfleet": "0.1"}, seed=7)

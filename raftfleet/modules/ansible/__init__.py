@@ -67,10 +67,10 @@ _MODULES: Final[Mapping[str, str]] = {
 
 ALTERNATIVES: Final[Mapping[str, str]] = {
     "ansible.posix.authorized_key": "lineinfile, in the authorized_keys file",
-    "ansible.posix.mount": "lineinfile, in /etc/fstab, then command: mount FOLDER",
-    "ansible.posix.synchronize": "copy, with a folder as src, or unarchive",
+    "ansible.posix.mount": "lineinfile, in /etc/fstab, then command: mount DIRECTORY",
+    "ansible.posix.synchronize": "copy, with a directory as src, or unarchive",
     "assemble": "template, with a loop over the parts",
-    "community.general.archive": "command: tar -czf FILE FOLDER, with creates: FILE",
+    "community.general.archive": "command: tar -czf FILE DIRECTORY, with creates: FILE",
     "community.general.ini_file": "lineinfile, or template for the whole file",
     "community.general.modprobe": "command: modprobe NAME",
     "deb822_repository": "copy, into /etc/apt/sources.list.d",
@@ -83,7 +83,7 @@ ALTERNATIVES: Final[Mapping[str, str]] = {
     "raw": "shell",
     "reboot": "shell: sleep 1 && reboot, in the background, then wait_for_connection with a delay",
     "rpm_key": "command: rpm --import KEY",
-    "subversion": "command: svn checkout URL FOLDER",
+    "subversion": "command: svn checkout URL DIRECTORY",
     "sysvinit": "service",
     "yum_repository": "copy, into /etc/yum.repos.d",
 }

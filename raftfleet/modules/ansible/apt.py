@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Apt"]
 
-_SCENE: Final = "export DEBIAN_FRONTEND=noninteractive DEBIAN_PRIORITY=critical LC_ALL=C"
+_ENVIRONMENT: Final = "export DEBIAN_FRONTEND=noninteractive DEBIAN_PRIORITY=critical LC_ALL=C"
 _CHANGES: Final = re.compile(r"^(Inst|Remv|Purg) ", re.MULTILINE)
 _UNKNOWN: Final = re.compile(r"^E: Unable to locate package (\S+)", re.MULTILINE)
 # Matches the part of apt-get's output that lists the planned changes.
@@ -50,7 +50,7 @@ case $best in "" | "(none)") exit 1 ;; esac
 dpkg --compare-versions "$best" ge "$2" && echo "$1=$best"
 """
 _VERBS: Final = ("install", "build-dep", "remove", "purge", "upgrade", "dist-upgrade", "autoremove")
-_NAMED: Final = ("present", "latest", "fixed")
+_INSTALLING_STATES: Final = ("present", "latest", "fixed")
 _UPGRADES: Final = {
     "dist": ("dist-upgrade",),
     "full": ("dist-upgrade",),
@@ -134,100 +134,112 @@ class Apt(TaskModule):
         if arguments["state"] == "latest" and names == ["*"]:
             upgrade = _UPGRADES["yes"]
         names = [name for name in names if name != "*"]
-        wants = ("deb", "update_cache", "cache_valid_time", "autoremove", "autoclean", "clean")
-        if not (upgrade or any(arguments[one] for one in wants)) and arguments["package"] is None:
+        actions = ("deb", "update_cache", "cache_valid_time", "autoremove", "autoclean", "clean")
+        if (
+            not (upgrade or any(arguments[action] for action in actions))
+            and arguments["package"] is None
+        ):
             raise TaskError("apt needs package, deb, upgrade, update_cache, autoremove or clean")
         host = OnHost(context)
-        updated, at = _update_lists(host, arguments)
-        values: dict[str, Any] = {"cache_updated": updated, "cache_update_time": at}
-        work = [_words(arguments, list(upgrade))] if upgrade else []
+        updated, updated_at = _update_cache(host, arguments)
+        values: dict[str, Any] = {"cache_updated": updated, "cache_update_time": updated_at}
+        commands = [_apt_get(arguments, list(upgrade))] if upgrade else []
         if names:
-            work += _packages(host, arguments, names)
+            commands += _package_commands(host, arguments, names)
         elif arguments["autoremove"]:
-            work.append(_words(arguments, ["autoremove", *(["--purge"] * arguments["purge"])]))
-        with _files(host, arguments["deb"] or "") as files:
-            work += [_words(arguments, ["install", *files])] if files else []
-            changes = [_change(host, words) for words in work]
+            commands.append(
+                _apt_get(arguments, ["autoremove", *(["--purge"] * arguments["purge"])])
+            )
+        with _deb_files(host, arguments["deb"] or "") as files:
+            commands += [_apt_get(arguments, ["install", *files])] if files else []
+            changes = [_run_if_changing(host, words) for words in commands]
         changed = any(done for done, _ in changes)
-        if names and arguments["state"] in _NAMED and not context.check_mode:
-            _keep(host, names)
-        cleans = [one for one in ("clean", "autoclean") if arguments[one]]
-        for one in cleans if not context.check_mode else ():
-            host.ask(f"{_SCENE}; apt-get {one}", f"run apt-get {one}")
-        told = "".join(outcome.out for _, outcome in changes)
+        if names and arguments["state"] in _INSTALLING_STATES and not context.check_mode:
+            _mark_manual(host, names)
+        cleans = [action for action in ("clean", "autoclean") if arguments[action]]
+        for action in cleans if not context.check_mode else ():
+            host.ask(f"{_ENVIRONMENT}; apt-get {action}", f"run apt-get {action}")
+        stdout = "".join(outcome.out for _, outcome in changes)
         if changes and (changed or not names):
-            values |= {"stdout": told, "stderr": "".join(one.err for _, one in changes)}
-        changed = changed or arguments["clean"] or (updated and not work and not names)
-        if context.diff and changed and (plan := _PLAN.search(told)):
+            values |= {"stdout": stdout, "stderr": "".join(outcome.err for _, outcome in changes)}
+        changed = changed or arguments["clean"] or (updated and not commands and not names)
+        if context.diff and changed and (plan := _PLAN.search(stdout)):
             values["diff"] = {"prepared": plan[1]}
         status = Status.CHANGED if changed else Status.OK
-        return Result(status, told if upgrade else "", values)
+        return Result(status, stdout if upgrade else "", values)
 
 
 @contextmanager
-def _files(host: OnHost, given: str) -> Iterator[list[str]]:
+def _deb_files(host: OnHost, deb: str) -> Iterator[list[str]]:
     """Yield the paths of the .deb files on the host. URLs are downloaded to temporary files."""
-    places = [one.strip() for one in given.split(",") if one.strip()]
-    if "://" not in given:
-        yield [posixpath.join(".", host.path(one)) for one in places]
+    sources = [entry.strip() for entry in deb.split(",") if entry.strip()]
+    if "://" not in deb:
+        yield [posixpath.join(".", host.path(entry)) for entry in sources]
         return
-    folder = host.ask("mktemp -d", "make a folder").decode().strip()
+    directory = host.ask("mktemp -d", "create a temporary directory").decode().strip()
     download = GetUrl()
     defaults = {name: argument.default for name, argument in download.arguments.items()}
     try:
-        for number, place in enumerate(places):
-            if "://" in place:
-                places[number] = f"{folder}/{number}.deb"
-                wanted = {**defaults, "url": place, "dest": places[number]}
+        for number, source in enumerate(sources):
+            if "://" in source:
+                sources[number] = f"{directory}/{number}.deb"
+                download_arguments = {**defaults, "url": source, "dest": sources[number]}
                 # Download even in check mode: apt-get needs the file to predict the changes.
-                result = download.run(wanted, replace(host.context, check_mode=False))
+                result = download.run(download_arguments, replace(host.context, check_mode=False))
                 if result.status is Status.FAILED:
                     raise TaskError(
-                        f"Failure downloading {bare_url(place)}: {result.msg} (status {result.values.get('status_code')})"
+                        f"Failure downloading {bare_url(source)}: {result.msg} (status {result.values.get('status_code')})"
                     )
-        yield places
+        yield sources
     finally:
-        host.run(f"rm -rf -- {quote(folder)}")
+        host.run(f"rm -rf -- {quote(directory)}")
 
 
-def _update_lists(host: OnHost, wanted: Mapping[str, Any]) -> tuple[bool, int]:
+def _update_cache(host: OnHost, arguments: Mapping[str, Any]) -> tuple[bool, int]:
     """Update the package cache if needed. Return whether it was updated, and its timestamp."""
-    now, at = map(int, host.ask(_AGE, "ask how old the lists of packages are").split())
-    if not (wanted["update_cache"] or wanted["cache_valid_time"]):
-        return False, at
-    if at + wanted["cache_valid_time"] >= now and wanted["cache_valid_time"]:
-        return False, at
+    now, updated_at = map(int, host.ask(_AGE, "read the age of the apt cache").split())
+    if not (arguments["update_cache"] or arguments["cache_valid_time"]):
+        return False, updated_at
+    if updated_at + arguments["cache_valid_time"] >= now and arguments["cache_valid_time"]:
+        return False, updated_at
     if host.context.check_mode:
-        return True, at
-    lock = f"-o DPkg::Lock::Timeout={wanted['lock_timeout']}"
-    host.ask(f"{_SCENE}; apt-get {lock} -q update", "fetch the lists of packages")
-    return True, int(host.ask(_AGE, "ask how old the lists of packages are").split()[1])
+        return True, updated_at
+    lock = f"-o DPkg::Lock::Timeout={arguments['lock_timeout']}"
+    host.ask(f"{_ENVIRONMENT}; apt-get {lock} -q update", "update the apt cache")
+    return True, int(host.ask(_AGE, "read the age of the apt cache").split()[1])
 
 
-def _packages(host: OnHost, wanted: Mapping[str, Any], names: Sequence[str]) -> list[list[str]]:
+def _package_commands(
+    host: OnHost, arguments: Mapping[str, Any], names: Sequence[str]
+) -> list[list[str]]:
     """Return the apt-get command that brings packages to the requested state, if one is needed."""
-    state = wanted["state"]
+    state = arguments["state"]
     if state == "absent":
-        kinds = {"installed", "unpacked", "half-configured"} | (
-            {"config-files"} if wanted["purge"] else set()
+        statuses = {"installed", "unpacked", "half-configured"} | (
+            {"config-files"} if arguments["purge"] else set()
         )
-        there = [name for name, status in _status(host, names) if status in kinds]
-        verb = "purge" if wanted["purge"] else "remove"
-        more = ["--auto-remove"] * wanted["autoremove"]
-        return [_words(wanted, [verb, *more, *there])] if there else []
+        installed = [name for name, status in _status(host, names) if status in statuses]
+        verb = "purge" if arguments["purge"] else "remove"
+        options = ["--auto-remove"] * arguments["autoremove"]
+        return [_apt_get(arguments, [verb, *options, *installed])] if installed else []
     if state == "build-dep":
-        return [_words(wanted, ["build-dep", *names])]
+        return [_apt_get(arguments, ["build-dep", *names])]
     names = [
-        found for name in names if (found := _wanted_version(host, name, latest=state == "latest"))
+        resolved
+        for name in names
+        if (resolved := _wanted_version(host, name, latest=state == "latest"))
     ]
     if state != "latest":
         plain = [name for name in names if "=" not in name]
-        there = [name for name, status in _status(host, plain) if status == "installed"]
-        names = [name for name in names if name.partition(":")[0] not in there]
-    if wanted["only_upgrade"]:
+        installed = [name for name, status in _status(host, plain) if status == "installed"]
+        names = [name for name in names if name.partition(":")[0] not in installed]
+    if arguments["only_upgrade"]:
         names = [name for name, status in _status(host, names) if status == "installed"]
-    more = [*(["--fix-broken"] * (state == "fixed")), *(["--auto-remove"] * wanted["autoremove"])]
-    return [_words(wanted, ["install", *more, *names])] if names else []
+    options = [
+        *(["--fix-broken"] * (state == "fixed")),
+        *(["--auto-remove"] * arguments["autoremove"]),
+    ]
+    return [_apt_get(arguments, ["install", *options, *names])] if names else []
 
 
 def _wanted_version(host: OnHost, name: str, *, latest: bool) -> str:
@@ -239,7 +251,7 @@ def _wanted_version(host: OnHost, name: str, *, latest: bool) -> str:
     if not at_least:
         return name
     words = join([package.strip(), version.strip(), "latest" if latest else ""])
-    outcome = host.run(f"{_SCENE}; set -- {words}\n{_AT_LEAST}")
+    outcome = host.run(f"{_ENVIRONMENT}; set -- {words}\n{_AT_LEAST}")
     if not outcome.ok:
         raise failure(outcome, f"no available installation candidate for {name}")
     return outcome.out.strip()
@@ -251,48 +263,50 @@ def _status(host: OnHost, names: Sequence[str]) -> list[tuple[str, str]]:
         return []
     bare = [quote(name.partition("=")[0]) for name in names]
     line = "dpkg-query -W -f '${Package} ${db:Status-Status}\\n' -- " + " ".join(bare)
-    lines = host.run(f"{_SCENE}; {line} 2>/dev/null").out.splitlines()
-    return [(name, status) for name, status in (one.split(" ") for one in lines)]
+    lines = host.run(f"{_ENVIRONMENT}; {line} 2>/dev/null").out.splitlines()
+    return [(name, status) for name, status in (row.split(" ") for row in lines)]
 
 
-def _words(wanted: Mapping[str, Any], what: list[str]) -> list[str]:
+def _apt_get(arguments: Mapping[str, Any], action: list[str]) -> list[str]:
     """Return an apt-get command line with the options that the task sets."""
-    words = ["apt-get", "-y", "-q", "-o", f"DPkg::Lock::Timeout={wanted['lock_timeout']}"]
-    for option in filter(None, wanted["dpkg_options"].split(",")):
+    words = ["apt-get", "-y", "-q", "-o", f"DPkg::Lock::Timeout={arguments['lock_timeout']}"]
+    for option in filter(None, arguments["dpkg_options"].split(",")):
         words += ["-o", f"Dpkg::Options::=--{option.strip()}"]
-    if wanted["install_recommends"] is not None:
+    if arguments["install_recommends"] is not None:
         words += [
             "-o",
-            f"APT::Install-Recommends={'yes' if wanted['install_recommends'] else 'no'}",
+            f"APT::Install-Recommends={'yes' if arguments['install_recommends'] else 'no'}",
         ]
-    if wanted["fail_on_autoremove"] and what[0] not in {"remove", "purge", "autoremove"}:
+    if arguments["fail_on_autoremove"] and action[0] not in {"remove", "purge", "autoremove"}:
         words.append("--no-remove")
-    if wanted["default_release"]:
-        words += ["-t", wanted["default_release"]]
+    if arguments["default_release"]:
+        words += ["-t", arguments["default_release"]]
     for name in ("allow_downgrade", "allow_change_held_packages", "allow_unauthenticated"):
-        if wanted[name]:
+        if arguments[name]:
             words.append(
                 "--" + {"allow_downgrade": "allow-downgrades"}.get(name, name.replace("_", "-"))
             )
-    return [*words, *what]
+    return [*words, *action]
 
 
-def _change(host: OnHost, words: list[str]) -> tuple[bool, Outcome]:
+def _run_if_changing(host: OnHost, words: list[str]) -> tuple[bool, Outcome]:
     """Simulate an apt-get command, then run it if it changes anything. Return (changed, outcome)."""
-    what = " ".join(["apt-get", *words[next(i for i, one in enumerate(words) if one in _VERBS) :]])
-    outcome = host.run(f"{_SCENE}; {join([*words, '-s'])}")
+    summary = " ".join(
+        ["apt-get", *words[next(i for i, word in enumerate(words) if word in _VERBS) :]]
+    )
+    outcome = host.run(f"{_ENVIRONMENT}; {join([*words, '-s'])}")
     if unknown := _UNKNOWN.search(outcome.err):
         raise failure(outcome, f"No package matching '{unknown[1]}' is available")
     changes = bool(_CHANGES.search(outcome.out))
     if outcome.ok and changes and not host.context.check_mode:
-        outcome = host.run(f"{_SCENE}; {join(words)}", resumable=True)
+        outcome = host.run(f"{_ENVIRONMENT}; {join(words)}", resumable=True)
     if not outcome.ok:
-        raise failure(outcome, f"cannot run {what}: {failure_reason(outcome)}")
+        raise failure(outcome, f"cannot run {summary}: {failure_reason(outcome)}")
     return changes, outcome
 
 
-def _keep(host: OnHost, names: Sequence[str]) -> None:
+def _mark_manual(host: OnHost, names: Sequence[str]) -> None:
     """Mark the packages as manually installed, so that autoremove keeps them."""
     bare = join(re.split(">?=", name)[0] for name in names)
     line = f'came=$(apt-mark showauto {bare}) && [ -z "$came" ] || apt-mark manual $came'
-    host.run(f"{_SCENE}; {line}")
+    host.run(f"{_ENVIRONMENT}; {line}")

@@ -13,7 +13,7 @@ from raftfleet.playbook.module import Argument, Result, Status
 from raftfleet.record import Record
 
 from .http.client import HttpClient
-from .http.request import NoAnswerError, bare_url, content_of
+from .http.request import NoResponseError, bare_url, content_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 __all__ = ["AptKey"]
 
-_MOST: Final = 4 * 1024 * 1024
+_MAX_KEY_BYTES: Final = 4 * 1024 * 1024
 _OK: Final = 200
 _EXPIRED: Final = "e"
 
@@ -38,7 +38,8 @@ class _Key(Record, frozen=True):
         digits = given.strip().upper().removeprefix("0X")
         if not re.fullmatch("[0-9A-F]{8}|[0-9A-F]{16,}", digits):
             raise TaskError(
-                f"Invalid key_id: {given!r}", hint="8, 16 or 40 hexadecimal digits, without blanks"
+                f"Invalid key_id: {given!r}",
+                hint="use 8, 16 or 40 hexadecimal digits without spaces",
             )
         return cls(digits)
 
@@ -88,18 +89,18 @@ class AptKey(TaskModule):
         host = OnHost(context)
         if not host.run("command -v apt-key && command -v gpg").ok:
             raise TaskError(
-                "the host has no apt-key, or no gpg",
-                hint="get_url, into /etc/apt/keyrings, and signed-by=FILE in the repository",
+                "apt-key or gpg is not installed on the host",
+                hint="download the key to /etc/apt/keyrings with get_url, and add signed-by=FILE to the repository line",
             )
-        data = None if arguments["id"] else _key_itself(host, arguments)
-        given = arguments["id"] or _number_of(host, data or b"")
-        key = _Key.of(given)
+        data = None if arguments["id"] else _key_data(host, arguments)
+        key_id = arguments["id"] or _first_key_id(host, data or b"")
+        key = _Key.of(key_id)
         ring = (
             f" --keyring {quote(host.path(arguments['keyring']))}" if arguments["keyring"] else ""
         )
         short = len(key.digits) == len(key.short)
         before = _keys(host, ring, short=short)
-        values: dict[str, Any] = {"id": given, "key_id": key.digits, "fp": key.digits[-16:]}
+        values: dict[str, Any] = {"id": key_id, "key_id": key.digits, "fp": key.digits[-16:]}
         values |= {"short_id": key.short, "before": before}
         present = arguments["state"] == "present"
         if key.is_in(before) == present:
@@ -107,60 +108,63 @@ class AptKey(TaskModule):
         if context.check_mode:
             return Result(Status.CHANGED, values=values)
         if not present:
-            host.ask(f"apt-key{ring} del {key.short}", f"remove the key {given}")
+            host.ask(f"apt-key{ring} del {key.short}", f"remove the key {key_id}")
         elif arguments["keyserver"]:
-            where = quote(arguments["keyserver"])
-            line = f"apt-key{ring} adv --no-tty --keyserver {where} --recv {key.digits}"
-            host.ask(line, f"fetch the key {given} from {arguments['keyserver']}")
+            keyserver = quote(arguments["keyserver"])
+            line = f"apt-key{ring} adv --no-tty --keyserver {keyserver} --recv {key.digits}"
+            host.ask(line, f"fetch the key {key_id} from {arguments['keyserver']}")
         else:
-            data = data or _key_itself(host, arguments)
-            host.ask(f"apt-key{ring} add -", f"add the key {given}", stdin=data)
+            data = data or _key_data(host, arguments)
+            host.ask(f"apt-key{ring} add -", f"add the key {key_id}", stdin=data)
         values["after"] = _keys(host, ring, short=short)
         if key.is_in(values["after"]) != present:
             raise TaskError(
-                f"apt-key did not fail, but the key {given} is {'not ' if present else 'still '}there",
-                hint="is it the number of another key, or of a subkey?",
+                f"apt-key succeeded, but the key {key_id} is {'not ' if present else 'still '}in the keyring",
+                hint="check that `id` is the ID of this key, not of a subkey or another key",
             )
         return Result(Status.CHANGED, values=values)
 
 
-def _key_itself(host: OnHost, wanted: Mapping[str, Any]) -> bytes:
+def _key_data(host: OnHost, arguments: Mapping[str, Any]) -> bytes:
     """Return the key data from `data`, `file` or `url`."""
-    if wanted["data"]:
-        return str(wanted["data"]).encode()
-    if wanted["file"]:
-        path = host.path(wanted["file"])
+    if arguments["data"]:
+        return str(arguments["data"]).encode()
+    if arguments["file"]:
+        path = host.path(arguments["file"])
         return host.ask(f"cat -- {quote(path)}", f"read {path}")
-    if not wanted["url"]:
+    if not arguments["url"]:
         raise TaskError("there is no key to add", hint="give url, data, file or keyserver")
-    shown = bare_url(wanted["url"])
-    web = HttpClient.plain(host, wanted["url"], validate_certs=wanted["validate_certs"])
+    shown = bare_url(arguments["url"])
+    client = HttpClient.plain(host, arguments["url"], validate_certs=arguments["validate_certs"])
     try:
-        with web.ask("GET", {}) as answer:
-            if answer.status != _OK:
-                raise TaskError(f"Failed to download key at {shown}: status {answer.status}")
-            return content_of(answer, decompress=True, most=_MOST)
-    except NoAnswerError as error:
+        with client.request("GET", {}) as response:
+            if response.status != _OK:
+                raise TaskError(f"Failed to download key at {shown}: status {response.status}")
+            return content_of(response, decompress=True, max_bytes=_MAX_KEY_BYTES)
+    except NoResponseError as error:
         raise TaskError(f"Failed to download key at {shown}: {error}") from error
 
 
-def _number_of(host: OnHost, data: bytes) -> str:
+def _first_key_id(host: OnHost, data: bytes) -> str:
     """Return the ID of the first key in the key data."""
-    told = host.run("gpg --batch --with-colons", stdin=data).out
-    found = _numbers(told)
-    if not found:
+    output = host.run("gpg --batch --with-colons", stdin=data).out
+    key_ids = _key_ids(output)
+    if not key_ids:
         raise TaskError(
-            "there is no key in what was given", hint="it begins with BEGIN PGP PUBLIC KEY BLOCK"
+            "the key data contains no GPG key",
+            hint="an armored key starts with BEGIN PGP PUBLIC KEY BLOCK",
         )
-    return found[0]
+    return key_ids[0]
 
 
 def _keys(host: OnHost, ring: str, *, short: bool) -> list[str]:
     """Return the IDs of all keys and subkeys in the keyring that have not expired."""
-    told = host.ask(f"apt-key{ring} adv --list-public-keys --with-colons", "list the keys").decode()
-    return [number[-8:] if short else number for number in _numbers(told)]
+    output = host.ask(
+        f"apt-key{ring} adv --list-public-keys --with-colons", "list the keys"
+    ).decode()
+    return [number[-8:] if short else number for number in _key_ids(output)]
 
 
-def _numbers(told: str) -> list[str]:
-    lines = (line.split(":") for line in told.splitlines())
+def _key_ids(output: str) -> list[str]:
+    lines = (line.split(":") for line in output.splitlines())
     return [fields[4] for fields in lines if fields[0] in {"pub", "sub"} and fields[1] != _EXPIRED]

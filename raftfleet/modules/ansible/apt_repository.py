@@ -71,48 +71,50 @@ class AptRepository(TaskModule):
             "validate_certs",
         }
     )
-    refused = MappingProxyType({"codename": "write the suite into repo"})
+    refused = MappingProxyType({"codename": "put the suite in `repo`"})
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Search all sources lists for the line, and add or remove it."""
-        wanted = _plain(arguments["repo"])
-        if wanted.split(" ")[0] not in _KINDS:
+        repository = _plain(arguments["repo"])
+        if repository.split(" ")[0] not in _KINDS:
             raise TaskError(
                 f"{arguments['repo']!r} is not a repository",
-                hint="deb URL SUITE main; a PPA needs its address too",
+                hint="write `deb URL SUITE main`, also for a PPA",
             )
         host, present = OnHost(context), arguments["state"] == "present"
         parts, *lines = host.ask(_FILES, "read the list of repositories").decode().split("\n")
         files: dict[str, list[str]] = {}
-        for file, tab, line in (one.partition("\t") for one in lines):
+        for file, tab, line in (row.partition("\t") for row in lines):
             if tab:
                 files.setdefault(file, []).append(line)
         changed: dict[str, list[str]] = {
-            file: [line for line in there if _plain(line) != wanted]
-            for file, there in files.items()
-            if wanted in map(_plain, there)
+            file: [line for line in existing if _plain(line) != repository]
+            for file, existing in files.items()
+            if repository in map(_plain, existing)
         }
         if present:
-            file = f"{parts}{arguments['filename'] or _name(wanted)}.list"
-            changed = {} if changed else {file: [*files.get(file, []), wanted]}
-        gone = [file for file, left in changed.items() if not any(map(str.strip, left))]
+            file = f"{parts}{arguments['filename'] or _name(repository)}.list"
+            changed = {} if changed else {file: [*files.get(file, []), repository]}
+        emptied = [
+            file for file, new_lines in changed.items() if not any(map(str.strip, new_lines))
+        ]
         values = {
             "repo": arguments["repo"],
             "state": arguments["state"],
             "sources_added": [file for file in changed if file not in files],
-            "sources_removed": gone,
+            "sources_removed": emptied,
         }
         if not changed:
             return Result(values=values)
         if not context.check_mode:
-            for file, left in changed.items():
-                if file in gone:
+            for file, new_lines in changed.items():
+                if file in emptied:
                     host.ask(f"rm -f -- {quote(file)}", f"remove {file}")
                 else:
                     mode = Attributes(arguments["mode"] if present else None)
-                    write_file(host, _text(left).encode(), file, mode, follow=True)
+                    write_file(host, _text(new_lines).encode(), file, mode, follow=True)
             if arguments["update_cache"]:
-                host.ask("LC_ALL=C apt-get -q update", "fetch the lists of packages")
+                host.ask("LC_ALL=C apt-get -q update", "update the apt cache")
         before = "".join(_text(files.get(file, [])) for file in changed)
         diff = before, "".join(map(_text, changed.values()))
         return Result(Status.CHANGED, values=values, diff=diff)

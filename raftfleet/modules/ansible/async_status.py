@@ -8,7 +8,7 @@ from raftfleet.modules.base import TaskModule, arguments
 from raftfleet.modules.on_host import OnHost
 from raftfleet.playbook.module import Argument, Result, Status
 
-from .commands.background import TIMED_OUT, forget, look_at, record_of_ansible
+from .commands.background import TIMED_OUT, ansible_job_status, forget, job_result
 from .commands.run import decode_output
 
 if TYPE_CHECKING:
@@ -48,15 +48,15 @@ class AsyncStatus(TaskModule):
             removed = None if context.check_mode else forget(host, job)
             return Result(values={"ansible_job_id": job, "erased": removed})
         try:
-            if found := record_of_ansible(host, job):
-                return _reported(found, values)
-            ended = look_at(host, job)
+            if record := ansible_job_status(host, job):
+                return _reported(record, values)
+            finished = job_result(host, job)
         except LookupError:
-            msg = f"there is no job {job} of {context.become or 'this user'} on the host"
+            msg = f"there is no job {job} for {context.become or 'this user'} on the host"
             return Result(Status.FAILED, msg, values | {"finished": True})
-        if ended is None:
+        if finished is None:
             return Result(values=values)
-        status, stdout, stderr = ended
+        status, stdout, stderr = finished
         out, err = (
             decode_output(data, name).rstrip("\r\n")
             for data, name in ((stdout, "stdout"), (stderr, "stderr"))
@@ -71,8 +71,8 @@ class AsyncStatus(TaskModule):
         }
         if status == 0:
             return Result(Status.CHANGED, values=values)
-        why = "did not finish in time" if status == TIMED_OUT else "non-zero return code"
-        return Result(Status.FAILED, why, values | {"changed": True})
+        message = "did not finish in time" if status == TIMED_OUT else "non-zero return code"
+        return Result(Status.FAILED, message, values | {"changed": True})
 
 
 def _reported(record: Mapping[str, Any], values: dict[str, Any]) -> Result:

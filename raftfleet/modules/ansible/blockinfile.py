@@ -96,8 +96,8 @@ class Blockinfile(TaskModule):
             new = edit.present(text) if inserting else edit.absent(text)
             if not original.exists:
                 return Edited(new, "File created")
-            done = "Block inserted" if inserting else "Block removed"
-            return Edited(new, done if new != text else "")
+            message = "Block inserted" if inserting else "Block removed"
+            return Edited(new, message if new != text else "")
 
         return deliver_edited(host, original, arguments, edited)
 

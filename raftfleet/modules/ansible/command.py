@@ -84,9 +84,7 @@ class Command(TaskModule):
         line = f"set -- {' '.join(map(expand, words))}; {_RUN}"
         stdin = given_input(arguments)
         invocation = Invocation(line, words, stdin, arguments["strip_empty_ends"])
-        return _report_missing_program(
-            run_command(OnHost(context), invocation, arguments), words[0]
-        )
+        return _report_missing_binary(run_command(OnHost(context), invocation, arguments), words[0])
 
 
 def _words(arguments: Mapping[str, Any]) -> list[str]:
@@ -102,7 +100,7 @@ def _words(arguments: Mapping[str, Any]) -> list[str]:
     return words
 
 
-def _report_missing_program(result: Result, program: str) -> Result:
+def _report_missing_binary(result: Result, binary: str) -> Result:
     """Report a missing or non-executable binary as Ansible does, with the errno as rc."""
     errors = str(result.values.get("stderr", ""))
     for text, errno, reason in (
@@ -110,7 +108,7 @@ def _report_missing_program(result: Result, program: str) -> Result:
         (_NOT_ALLOWED, 13, "Permission denied"),
     ):
         if result.status is Status.FAILED and errors.startswith(f"{text}: "):
-            quiet = {"rc": errno, "stderr": "", "stderr_lines": [], "changed": False}
-            values = {**result.values, **quiet}
-            return Result(Status.FAILED, f"{program}: {reason}", values)
+            overrides = {"rc": errno, "stderr": "", "stderr_lines": [], "changed": False}
+            values = {**result.values, **overrides}
+            return Result(Status.FAILED, f"{binary}: {reason}", values)
     return result

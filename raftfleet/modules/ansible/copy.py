@@ -19,8 +19,8 @@ from raftfleet.playbook.module import Argument, Result
 from .files.attributes import Attributes
 from .files.backup_and_validate import SAFEGUARDS, BackupAndValidate
 from .files.content import Content, HostFile, refuse_encrypted
-from .files.copy_tree import copy_tree, tree_here, tree_there
-from .files.remote_file import look
+from .files.copy_tree import copy_tree, local_tree, remote_tree
+from .files.remote_file import stat_path
 from .files.selinux import sets_context
 from .files.write_file import write_file
 
@@ -93,11 +93,11 @@ class Copy(TaskModule):
         if exactly_one(arguments, "src", "content") == "content":
             if arguments["remote_src"]:
                 raise TaskError("content and remote_src cannot be used together")
-            kept = (
+            preserve = (
                 arguments["mode"] == "preserve"
             )  # there is no source mode, and the content could be secret
-            given = {**arguments, "mode": "0600"} if kept else arguments
-            return _write(host, _bytes(arguments["content"]), None, given)
+            effective = {**arguments, "mode": "0600"} if preserve else arguments
+            return _write(host, _bytes(arguments["content"]), None, effective)
         return (
             _copy_remote(host, arguments)
             if arguments["remote_src"]
@@ -108,7 +108,7 @@ class Copy(TaskModule):
 def _copy_local(host: OnHost, arguments: Mapping[str, Any]) -> Result:
     source = host.context.find("files", arguments["src"])
     if source.is_dir():
-        tree = tree_here(source, follow=arguments["local_follow"])
+        tree = local_tree(source, follow=arguments["local_follow"])
         for content in tree.files.values():
             refuse_encrypted(content, decrypt=arguments["decrypt"])
         return copy_tree(host, tree, arguments)
@@ -119,15 +119,17 @@ def _copy_local(host: OnHost, arguments: Mapping[str, Any]) -> Result:
 
 def _copy_remote(host: OnHost, arguments: Mapping[str, Any]) -> Result:
     path = host.path(arguments["src"])
-    found = look(host, path, follow=True, checksum="sha1")
-    if found is None:
-        raise TaskError(f"Source {path} not found", hint="remote_src: true looks on the host")
-    if found.is_directory:
-        return copy_tree(host, tree_there(host, found), arguments)
-    if found.checksum is None:
-        raise TaskError(f"{path} is not a file that can be read")
-    content = HostFile(path, found.checksum, found.size)
-    wanted = {**arguments, **_mode_of(Attributes.of(arguments).as_of(found))}
+    source = stat_path(host, path, follow=True, checksum="sha1")
+    if source is None:
+        raise TaskError(
+            f"Source {path} not found", hint="with remote_src: true, src must exist on the host"
+        )
+    if source.is_directory:
+        return copy_tree(host, remote_tree(host, source), arguments)
+    if source.checksum is None:
+        raise TaskError(f"{path} is not a readable file")
+    content = HostFile(path, source.checksum, source.size)
+    wanted = {**arguments, **_mode_of(Attributes.of(arguments).as_of(source))}
     return _with_source(_write(host, content, path.rpartition("/")[2], wanted), path)
 
 

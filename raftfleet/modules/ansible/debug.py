@@ -48,9 +48,11 @@ class Debug(TaskModule):
         # Evaluate only text from the project's files. A host's output must never become an
         # expression.
         if arguments["var"] is not None and not isinstance(arguments["var"], MarkedStr):
-            raise TaskError("var is a variable's name or an expression, as written in a file")
-        wanted = arguments["verbosity"]
-        if int(context.variables.get("ansible_verbosity", 0)) < wanted:
+            raise TaskError(
+                "var must be a variable name or an expression written in a playbook or variables file"
+            )
+        verbosity = arguments["verbosity"]
+        if int(context.variables.get("ansible_verbosity", 0)) < verbosity:
             values = {"skipped_reason": "Verbosity threshold not met."}
             return Result(Status.SKIPPED, values=values)
         if arguments["var"] is None:

@@ -21,14 +21,14 @@ if TYPE_CHECKING:
 
 __all__ = ["Dnf", "Yum"]
 
-_PROGRAM: Final = Path(__file__).parent / "packages" / "with_dnf.py"
+_SCRIPT: Final = Path(__file__).parent / "packages" / "with_dnf.py"
 _NO_DNF: Final = 97
 _DNF5: Final = 96
 # dnf 4 is a Python script, and its shebang names the interpreter that has the dnf library. dnf5 is
 # not written in Python.
 _START: Final = f"""
-for one in {{names}}; do
-  file=$(command -v "$one") || continue
+for name in {{names}}; do
+  file=$(command -v "$name") || continue
   python=$(head -c 200 "$file" | sed -n '1s/^#! *//p')
   case $python in
     *python*) LC_ALL=C exec $python -c {{program}} ;;
@@ -114,33 +114,37 @@ class Dnf(TaskModule):
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Run `packages/with_dnf.py` on the host with the Python interpreter that dnf uses."""
-        wanted: dict[str, Any] = {**arguments, "check": context.check_mode}
+        request: dict[str, Any] = {**arguments, "check": context.check_mode}
         for key in ("name", "enablerepo", "disablerepo", "exclude"):
-            wanted[key] = [one.strip() for text in wanted[key] for one in str(text).split(",")]
-        for name in wanted["name"]:
+            request[key] = [
+                entry.strip() for text in request[key] for entry in str(text).split(",")
+            ]
+        for name in request["name"]:
             if " " in name and not any(sign in name for sign in "@<>="):
-                raise TaskError(f"{name!r} is no package", hint="write several names as a list")
-        state = wanted["state"] or ("absent" if wanted["autoremove"] else "present")
-        wanted["state"] = {"installed": "present", "removed": "absent"}.get(state, state)
-        if wanted["autoremove"] and wanted["state"] != "absent":
-            raise TaskError("autoremove goes alone, or with state: absent")
-        if wanted["nobest"] is not None:
-            wanted["best"] = not wanted["nobest"]
+                raise TaskError(
+                    f"{name!r} is not a valid package name", hint="write several names as a list"
+                )
+        state = request["state"] or ("absent" if request["autoremove"] else "present")
+        request["state"] = {"installed": "present", "removed": "absent"}.get(state, state)
+        if request["autoremove"] and request["state"] != "absent":
+            raise TaskError("autoremove must be used alone or with state: absent")
+        if request["nobest"] is not None:
+            request["best"] = not request["nobest"]
         names = {"dnf4": "dnf-3 dnf", "yum4": "dnf-3 dnf", "dnf5": "dnf5"}
-        program = quote(for_old_python(_PROGRAM.read_text(encoding="utf-8")))
-        line = _START.format(names=names.get(wanted["use_backend"], "dnf"), program=program)
-        outcome = OnHost(context).run(line, stdin=json.dumps(wanted).encode(), resumable=True)
+        script = quote(for_old_python(_SCRIPT.read_text(encoding="utf-8")))
+        line = _START.format(names=names.get(request["use_backend"], "dnf"), program=script)
+        outcome = OnHost(context).run(line, stdin=json.dumps(request).encode(), resumable=True)
         status = getattr(outcome, "status", None)
         if status == _DNF5:
-            kept = {k: v for k, v in arguments.items() if v != self.arguments[k].default}
-            return context.run_module("dnf5", {**kept, "use_backend": None})
+            non_default = {k: v for k, v in arguments.items() if v != self.arguments[k].default}
+            return context.run_module("dnf5", {**non_default, "use_backend": None})
         if status == _NO_DNF:
-            raise TaskError(f"{context.host.name} has no dnf")
+            raise TaskError(f"dnf is not installed on {context.host.name}")
         if not outcome.ok:
-            raise TaskError(f"dnf ended without a result: {failure_reason(outcome)}")
+            raise TaskError(f"dnf exited without a result: {failure_reason(outcome)}")
         values = json.loads(outcome.stdout)
-        done = Status.CHANGED if values.pop("changed", False) else Status.OK
-        status = Status.FAILED if values.pop("failed", False) else done
+        success_status = Status.CHANGED if values.pop("changed", False) else Status.OK
+        status = Status.FAILED if values.pop("failed", False) else success_status
         return Result(status, values.get("msg", ""), values=values)
 
 

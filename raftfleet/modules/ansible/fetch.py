@@ -12,7 +12,7 @@ from raftfleet.modules.base import TaskModule, arguments
 from raftfleet.modules.on_host import OnHost
 from raftfleet.playbook.module import Argument, Result, Status
 
-from .files.remote_file import look
+from .files.remote_file import stat_path
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -58,19 +58,19 @@ class Fetch(TaskModule):
         host = OnHost(context)
         source = host.path(arguments["src"])
         target = _target(arguments, source, context)
-        found = look(host, source, follow=True, checksum="sha1")
-        if found is None or not found.is_file:
-            reason = f"{source} does not exist" if found is None else f"{source} is not a file"
-            if found is None and context.check_mode:  # an earlier task may create it
+        remote = stat_path(host, source, follow=True, checksum="sha1")
+        if remote is None or not remote.is_file:
+            reason = f"{source} does not exist" if remote is None else f"{source} is not a file"
+            if remote is None and context.check_mode:  # an earlier task may create it
                 return Result(Status.SKIPPED, reason, {"file": source})
             if arguments["fail_on_missing"]:
                 raise TaskError(reason, hint="fail_on_missing: false ignores it")
             return Result(msg=f"{reason}, ignored", values={"file": source})
-        if found.checksum is None:
+        if remote.checksum is None:
             raise TaskError(f"{source} cannot be read", hint="become: true reads it as root")
-        values = {"dest": str(target), "remote_checksum": found.checksum}
-        if _digest(target) == found.checksum:
-            return Result(Status.OK, values=values | {"checksum": found.checksum, "file": source})
+        values = {"dest": str(target), "remote_checksum": remote.checksum}
+        if _digest(target) == remote.checksum:
+            return Result(Status.OK, values=values | {"checksum": remote.checksum, "file": source})
         if not context.check_mode:
             _download(host, source, target)
             values["checksum"] = _digest(target) or ""
@@ -79,17 +79,17 @@ class Fetch(TaskModule):
 
 def _target(arguments: Mapping[str, Any], source: str, context: ModuleContext) -> Path:
     """Return the path on the controller. Raise `TaskError` if it is outside ``dest``."""
-    home = Path(str(context.variables.get("playbook_dir", ".")))
-    dest = home / Path(arguments["dest"]).expanduser()
+    playbook_dir = Path(str(context.variables.get("playbook_dir", ".")))
+    dest = playbook_dir / Path(arguments["dest"]).expanduser()
     if arguments["flat"]:
-        folder = arguments["dest"].endswith("/") or dest.is_dir()
-        return dest / posixpath.basename(source) if folder else dest
+        is_directory = arguments["dest"].endswith("/") or dest.is_dir()
+        return dest / posixpath.basename(source) if is_directory else dest
     name = str(context.variables.get("inventory_hostname", context.host.name))
     parts = [name, *PurePosixPath(source).relative_to("/" if source.startswith("/") else "").parts]
     if ".." in parts or "/" in name or name in {".", ""}:
         raise TaskError(
             f"{name}: {source} would be saved outside of {dest}",
-            hint="name the file without '..', or use flat",
+            hint="give a src without '..', or set flat: true",
         )
     target = dest.joinpath(*parts)
     if not target.parent.resolve().is_relative_to(dest.resolve()):

@@ -12,9 +12,9 @@ from raftfleet.modules.on_host import OnHost, word
 from raftfleet.playbook.module import Argument, Result, Status
 
 from .files.attributes import Attributes, apply_attributes
-from .files.folders import make_folders
+from .files.directories import make_directories
 from .files.links import make_hard_link, make_link
-from .files.remote_file import Remote, look
+from .files.remote_file import RemoteFile, stat_path
 from .files.remove import remove
 from .files.search import EVERYTHING, find_files
 from .files.selinux import sets_context
@@ -86,8 +86,8 @@ class File(TaskModule):
             changed = remove(host, path, current)
             return _result(context, current, {"path": given, "state": "absent"}, changed=changed)
         if state == "file" and current is None:
-            output = f"{path} is absent, cannot continue: state: touch makes an empty file"
-            return Result(Status.FAILED, output, {"path": path, "state": "absent"})
+            message = f"{path} is absent, cannot continue. Use state: touch to create an empty file"
+            return Result(Status.FAILED, message, {"path": path, "state": "absent"})
         values: dict[str, Any]
         shown = given if given.rstrip("/") in {path, given[:-1]} else path
         changed, after = _make(host, path, state, current, arguments)
@@ -110,8 +110,8 @@ class File(TaskModule):
 
 
 def _make(
-    host: OnHost, path: str, state: str, current: Remote | None, arguments: Mapping[str, Any]
-) -> tuple[bool, Remote | None]:
+    host: OnHost, path: str, state: str, current: RemoteFile | None, arguments: Mapping[str, Any]
+) -> tuple[bool, RemoteFile | None]:
     """Create the path if necessary. Return whether it changed, and its new metadata."""
     if state == "directory":
         return _directory(host, path, current, arguments)
@@ -127,20 +127,20 @@ def _make(
 
 
 def _directory(
-    host: OnHost, path: str, current: Remote | None, arguments: Mapping[str, Any]
-) -> tuple[bool, Remote | None]:
+    host: OnHost, path: str, current: RemoteFile | None, arguments: Mapping[str, Any]
+) -> tuple[bool, RemoteFile | None]:
     if current is not None:
         if not current.is_directory:
             raise TaskError(f"{path} exists and is not a directory")
         return False, current
     if host.context.check_mode:
         return True, None
-    return True, make_folders(host, path, Attributes.of(arguments))
+    return True, make_directories(host, path, Attributes.of(arguments))
 
 
 def _attributes(
-    host: OnHost, current: Remote, arguments: Mapping[str, Any], *, touched: bool
-) -> tuple[bool, Remote]:
+    host: OnHost, current: RemoteFile, arguments: Mapping[str, Any], *, touched: bool
+) -> tuple[bool, RemoteFile]:
     """Apply mode and ownership. If that fails, remove a file that this task just created."""
     try:
         return _with_attributes(host, current, arguments)
@@ -151,13 +151,13 @@ def _attributes(
 
 
 def _with_attributes(
-    host: OnHost, current: Remote, arguments: Mapping[str, Any]
-) -> tuple[bool, Remote]:
+    host: OnHost, current: RemoteFile, arguments: Mapping[str, Any]
+) -> tuple[bool, RemoteFile]:
     wanted = Attributes.of(arguments)
     if wanted == Attributes():
         return False, current
     if current.is_link and arguments["follow"]:
-        target = look(host, current.path, follow=True)
+        target = stat_path(host, current.path, follow=True)
         return (
             (apply_attributes(host, target, wanted)[0], current)
             if target is not None
@@ -165,21 +165,21 @@ def _with_attributes(
         )
     changed, after = apply_attributes(host, current, wanted)
     if arguments["recurse"]:
-        changed |= _below(host, current.path, wanted)
+        changed |= _apply_recursively(host, current.path, wanted)
     return changed, after
 
 
-def _below(host: OnHost, path: str, wanted: Attributes) -> bool:
+def _apply_recursively(host: OnHost, path: str, wanted: Attributes) -> bool:
     """Apply mode and ownership recursively, and return whether anything changed."""
     if host.context.check_mode:
-        return any(wanted.lines(one) for one in find_files(host, path, EVERYTHING).found)
+        return any(wanted.lines(entry) for entry in find_files(host, path, EVERYTHING).files)
     lines = wanted.recursive(path)
     output = host.ask("export LC_ALL=C; " + " && ".join(lines), f"set mode or owner below {path}")
     return bool(output.strip())
 
 
 def _result(
-    context: ModuleContext, before: Remote | None, values: Mapping[str, Any], *, changed: bool
+    context: ModuleContext, before: RemoteFile | None, values: Mapping[str, Any], *, changed: bool
 ) -> Result:
     diff = None
     if changed and context.diff:
@@ -197,27 +197,29 @@ def _shown(values: Mapping[str, Any]) -> str:
 
 def _target_path(
     host: OnHost, given: str, arguments: Mapping[str, Any]
-) -> tuple[str, Remote | None, str]:
+) -> tuple[str, RemoteFile | None, str]:
     """Return the effective path, its current metadata, and the requested state."""
     path = given.rstrip("/") or "/"
-    current = look(host, path)
-    state = arguments["state"] or _implied(current, arguments)
+    current = stat_path(host, path)
+    state = arguments["state"] or _default_state(current, arguments)
     if given != path and current is not None and state in {"absent", "file", "touch"}:
         # A path with a trailing slash can only refer to a directory.
-        leads_to = look(host, path, follow=True) if current.is_link else current
-        if leads_to is None or not leads_to.is_directory:
+        resolved = stat_path(host, path, follow=True) if current.is_link else current
+        if resolved is None or not resolved.is_directory:
             if state != "absent":
-                raise TaskError(f"{path} is not a directory", hint="leave out the slash at its end")
+                raise TaskError(f"{path} is not a directory", hint="remove the trailing slash")
             current = None
     if arguments["src"] and state not in {"link", "hard"}:
         raise TaskError("src needs state: link or state: hard")
     if state == "hard" and arguments["src"]:
-        folder = (
-            look(host, path, follow=True) if current is not None and current.is_link else current
+        directory = (
+            stat_path(host, path, follow=True)
+            if current is not None and current.is_link
+            else current
         )
-        if folder is not None and folder.is_directory:
+        if directory is not None and directory.is_directory:
             path = posixpath.join(path, posixpath.basename(arguments["src"]))
-            current = look(host, path)
+            current = stat_path(host, path)
     if current is not None and current.is_link and state in {"file", "directory"}:
         if not arguments["follow"]:
             raise TaskError(
@@ -225,7 +227,7 @@ def _target_path(
                 hint="follow: true changes the target of the link",
             )
         path = _resolve_links(host, path)
-        current = look(host, path)
+        current = stat_path(host, path)
     return path, current, state
 
 
@@ -235,7 +237,7 @@ def _resolve_links(host: OnHost, path: str) -> str:
     return output.decode("utf-8", "surrogateescape").removesuffix("\n")
 
 
-def _implied(current: Remote | None, arguments: Mapping[str, Any]) -> str:
+def _default_state(current: RemoteFile | None, arguments: Mapping[str, Any]) -> str:
     if current is not None:
         return current.state
     return "directory" if arguments["recurse"] else "file"
@@ -245,39 +247,41 @@ _OPTIONS: Final = {"modification_time": "-m", "access_time": "-a"}
 
 
 def touch(
-    host: OnHost, path: str, current: Remote | None, arguments: Mapping[str, Any]
-) -> tuple[bool, Remote | None]:
+    host: OnHost, path: str, current: RemoteFile | None, arguments: Mapping[str, Any]
+) -> tuple[bool, RemoteFile | None]:
     """Create a file if it is missing and set its timestamps. Return (changed, metadata)."""
     if current is not None:
         changed = _set_times(host, current, arguments, default="now")
-        return changed, look(host, path) if changed and not host.context.check_mode else current
+        return changed, stat_path(
+            host, path
+        ) if changed and not host.context.check_mode else current
     for name in _OPTIONS:
-        _wanted(arguments, name, "now")
+        _requested_time(arguments, name, "now")
     if host.context.check_mode:
         return True, None
     host.ask(f"touch -- {word(path)}", f"touch {path}")
-    made = look(host, path)
-    if made is not None and _set_times(host, made, arguments, default="preserve"):
-        made = look(host, path)
-    return True, made
+    created = stat_path(host, path)
+    if created is not None and _set_times(host, created, arguments, default="preserve"):
+        created = stat_path(host, path)
+    return True, created
 
 
 def _set_times(
-    host: OnHost, current: Remote, arguments: Mapping[str, Any], *, default: str
+    host: OnHost, current: RemoteFile, arguments: Mapping[str, Any], *, default: str
 ) -> bool:
     """Set the timestamps of an existing path, and return whether they changed.
 
     "preserve" keeps a timestamp, and "now" always counts as a change. ``default`` applies to a
     timestamp that the task does not set. For a symlink, the timestamps of its target are used.
     """
-    wanted = {name: _wanted(arguments, name, default) for name in _OPTIONS}
+    wanted = {name: _requested_time(arguments, name, default) for name in _OPTIONS}
     if set(wanted.values()) == {"preserve"}:
         return False
-    timed = (look(host, current.path, follow=True) if current.is_link else current) or current
-    is_now = {"modification_time": timed.modified, "access_time": timed.accessed}
+    timed = (stat_path(host, current.path, follow=True) if current.is_link else current) or current
+    current_times = {"modification_time": timed.modified, "access_time": timed.accessed}
     lines = []
     for name, stamp in wanted.items():
-        if stamp == "preserve" or (stamp != "now" and _epoch(host, stamp) == is_now[name]):
+        if stamp == "preserve" or (stamp != "now" and _epoch(host, stamp) == current_times[name]):
             continue
         at = "" if stamp == "now" else f"-t {stamp} "
         lines.append(f"touch {_OPTIONS[name]} {at}-- {word(current.path)}")
@@ -291,7 +295,7 @@ def _set_times(
     return bool(lines)
 
 
-def _wanted(arguments: Mapping[str, Any], name: str, default: str) -> str:
+def _requested_time(arguments: Mapping[str, Any], name: str, default: str) -> str:
     """Return "now", "preserve", or a timestamp in the format of `touch -t`."""
     given, form = arguments[name] or default, arguments[f"{name}_format"]
     if given in {"now", "preserve"}:
@@ -300,7 +304,7 @@ def _wanted(arguments: Mapping[str, Any], name: str, default: str) -> str:
         return time.strftime(FORMAT, time.strptime(given, form))
     except ValueError:
         raise TaskError(
-            f"{name} {given!r} is neither now nor preserve nor a time like {form}"
+            f"{name} {given!r} must be now, preserve or a time in the format {form}"
         ) from None
 
 
@@ -308,4 +312,4 @@ def _epoch(host: OnHost, stamp: str) -> int:
     """Convert a timestamp in the host's time zone to seconds since the epoch."""
     day, seconds = stamp.split(".")
     shown = f"{day[:4]}-{day[4:6]}-{day[6:8]} {day[8:10]}:{day[10:12]}:{seconds}"
-    return int(host.ask(f"date -d '{shown}' +%s", "read a time"))
+    return int(host.ask(f"date -d '{shown}' +%s", "convert a timestamp"))

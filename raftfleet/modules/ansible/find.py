@@ -8,9 +8,9 @@ from raftfleet.modules.base import TaskModule, arguments
 from raftfleet.modules.on_host import OnHost
 from raftfleet.playbook.module import Argument, Result
 
-from .files.remote_file import SUMS, Remote
+from .files.remote_file import SUMS, RemoteFile
 from .files.search import Contents, Filter, checksums, find_files
-from .stat import described
+from .stat import stat_values
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -85,24 +85,26 @@ class Find(TaskModule):
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Return the files that match."""
         host = OnHost(context)
-        wanted = Filter.of(arguments)
+        criteria = Filter.of(arguments)
         contents = Contents.of(arguments)
-        found: list[Remote] = []
+        matches: list[RemoteFile] = []
         skipped: dict[str, str] = {}
         examined = 0
         for path in arguments["paths"]:
-            seen = find_files(host, host.path(str(path)), wanted)
-            examined += seen.examined
-            skipped |= seen.skipped
-            for one in sorted(seen.found, key=lambda one: (one.path.count("/"), one.path)):
-                if len(found) == arguments["limit"]:
+            listing = find_files(host, host.path(str(path)), criteria)
+            examined += listing.examined
+            skipped |= listing.skipped
+            for entry in sorted(
+                listing.files, key=lambda entry: (entry.path.count("/"), entry.path)
+            ):
+                if len(matches) == arguments["limit"]:
                     break
-                if wanted.accepts(one, seen.now) and contents.match(host, one):
-                    found.append(one)
-        files: list[dict[str, Any]] = [described(one) for one in found]
+                if criteria.accepts(entry, listing.now) and contents.match(host, entry):
+                    matches.append(entry)
+        files: list[dict[str, Any]] = [stat_values(entry) for entry in matches]
         if arguments["get_checksum"]:
-            sums = checksums(host, found, arguments["checksum_algorithm"])
-            files = [one | sums.get(one["path"], {}) for one in files]
+            sums = checksums(host, matches, arguments["checksum_algorithm"])
+            files = [entry | sums.get(entry["path"], {}) for entry in files]
         msg = "All paths examined"
         if len(files) == arguments["limit"]:
             msg = "Limit of matches reached"

@@ -19,12 +19,12 @@ from raftfleet.playbook.module import Argument, Result, Status
 from .files.attributes import Attributes, apply_attributes
 from .files.backup_and_validate import BackupAndValidate
 from .files.content import HostFile
-from .files.remote_file import Remote, look
+from .files.remote_file import RemoteFile, stat_path
 from .files.selinux import sets_context
 from .files.write_file import write_file
 from .http.client import WEB_ARGUMENTS, HttpClient
 from .http.download import file_name, require_checksum, since, wanted_checksum
-from .http.request import Answer, NoAnswerError, bare_url, values_of
+from .http.request import HttpResponse, NoResponseError, bare_url, values_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -114,9 +114,9 @@ class GetUrl(TaskModule):
 
 def _download(host: OnHost, arguments: Mapping[str, Any]) -> Result:
     dest = host.path(arguments["dest"])
-    web = HttpClient(host, arguments)
-    algorithm, digest = wanted_checksum(web, arguments)
-    existing = look(host, dest, follow=True, checksum=algorithm or "sha1")
+    client = HttpClient(host, arguments)
+    algorithm, digest = wanted_checksum(client, arguments)
+    existing = stat_path(host, dest, follow=True, checksum=algorithm or "sha1")
     if dest.endswith("/") and existing is None:
         raise TaskError(
             f"{dest} is not a directory", hint=f"file: {{path: {dest}, state: directory}}"
@@ -129,37 +129,41 @@ def _download(host: OnHost, arguments: Mapping[str, Any]) -> Result:
     fresh = arguments["force"] or (old is not None and digest)
     headers = {} if fresh else since(old)
     method = "HEAD" if host.context.check_mode else "GET"
-    with tempfile.TemporaryDirectory(prefix="raftfleet-") as folder:
-        here = Path(folder, "download")
+    with tempfile.TemporaryDirectory(prefix="raftfleet-") as directory:
+        local_path = Path(directory, "download")
         try:
-            with web.ask(method, headers) as answer:
-                response = values_of(answer, web.cookies)
-                values = {"dest": dest, "status_code": answer.status}
-                if answer.status == _NOT_MODIFIED and old is not None:
+            with client.request(method, headers) as response:
+                response_values = values_of(response, client.cookies)
+                values = {"dest": dest, "status_code": response.status}
+                if response.status == _NOT_MODIFIED and old is not None:
                     return _apply_attributes(host, old, arguments, values)
-                if answer.status != _OK:
+                if response.status != _OK:
                     return Result(
-                        Status.FAILED, "Request failed", values | {"response": response["msg"]}
+                        Status.FAILED,
+                        "Request failed",
+                        values | {"response": response_values["msg"]},
                     )
                 if host.context.check_mode:
-                    return Result(Status.CHANGED, response["msg"], values)
-                _save(answer, here, decompress=arguments["decompress"])
-        except NoAnswerError as error:
+                    return Result(Status.CHANGED, response_values["msg"], values)
+                _save(response, local_path, decompress=arguments["decompress"])
+        except NoResponseError as error:
             raise TaskError(f"Request failed: {error}") from error
-        require_checksum(here, algorithm, digest)
-        return _install(host, here, answer, arguments, values | {"msg": response["msg"]})
+        require_checksum(local_path, algorithm, digest)
+        return _install(
+            host, local_path, response, arguments, values | {"msg": response_values["msg"]}
+        )
 
 
 def _copied(host: OnHost, arguments: Mapping[str, Any], algorithm: str, digest: str) -> Result:
     """Copy the file on the host that a ``file:`` URL refers to."""
     path = urllib.parse.unquote(urllib.parse.urlsplit(arguments["url"]).path)
-    source = look(host, path, follow=True, checksum=algorithm) if digest else None
+    source = stat_path(host, path, follow=True, checksum=algorithm) if digest else None
     if source is not None and source.checksum != digest:
         raise TaskError(f"The checksum of {path} is not {algorithm}:{digest}")
-    source = look(host, path, follow=True, checksum="sha1")
+    source = stat_path(host, path, follow=True, checksum="sha1")
     if source is None or source.checksum is None:
         raise TaskError(f"Request failed: there is no file {path} on the host")
-    done = write_file(
+    result = write_file(
         host,
         HostFile(path, source.checksum, source.size),
         arguments["dest"],
@@ -167,55 +171,55 @@ def _copied(host: OnHost, arguments: Mapping[str, Any], algorithm: str, digest: 
         name=posixpath.basename(path),
         safeguards=BackupAndValidate(arguments["backup"]),
     )
-    values = {**done.values, "checksum_src": source.checksum}
-    return Result(done.status, f"OK ({source.size} bytes)", values, diff=done.diff)
+    values = {**result.values, "checksum_src": source.checksum}
+    return Result(result.status, f"OK ({source.size} bytes)", values, diff=result.diff)
 
 
 def _apply_attributes(
     host: OnHost,
-    old: Remote,
+    old: RemoteFile,
     arguments: Mapping[str, Any],
     values: Mapping[str, Any] | None = None,
 ) -> Result:
     """Set the mode and ownership of a file that needs no download, and return the result."""
     changed, after = apply_attributes(host, old, Attributes.of(arguments))
-    more = {"dest": old.path, **(values or {}), **after.values()}
-    return Result(Status.CHANGED if changed else Status.OK, "file already exists", more)
+    file_values = {"dest": old.path, **(values or {}), **after.values()}
+    return Result(Status.CHANGED if changed else Status.OK, "file already exists", file_values)
 
 
 def _install(
     host: OnHost,
-    here: Path,
-    answer: Answer,
+    local_path: Path,
+    response: HttpResponse,
     arguments: Mapping[str, Any],
     values: dict[str, Any],
 ) -> Result:
     dest = host.path(arguments["dest"])
-    name = file_name(answer)
-    before = look(host, dest, follow=True, checksum="sha1")
+    name = file_name(response)
+    before = stat_path(host, dest, follow=True, checksum="sha1")
     if before is not None and before.is_directory:
-        before = look(host, f"{dest.rstrip('/')}/{name}", follow=True, checksum="sha1")
-    done = write_file(
+        before = stat_path(host, f"{dest.rstrip('/')}/{name}", follow=True, checksum="sha1")
+    result = write_file(
         host,
-        here,
+        local_path,
         dest,
         Attributes.of(arguments),
         name=name,
         safeguards=BackupAndValidate(arguments["backup"]),
     )
-    more = dict(done.values)
+    file_values = dict(result.values)
     values |= {
-        "checksum_src": more.pop("checksum"),
+        "checksum_src": file_values.pop("checksum"),
         "checksum_dest": before.checksum if before is not None else None,
     }
-    return Result(done.status, values.pop("msg"), values | more, diff=done.diff)
+    return Result(result.status, values.pop("msg"), values | file_values, diff=result.diff)
 
 
-def _save(answer: Answer, here: Path, *, decompress: bool) -> None:
-    with here.open("wb") as file:
-        for piece in answer.pieces():
-            file.write(piece)
-    if decompress and answer.headers.get("Content-Encoding", "").lower() == "gzip":
-        packed = here.rename(here.with_suffix(".gz"))
-        with gzip.open(packed) as source, here.open("wb") as file:
+def _save(response: HttpResponse, local_path: Path, *, decompress: bool) -> None:
+    with local_path.open("wb") as file:
+        for chunk in response.chunks():
+            file.write(chunk)
+    if decompress and response.headers.get("Content-Encoding", "").lower() == "gzip":
+        packed = local_path.rename(local_path.with_suffix(".gz"))
+        with gzip.open(packed) as source, local_path.open("wb") as file:
             shutil.copyfileobj(source, file)

@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 __all__ = ["Getent"]
 
 _WITH_COLONS: Final = frozenset({"passwd", "shadow", "group", "gshadow"})
-_NO_PROGRAM: Final = 127
-_WHY: Final = {  # Ansible's exact messages, which playbooks match on
+_NOT_INSTALLED: Final = 127
+_MESSAGES: Final = {  # Ansible's exact messages, which playbooks match on
     1: "Missing arguments, or database unknown.",
     2: "One or more supplied key could not be found in the database.",
     3: "Enumeration not supported on this database.",
@@ -62,20 +62,23 @@ class Getent(TaskModule):
         outcome = OnHost(context).run(" ".join(map(quote, words)))
         status = getattr(outcome, "status", None)
         if status == 2 and key is not None and not arguments["fail_key"]:
-            return Result(msg=_WHY[2], gathered={f"getent_{database}": {key: None}})
-        if status == _NO_PROGRAM:
-            raise TaskError("the host has no getent", hint="command: cat /etc/passwd, and the like")
+            return Result(msg=_MESSAGES[2], gathered={f"getent_{database}": {key: None}})
+        if status == _NOT_INSTALLED:
+            raise TaskError(
+                "getent is not installed on the host",
+                hint="read the file instead, for example with command: cat /etc/passwd",
+            )
         if status != 0:
-            why = _WHY.get(status or 0) or failure_reason(outcome)
-            what = database if key is None else f"{database} {key}"
-            raise TaskError(f"getent {what}: {why}")
+            reason = _MESSAGES.get(status or 0) or failure_reason(outcome)
+            query = database if key is None else f"{database} {key}"
+            raise TaskError(f"getent {query}: {reason}")
         split = arguments["split"] or (":" if database in _WITH_COLONS else None)
         return Result(gathered={f"getent_{database}": _entries(outcome.out, split)})
 
 
 def _entries(text: str, split: str | None) -> dict[str, Any]:
-    found: dict[str, list[list[str]]] = {}
+    by_key: dict[str, list[list[str]]] = {}
     for line in text.splitlines():
         key, *fields = line.split(split)
-        found.setdefault(key, []).append(fields)
-    return {key: entries if len(entries) > 1 else entries[0] for key, entries in found.items()}
+        by_key.setdefault(key, []).append(fields)
+    return {key: entries if len(entries) > 1 else entries[0] for key, entries in by_key.items()}

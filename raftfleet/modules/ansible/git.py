@@ -105,41 +105,47 @@ class _Repository(Record, frozen=True):
     """The repository at ``dest``, which may not exist yet."""
 
     host: OnHost
-    wanted: Mapping[str, Any]
+    arguments: Mapping[str, Any]
     dest: str
 
     def update(self) -> Result:
         """Bring the repository to the requested version, and return the task's result."""
-        wanted, check = self.wanted, self.host.context.check_mode
+        arguments, check = self.arguments, self.host.context.check_mode
         before = self._commit("HEAD") if self._exists() else None
         values: dict[str, Any] = {"before": before}
         if before is None and not self._exists():
-            if check or not wanted["clone"]:
-                return self._result(values | {"after": self._newest(self._source)}, changed=True)
+            if check or not arguments["clone"]:
+                return self._result(
+                    values | {"after": self._remote_commit(self._source)}, changed=True
+                )
             self._clone()
-        elif not wanted["update"]:
+        elif not arguments["update"]:
             return self._archived(values | {"after": before}, changed=False)
         else:
-            moved = self._source != self.git("ls-remote", "--get-url", wanted["remote"])
-            values["remote_url_changed"] = moved
+            url_changed = self._source != self.git("ls-remote", "--get-url", arguments["remote"])
+            values["remote_url_changed"] = url_changed
             edited = self._edited()
             if edited:
                 values["msg"] = f"Local modifications exist in the destination: {self.dest}"
-            if edited and not wanted["force"]:
+            if edited and not arguments["force"]:
                 msg = f"{values['msg']} ({edited})\nhint: force: true discards them"
                 return Result(Status.FAILED, msg, values)
             if check:
-                after = self._newest(self._source)
-                changed = bool(edited) or moved or after != before
+                after = self._remote_commit(self._source)
+                changed = bool(edited) or url_changed or after != before
                 return self._result(values | {"after": after}, changed=changed)
-            self._fetch(moved=moved, edited=bool(edited))
-        if not wanted["bare"]:
+            self._fetch(url_changed=url_changed, edited=bool(edited))
+        if not arguments["bare"]:
             self._check_out()
-        modules = wanted["recursive"] and not wanted["bare"] and self._submodules()
-        if modules:
+        submodules_changed = arguments["recursive"] and not arguments["bare"] and self._submodules()
+        if submodules_changed:
             values["submodules_changed"] = True
         values["after"] = self._commit("HEAD")
-        changed = modules or values.get("remote_url_changed", False) or values["after"] != before
+        changed = (
+            submodules_changed
+            or values.get("remote_url_changed", False)
+            or values["after"] != before
+        )
         changed = changed or (before is not None and bool(edited))
         return self._archived(values, changed=changed)
 
@@ -153,37 +159,37 @@ class _Repository(Record, frozen=True):
         return outcome.out.strip()
 
     def _run(self, words: tuple[str, ...], *, inside: bool = True) -> Outcome:
-        program = self.wanted["executable"] or "git"
-        line = " ".join(map(quote, [program, *words]))
-        umask = f"umask {self.wanted['umask']}; " if self.wanted["umask"] else ""
-        scene = f"export LC_ALL=C GIT_SSH_COMMAND={quote(self._ssh)}; {umask}"
-        return self.host.run(scene + line, cwd=self.dest if inside else None, repeatable=False)
+        binary = self.arguments["executable"] or "git"
+        line = " ".join(map(quote, [binary, *words]))
+        umask = f"umask {self.arguments['umask']}; " if self.arguments["umask"] else ""
+        preamble = f"export LC_ALL=C GIT_SSH_COMMAND={quote(self._ssh)}; {umask}"
+        return self.host.run(preamble + line, cwd=self.dest if inside else None, repeatable=False)
 
     @property
     def _ssh(self) -> str:
         """The ssh command for git, set up never to prompt."""
-        wanted = self.wanted
-        words = ["ssh", wanted["ssh_opts"] or "", "-o BatchMode=yes"]
-        if wanted["accept_hostkey"]:
+        arguments = self.arguments
+        words = ["ssh", arguments["ssh_opts"] or "", "-o BatchMode=yes"]
+        if arguments["accept_hostkey"]:
             words.append("-o StrictHostKeyChecking=no")
-        if wanted["accept_newhostkey"]:
+        if arguments["accept_newhostkey"]:
             words.append("-o StrictHostKeyChecking=accept-new")
-        if wanted["key_file"]:
-            key = self.host.path(wanted["key_file"])
+        if arguments["key_file"]:
+            key = self.host.path(arguments["key_file"])
             words.append(f"-i {quote(key)} -o IdentitiesOnly=yes")
         return " ".join(filter(None, words))
 
     @property
     def _source(self) -> str:
         """The repository's URL. A path becomes a file:// URL, because git ignores --depth otherwise."""
-        repo: str = self.wanted["repo"]
+        repo: str = self.arguments["repo"]
         return f"file://{self.host.path(repo)}" if repo.startswith(("/", "~")) else repo
 
     def _exists(self) -> bool:
         """Return whether ``dest`` is itself a repository, not just a directory inside one."""
-        at = quote(self.dest if self.wanted["bare"] else f"{self.dest}/.git")
+        at = quote(self.dest if self.arguments["bare"] else f"{self.dest}/.git")
         return (
-            self.wanted["dest"] is not None
+            self.arguments["dest"] is not None
             and self.host.run(f"[ -f {at} ] || [ -f {at}/config ]").ok
         )
 
@@ -193,23 +199,23 @@ class _Repository(Record, frozen=True):
 
     def _edited(self) -> str:
         """Return the locally modified tracked files as a comma-separated list."""
-        if self.wanted["bare"]:
+        if self.arguments["bare"]:
             return ""
         lines = self.git("status", "--porcelain", "--untracked-files=no").splitlines()
         return ", ".join(line.strip().partition(" ")[2].strip() for line in lines)
 
-    def _newest(self, repo: str) -> str:
+    def _remote_commit(self, repo: str) -> str:
         """Return the commit that the requested version refers to in the remote repository."""
-        version: str = self.wanted["version"]
-        found = self._references(repo)
+        version: str = self.arguments["version"]
+        references = self._references(repo)
         for name in (
             version,
             f"refs/heads/{version}",
             f"refs/tags/{version}^{{}}",
             f"refs/tags/{version}",
         ):
-            if name in found:
-                return found[name]
+            if name in references:
+                return references[name]
         if _HASH.fullmatch(version):
             return version
         raise TaskError(f"{repo} has no branch, tag or commit {version!r}")
@@ -221,45 +227,50 @@ class _Repository(Record, frozen=True):
     # --- changes ------------------------------------------------------------
 
     def _clone(self) -> None:
-        wanted, version = self.wanted, self.wanted["version"]
-        words = ["clone", *(["--bare"] if wanted["bare"] else ["--origin", wanted["remote"]])]
+        arguments, version = self.arguments, self.arguments["version"]
+        words = ["clone", *(["--bare"] if arguments["bare"] else ["--origin", arguments["remote"]])]
         named = version != "HEAD" and not _HASH.fullmatch(version)
-        if wanted["depth"] and (version == "HEAD" or named or wanted["refspec"]):
-            words += ["--depth", str(wanted["depth"])]
-        if wanted["single_branch"]:
+        if arguments["depth"] and (version == "HEAD" or named or arguments["refspec"]):
+            words += ["--depth", str(arguments["depth"])]
+        if arguments["single_branch"]:
             words.append("--single-branch")
-        if named and not wanted["refspec"] and (wanted["depth"] or wanted["single_branch"]):
+        if (
+            named
+            and not arguments["refspec"]
+            and (arguments["depth"] or arguments["single_branch"])
+        ):
             words += ["--branch", version]
-        if wanted["reference"]:
-            words += ["--reference", wanted["reference"]]
-        if wanted["separate_git_dir"]:
-            words.append(f"--separate-git-dir={self.host.path(wanted['separate_git_dir'])}")
+        if arguments["reference"]:
+            words += ["--reference", arguments["reference"]]
+        if arguments["separate_git_dir"]:
+            words.append(f"--separate-git-dir={self.host.path(arguments['separate_git_dir'])}")
         self.host.ask(
-            f"mkdir -p -- {quote(posixpath.dirname(self.dest) or '.')}", "make the folder"
+            f"mkdir -p -- {quote(posixpath.dirname(self.dest) or '.')}",
+            "create the parent directory of dest",
         )
         self.git(*words, "--", self._source, self.dest, inside=False)
-        if wanted["refspec"]:
-            self.git("fetch", wanted["remote"], wanted["refspec"])
+        if arguments["refspec"]:
+            self.git("fetch", arguments["remote"], arguments["refspec"])
 
-    def _fetch(self, *, moved: bool, edited: bool) -> None:
-        wanted = self.wanted
+    def _fetch(self, *, url_changed: bool, edited: bool) -> None:
+        arguments = self.arguments
         if edited:
             self.git("reset", "--hard", "HEAD")
-        if moved:
-            self.git("remote", "set-url", wanted["remote"], self._source)
-        words = ["fetch", "--tags", *(["--force"] if wanted["force"] else [])]
-        if wanted["depth"]:
-            words += ["--depth", str(wanted["depth"])]
-        specs = [wanted["refspec"]] if wanted["refspec"] else []
-        if wanted["bare"]:
+        if url_changed:
+            self.git("remote", "set-url", arguments["remote"], self._source)
+        words = ["fetch", "--tags", *(["--force"] if arguments["force"] else [])]
+        if arguments["depth"]:
+            words += ["--depth", str(arguments["depth"])]
+        specs = [arguments["refspec"]] if arguments["refspec"] else []
+        if arguments["bare"]:
             specs = ["+refs/heads/*:refs/heads/*", "+refs/tags/*:refs/tags/*", *specs]
-        elif specs or wanted["depth"]:  # a shallow clone tracks only one branch
-            specs.insert(0, f"+refs/heads/*:refs/remotes/{wanted['remote']}/*")
-        self.git(*words, wanted["remote"], *specs)
+        elif specs or arguments["depth"]:  # a shallow clone tracks only one branch
+            specs.insert(0, f"+refs/heads/*:refs/remotes/{arguments['remote']}/*")
+        self.git(*words, arguments["remote"], *specs)
 
     def _check_out(self) -> None:
         """Check out the requested version. A branch is reset to its remote counterpart."""
-        remote, version = self.wanted["remote"], self.wanted["version"]
+        remote, version = self.arguments["remote"], self.arguments["version"]
         if version == "HEAD":
             version = self._branch()
         remote_branch = f"refs/remotes/{remote}/{version}"
@@ -272,16 +283,16 @@ class _Repository(Record, frozen=True):
             self.git("reset", "--hard", remote_branch)
         else:
             self.git("checkout", "--force", version, "--")
-        if self.wanted["verify_commit"]:
+        if self.arguments["verify_commit"]:
             tag = self._run(("cat-file", "-t", f"refs/tags/{version}")).out.strip() == "tag"
             self.git("verify-tag" if tag else "verify-commit", version if tag else "HEAD")
 
     def _branch(self) -> str:
         """Return the current branch, or the remote's default branch if HEAD is detached."""
-        outcome = self._run(("symbolic-ref", "--short", "--quiet", "HEAD")).out.strip()
-        if outcome:
-            return outcome
-        remote = self.wanted["remote"]
+        branch = self._run(("symbolic-ref", "--short", "--quiet", "HEAD")).out.strip()
+        if branch:
+            return branch
+        remote = self.arguments["remote"]
         return self.git("symbolic-ref", "--short", f"refs/remotes/{remote}/HEAD").partition("/")[2]
 
     def _submodules(self) -> bool:
@@ -293,26 +304,29 @@ class _Repository(Record, frozen=True):
         self.git("submodule", "sync", "--recursive")
         self.git(
             *words,
-            *(["--remote"] if self.wanted["track_submodules"] else []),
-            *(["--force"] if self.wanted["force"] else []),
+            *(["--remote"] if self.arguments["track_submodules"] else []),
+            *(["--force"] if self.arguments["force"] else []),
         )
         return self.git("submodule", "status", "--recursive") != before
 
     # --- results ----------------------------------------------------------------------------------
 
     def _archived(self, values: dict[str, Any], *, changed: bool) -> Result:
-        if not self.wanted["archive"]:
+        if not self.arguments["archive"]:
             return self._result(values, changed=changed)
-        path = self.host.path(self.wanted["archive"])
-        ending = next((one for one in _FORMATS if path.endswith(one)), None)
-        if ending is None:
-            raise TaskError(f"{path} is not an archive", hint=f"it ends in {', '.join(_FORMATS)}")
+        path = self.host.path(self.arguments["archive"])
+        extension = next((suffix for suffix in _FORMATS if path.endswith(suffix)), None)
+        if extension is None:
+            raise TaskError(
+                f"{path} has no supported archive extension",
+                hint=f"use one of {', '.join(_FORMATS)}",
+            )
         if self.host.context.check_mode:
             return self._result(values, changed=True)
-        words = ["archive", f"--format={_FORMATS[ending]}", f"--output={path}.part"]
-        if self.wanted["archive_prefix"]:
-            words.append(f"--prefix={self.wanted['archive_prefix']}")
-        self.git(*words, self.wanted["version"])
+        words = ["archive", f"--format={_FORMATS[extension]}", f"--output={path}.part"]
+        if self.arguments["archive_prefix"]:
+            words.append(f"--prefix={self.arguments['archive_prefix']}")
+        self.git(*words, self.arguments["version"])
         old, new = quote(path), quote(f"{path}.part")
         outcome = self.host.ask(
             f"if cmp -s -- {old} {new}; then rm -f -- {new}; else mv -f -- {new} {old}; echo new; fi",
@@ -330,5 +344,5 @@ class _Repository(Record, frozen=True):
 
 def _reason(outcome: Outcome) -> str:
     """Return the first `fatal:` or `error:` line from git, or else its last message."""
-    wrong = [line for line in outcome.err.splitlines() if line.startswith(("fatal:", "error:"))]
-    return wrong[0].partition(": ")[2] if wrong else failure_reason(outcome)
+    errors = [line for line in outcome.err.splitlines() if line.startswith(("fatal:", "error:"))]
+    return errors[0].partition(": ")[2] if errors else failure_reason(outcome)

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 __all__ = ["BY_NAME", "Group"]
 
 BY_NAME: Final = """
-by_name() {  # getent takes digits for a number, never for a name
+by_name() {  # getent treats an all-digit key as an ID, never as a name
   case $2 in *[!0-9]*) getent "$1" -- "$2" ;; *) getent "$1" | grep -- "^$2:" ;; esac
 }
 """
@@ -64,27 +64,31 @@ class Group(TaskModule):
         if arguments["non_unique"] and gid is None:
             raise TaskError("non_unique is given without gid")
         host = OnHost(context)
-        now = _number(host, name)
-        numbered = [] if gid is None else ["-g", str(gid), *(["-o"] * arguments["non_unique"])]
+        current_gid = _gid(host, name)
+        gid_options = [] if gid is None else ["-g", str(gid), *(["-o"] * arguments["non_unique"])]
         values = {"name": name, "state": arguments["state"]}
         if arguments["state"] == "absent":
-            words = ["groupdel", *(["-f"] * arguments["force"]), name] if now is not None else []
-        elif now is None:
-            within = [key for key in ("gid_min", "gid_max") if arguments[key] is not None]
-            numbered += [
-                word for key in within for word in ("-K", f"{key.upper()}={arguments[key]}")
+            words = (
+                ["groupdel", *(["-f"] * arguments["force"]), name]
+                if current_gid is not None
+                else []
+            )
+        elif current_gid is None:
+            limits = [key for key in ("gid_min", "gid_max") if arguments[key] is not None]
+            gid_options += [
+                word for key in limits for word in ("-K", f"{key.upper()}={arguments[key]}")
             ]
-            words = ["groupadd", *(["-r"] * arguments["system"]), *numbered, name]
+            words = ["groupadd", *(["-r"] * arguments["system"]), *gid_options, name]
         else:
-            words = ["groupmod", *numbered, name] if gid not in {None, now} else []
+            words = ["groupmod", *gid_options, name] if gid not in {None, current_gid} else []
         if words and not context.check_mode:
             host.ask(join(words), f"run {words[0]} {name}")
-            now = _number(host, name)
-        if arguments["state"] == "present" and now is not None:
-            values |= {"system": arguments["system"], "gid": now}
+            current_gid = _gid(host, name)
+        if arguments["state"] == "present" and current_gid is not None:
+            values |= {"system": arguments["system"], "gid": current_gid}
         return Result(Status.CHANGED if words else Status.OK, values=values)
 
 
-def _number(host: OnHost, name: str) -> int | None:
+def _gid(host: OnHost, name: str) -> int | None:
     fields = host.run(f"{BY_NAME}\nby_name group {quote(name)}").out.split(":")
     return int(fields[2]) if len(fields) > 2 else None

@@ -44,8 +44,8 @@ class GroupBy(TaskModule):
         group = str(arguments["key"]).replace(" ", "-")
         parents = tuple(str(name).replace(" ", "-") for name in arguments["parents"])
         name, members = context.variables["inventory_hostname"], context.variables["groups"]
-        known = all(name in members.get(one, ()) for one in (group, *parents))
-        status = Status.OK if known else Status.CHANGED
+        is_member = all(name in members.get(candidate, ()) for candidate in (group, *parents))
+        status = Status.OK if is_member else Status.CHANGED
         placement = Placement(name, (group,), parents)
         values = {"add_group": group, "parent_groups": list(parents)}
         return Result(status, values=values, placements=(placement,))

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Hostname"]
 
-_ASK: Final = "uname -n; cat /etc/hostname 2>/dev/null"
+_QUERY: Final = "uname -n; cat /etc/hostname 2>/dev/null"
 _SET: Final = """
 if command -v hostnamectl >/dev/null && hostnamectl --static set-hostname "$1" 2>/dev/null; then
   hostnamectl --transient set-hostname "$1"
@@ -42,27 +42,29 @@ class Hostname(TaskModule):
 
     name = "hostname"
     arguments = arguments(name=Argument(required=True))
-    refused = MappingProxyType({"use": "leave it out: hostnamectl is used if there is one"})
+    refused = MappingProxyType(
+        {"use": "omit it, because hostnamectl is used automatically if it is installed"}
+    )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Set the current and the persistent hostname if either differs."""
         host, name = OnHost(context), arguments["name"]
-        now, *written = host.ask(f"{_ASK}; true", "ask for the host's name").decode().split("\n")
+        current, *written = host.ask(f"{_QUERY}; true", "read the hostname").decode().split("\n")
         permanent = written[0].strip() if written else ""
-        changed = name != now or name != permanent
+        changed = name != current or name != permanent
         if changed and not context.check_mode:
-            host.ask(f"set -- {quote(name)}\n{_SET}", "set the host's name")
-        fqdn = host.run("hostname -f").out.strip() or (now if context.check_mode else name)
+            host.ask(f"set -- {quote(name)}\n{_SET}", "set the hostname")
+        fqdn = host.run("hostname -f").out.strip() or (current if context.check_mode else name)
         facts = {
             "ansible_hostname": name.split(".")[0],
             "ansible_nodename": name,
             "ansible_fqdn": fqdn,
             "ansible_domain": fqdn.partition(".")[2],
         }
-        was = now if name != now else permanent
+        previous = current if name != current else permanent
         return Result(
             Status.CHANGED if changed else Status.OK,
             values={"name": name},
             gathered=facts,
-            diff=(f"hostname = {was}\n", f"hostname = {name}\n") if changed else None,
+            diff=(f"hostname = {previous}\n", f"hostname = {name}\n") if changed else None,
         )

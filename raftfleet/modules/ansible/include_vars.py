@@ -65,42 +65,49 @@ class IncludeVars(TaskModule):
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Load the files. Raise `TaskError` if a file does not contain a mapping."""
         files = [Path(arguments["file"])] if arguments["file"] else []
-        files = [context.find("vars", str(file)) for file in files] or _below(arguments, context)
+        files = [context.find("vars", str(file)) for file in files] or _files_in_directory(
+            arguments, context
+        )
         merge = arguments["hash_behaviour"] == "merge"
         combine = merged if merge else replaced
-        read: dict[str, Any] = {}
+        loaded: dict[str, Any] = {}
         for file in files:
-            read = combine(read, _mapping(file))
-        found = {arguments["name"]: MarkedDict(read)} if arguments["name"] else read
+            loaded = combine(loaded, _mapping(file))
+        included = {arguments["name"]: MarkedDict(loaded)} if arguments["name"] else loaded
         if merge:
             existing = {
-                name: context.variables[name] for name in found if name in context.variables
+                name: context.variables[name] for name in included if name in context.variables
             }
-            found = merged(existing, found)
-        return Result(included=found, values={"ansible_included_var_files": list(map(str, files))})
+            included = merged(existing, included)
+        return Result(
+            included=included, values={"ansible_included_var_files": list(map(str, files))}
+        )
 
 
-def _below(arguments: Mapping[str, Any], context: ModuleContext) -> list[Path]:
+def _files_in_directory(arguments: Mapping[str, Any], context: ModuleContext) -> list[Path]:
     """Return the selected files of a directory, in name order."""
-    folder = context.find("vars", arguments["dir"])
-    if not folder.is_dir():
-        raise TaskError(f"{folder} is not a folder", hint="give a file as file:")
+    directory = context.find("vars", arguments["dir"])
+    if not directory.is_dir():
+        raise TaskError(
+            f"{directory} is not a directory",
+            hint="use `file:` instead of `dir:` to load a single file",
+        )
     endings = {f".{ending.lstrip('.')}" for ending in arguments["extensions"]}
     ignored, depth = set(map(str, arguments["ignore_files"])), arguments["depth"]
     matching = _expression(arguments["files_matching"])
     files = [
         path
-        for path in sorted(folder.rglob("*"))
+        for path in sorted(directory.rglob("*"))
         if path.is_file()
         and path.name not in ignored
-        and (not depth or len(path.relative_to(folder).parts) <= depth)
+        and (not depth or len(path.relative_to(directory).parts) <= depth)
         and (matching is None or matching.search(path.name))
     ]
     unknown = [path for path in files if path.suffix not in endings]
     if unknown and not arguments["ignore_unknown_extensions"]:
         raise TaskError(
             f"{unknown[0]} does not end in any of {', '.join(sorted(endings))}",
-            hint="extensions: [...], or ignore_unknown_extensions: true",
+            hint="add the extension to `extensions`, or set ignore_unknown_extensions: true",
         )
     return [path for path in files if path.suffix in endings]
 

@@ -114,20 +114,20 @@ def _predicted(path: str, text: str, msg: str) -> Result:
 
 def _edit(arguments: Mapping[str, Any]) -> _LineEdit:
     """Build the edit from a task's arguments. Raise `TaskError` for an invalid combination."""
-    line, regexp, wanted = arguments["line"], arguments["regexp"], arguments["search_string"]
+    line, regexp, search_string = arguments["line"], arguments["regexp"], arguments["search_string"]
     if arguments["state"] == "present":
         if line is None:
             raise TaskError("state: present needs line")
         if arguments["backrefs"] and regexp is None:
             raise TaskError("backrefs needs regexp")
-    elif line is None and regexp is None and wanted is None:
+    elif line is None and regexp is None and search_string is None:
         raise TaskError("state: absent needs line, regexp or search_string")
     where = "insertbefore" if arguments["insertbefore"] is not None else "insertafter"
     anchor = arguments[where] or "EOF"
     return _LineEdit(
         line=line or "",
         regexp=None if regexp is None else compiled(regexp, "regexp"),
-        search_string=wanted,
+        search_string=search_string,
         anchor=None if anchor in _ENDS else compiled(anchor, where),
         before=where == "insertbefore",
         at_start=anchor == "BOF",
@@ -178,14 +178,14 @@ class _LineEdit(Record, frozen=True, kw_only=True):
     def present(self, text: str) -> tuple[str, str]:
         """Return the text with the line added or replaced, and a message describing the change."""
         lines = lines_of(text)
-        at, position = self._matching_line(lines), None
-        if at is None:
-            at, position = self._position(lines)
-        if at is not None:
-            new = self._new(lines[at])
-            if lines[at] == new:
+        index, position = self._matching_line(lines), None
+        if index is None:
+            index, position = self._position(lines)
+        if index is not None:
+            new = self._new(lines[index])
+            if lines[index] == new:
                 return text, ""
-            lines[at] = new
+            lines[index] = new
             return "".join(lines), "line replaced"
         if self.backrefs or (position is not None and self._is_in_place(lines, position)):
             return text, ""
@@ -200,17 +200,17 @@ class _LineEdit(Record, frozen=True, kw_only=True):
         """Return the index of the line to replace, or None if no line matches."""
         if self.regexp is None and self.search_string is None:
             return None
-        found = [at for at, line in enumerate(lines) if self._matches(line)]
-        return None if not found else found[0] if self.first else found[-1]
+        matches = [index for index, line in enumerate(lines) if self._matches(line)]
+        return None if not matches else matches[0] if self.first else matches[-1]
 
     def _position(self, lines: list[str]) -> tuple[int | None, int | None]:
         """Return the index of an identical existing line, and the index at which to insert."""
         existing = position = None
-        for at, line in enumerate(lines):
+        for index, line in enumerate(lines):
             if _bare(line) == self.line:
-                existing = at
+                existing = index
             elif self.anchor is not None and self.anchor.search(line):
-                position = at if self.before else at + 1
+                position = index if self.before else index + 1
                 if self.first:
                     break
         return existing, position
@@ -220,13 +220,15 @@ class _LineEdit(Record, frozen=True, kw_only=True):
         return not self.before and position < len(lines) and _bare(lines[position]) == self.line
 
     def _new(self, line: str) -> str:
-        found = self.regexp.search(line) if self.backrefs and self.regexp is not None else None
-        if found is None:
+        match = self.regexp.search(line) if self.backrefs and self.regexp is not None else None
+        if match is None:
             return self._ended(self.line)
         try:
-            return self._ended(found.expand(self.line))
+            return self._ended(match.expand(self.line))
         except (re.error, IndexError) as error:
-            raise TaskError(f"line {self.line!r} cannot be filled in: {error}") from error
+            raise TaskError(
+                f"cannot expand the backreferences in line {self.line!r}: {error}"
+            ) from error
 
     @staticmethod
     def _ended(line: str) -> str:

@@ -51,5 +51,8 @@ class Package(TaskModule):
             facts = context.run_module("setup", {"gather_subset": ["min"]}).gathered
             manager = str(facts.get("ansible_pkg_mgr", "unknown"))
         if manager == "unknown":
-            raise TaskError("Could not detect a package manager", hint="name it with use:")
+            raise TaskError(
+                "Could not detect a package manager",
+                hint="set `use` to the package module, for example use: apt",
+            )
         return context.run_module(manager, given)

@@ -25,7 +25,7 @@ _KEYS: Final = {
 _SAME: Final = dict.fromkeys(("dnf", "dnf5", "yum", "zypper"), "rpm")
 # $1 lists the package managers to query. If $2 is "first", the first one with packages ends the
 # search.
-_ASK: Final = r"""
+_QUERY: Final = r"""
 for source in $1; do
   found=$(case $source in
     apt) dpkg-query -W -f '${db:Status-Status}\tapt\t${Package}\t${Version}\t${Architecture}\t${Section}\n' | sed -n 's/^installed\t//p' ;;
@@ -62,13 +62,13 @@ class PackageFacts(TaskModule):
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Query the package managers and parse their output."""
-        given = [str(one).lower() for one in arguments["manager"]]
-        sources = [_SAME.get(one, one) for one in given if one != "auto"]
-        sources += _KEYS if "auto" in given else ()
-        if unknown := [one for one in sources if one not in _KEYS]:
+        managers = [str(manager).lower() for manager in arguments["manager"]]
+        sources = [_SAME.get(manager, manager) for manager in managers if manager != "auto"]
+        sources += _KEYS if "auto" in managers else ()
+        if unknown := [manager for manager in sources if manager not in _KEYS]:
             raise TaskError(f"Unsupported package managers requested: {', '.join(unknown)}")
         words = f"{quote(' '.join(dict.fromkeys(sources)))} {arguments['strategy']}"
-        outcome = OnHost(context).run(f"set -- {words}\n{_ASK}")
+        outcome = OnHost(context).run(f"set -- {words}\n{_QUERY}")
         packages: dict[str, list[dict[str, Any]]] = {}
         for line in outcome.out.splitlines():
             source, *fields = line.split("\t")

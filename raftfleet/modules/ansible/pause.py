@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Pause", "pause_for"]
 
-_TURN: Final = 0.25
+_POLL_INTERVAL: Final = 0.25
 
 
 class Pause(TaskModule):
@@ -55,25 +55,25 @@ class Pause(TaskModule):
         """Wait for the duration or for input. An interruption ends the wait."""
         seconds = _seconds(arguments)
         began, start = context.clock.wall(), context.clock.monotonic()
-        answer = ""
+        user_input = ""
         if seconds is None and not context.check_mode and has_terminal():
-            answer = _ask_person(arguments, context)
+            user_input = _prompt_user(arguments, context)
         else:
             if arguments["prompt"]:
                 context.progress(arguments["prompt"])
             if not context.check_mode:
                 pause_for(context, seconds or 0.0)
-        passed = context.clock.monotonic() - start
+        elapsed = context.clock.monotonic() - start
         return Result(
             values={
                 "start": _shown(began),
                 "stop": _shown(context.clock.wall()),
-                "delta": round(passed),
-                "stdout": _duration_text(passed, in_minutes=arguments["seconds"] is None),
+                "delta": round(elapsed),
+                "stdout": _duration_text(elapsed, in_minutes=arguments["seconds"] is None),
                 "stderr": "",
                 "rc": 0,
                 "echo": arguments["echo"],
-                "user_input": answer,
+                "user_input": user_input,
             }
         )
 
@@ -85,11 +85,11 @@ def _seconds(arguments: Mapping[str, Any]) -> float | None:
     return max(0.0, float(seconds if seconds is not None else minutes * 60))
 
 
-def _ask_person(arguments: Mapping[str, Any], context: ModuleContext) -> str:
+def _prompt_user(arguments: Mapping[str, Any], context: ModuleContext) -> str:
     question = arguments["prompt"] or "Press enter to continue, Ctrl+C to interrupt"
     hidden = "" if arguments["echo"] else " (output is hidden)"
-    waiting = PromptOptions(context.deadline, context.clock, context.stopping)
-    return ask(f"{question}{hidden}", waiting, echo=arguments["echo"])
+    options = PromptOptions(context.deadline, context.clock, context.stopping)
+    return ask(f"{question}{hidden}", options, echo=arguments["echo"])
 
 
 def _duration_text(passed: float, *, in_minutes: bool) -> str:
@@ -110,13 +110,13 @@ def pause_for(context: ModuleContext, seconds: float) -> None:
     """
     if seconds > context.deadline:
         raise TaskError(
-            f"{seconds:g} s are longer than the task may take ({context.deadline:g} s)",
+            f"a wait of {seconds:g} s exceeds the task's timeout ({context.deadline:g} s)",
             hint="give the task a longer `timeout:`",
         )
     end = Deadline.after(seconds, context.clock)
-    nobody = threading.Condition()
-    with nobody:
+    never_notified = threading.Condition()
+    with never_notified:
         while not end.passed:
             if context.stopping():
                 raise InterruptedRun("interrupted while pausing")
-            context.clock.wait(nobody, min(end.left, _TURN))
+            context.clock.wait(never_notified, min(end.left, _POLL_INTERVAL))

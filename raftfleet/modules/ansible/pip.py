@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Pip"]
 
-_BETWEEN: Final = re.compile(r",(?!\s*[<>=!~])(?![^\[]*\])")
+_SEPARATOR: Final = re.compile(r",(?!\s*[<>=!~])(?![^\[]*\])")
 
 
 class Pip(TaskModule):
@@ -72,76 +72,89 @@ class Pip(TaskModule):
         """Create the virtual environment if necessary, then install or remove the packages."""
         names = _requirements(arguments)
         host = OnHost(context)
-        folder = host.path(arguments["chdir"]) if arguments["chdir"] else ""
-        scene = _scene(arguments, folder)
-        pip, made = _program(host, arguments, folder, scene)
+        directory = host.path(arguments["chdir"]) if arguments["chdir"] else ""
+        preamble = _preamble(arguments, directory)
+        pip, created = _pip_command(host, arguments, directory, preamble)
         values = {
             key: arguments[key]
             for key in ("name", "version", "requirements", "state", "virtualenv")
         }
-        if context.check_mode and (made or not host.run(f"{scene}:").ok):
+        if context.check_mode and (created or not host.run(f"{preamble}:").ok):
             return Result(Status.CHANGED, values=values)  # an earlier task might create it
         words = _words(arguments, names)
         if not words:
-            return Result(Status.CHANGED if made else Status.OK, values=values)
-        installed = host.ask(f"{scene}{pip} freeze --all", "list what is installed").decode()
-        there = dict(map(_pinned, installed.splitlines()))
+            return Result(Status.CHANGED if created else Status.OK, values=values)
+        installed = host.ask(
+            f"{preamble}{pip} freeze --all", "list the installed packages"
+        ).decode()
+        versions = dict(map(_pinned, installed.splitlines()))
         absent = arguments["state"] == "absent"
-        if absent and names and not any(_pinned(name)[0] in there for name in names):
-            return Result(Status.CHANGED if made else Status.OK, values=values)
+        if absent and names and not any(_pinned(name)[0] in versions for name in names):
+            return Result(Status.CHANGED if created else Status.OK, values=values)
         if context.check_mode:
-            changed = absent or _would_change(host, f"{scene}{pip} {words}", names, there)
+            changed = absent or _would_change(host, f"{preamble}{pip} {words}", names, versions)
             return Result(Status.CHANGED if changed else Status.OK, values=values)
-        told = host.run(f"{scene}{pip} {words}", resumable=True)
-        if not told.ok:
-            raise failure(told, f"cannot run pip {words.split()[0]}: {failure_reason(told)}")
-        now = host.ask(f"{scene}{pip} freeze --all", "list what is installed").decode()
-        changed = made or now != installed or arguments["state"] == "forcereinstall"
-        values |= {"stdout": told.out, "stderr": told.err}
+        outcome = host.run(f"{preamble}{pip} {words}", resumable=True)
+        if not outcome.ok:
+            raise failure(outcome, f"cannot run pip {words.split()[0]}: {failure_reason(outcome)}")
+        installed_after = host.ask(
+            f"{preamble}{pip} freeze --all", "list the installed packages"
+        ).decode()
+        changed = created or installed_after != installed or arguments["state"] == "forcereinstall"
+        values |= {"stdout": outcome.out, "stderr": outcome.err}
         return Result(Status.CHANGED if changed else Status.OK, values=values)
 
 
-def _requirements(wanted: Mapping[str, Any]) -> list[str]:
+def _requirements(arguments: Mapping[str, Any]) -> list[str]:
     """Return the requirement specifiers. Commas between versions or extras do not split them."""
-    text = ",".join(str(one).strip() for one in wanted["name"] or ())
-    names = [one.strip() for one in _BETWEEN.split(text) if one.strip()]
-    if wanted["version"] is None:
+    text = ",".join(str(entry).strip() for entry in arguments["name"] or ())
+    names = [entry.strip() for entry in _SEPARATOR.split(text) if entry.strip()]
+    if arguments["version"] is None:
         return names
     if len(names) != 1:
         raise TaskError("version needs exactly one name", hint="write name: [a==1, b==2]")
-    if wanted["state"] == "latest":
+    if arguments["state"] == "latest":
         raise TaskError("version is incompatible with state=latest")
-    version = wanted["version"].strip()
+    version = arguments["version"].strip()
     return [f"{names[0]}{'==' if version[:1].isdigit() else ''}{version}"]
 
 
-def _scene(wanted: Mapping[str, Any], folder: str) -> str:
+def _preamble(arguments: Mapping[str, Any], directory: str) -> str:
     """Return the shell code that sets the environment, umask and directory for pip."""
-    scene = "export PIP_DISABLE_PIP_VERSION_CHECK=1 LC_ALL=C; "
-    if wanted["break_system_packages"]:
-        scene += "export PIP_BREAK_SYSTEM_PACKAGES=1; "  # old pip versions would reject the option
-    if wanted["umask"]:
-        scene += f"umask {wanted['umask']}; "
-    return scene + (f"cd -- {quote(folder)} && " if folder else "")
+    preamble = "export PIP_DISABLE_PIP_VERSION_CHECK=1 LC_ALL=C; "
+    if arguments["break_system_packages"]:
+        preamble += (
+            "export PIP_BREAK_SYSTEM_PACKAGES=1; "  # old pip versions would reject the option
+        )
+    if arguments["umask"]:
+        preamble += f"umask {arguments['umask']}; "
+    return preamble + (f"cd -- {quote(directory)} && " if directory else "")
 
 
-def _program(host: OnHost, wanted: Mapping[str, Any], folder: str, scene: str) -> tuple[str, bool]:
+def _pip_command(
+    host: OnHost, arguments: Mapping[str, Any], directory: str, preamble: str
+) -> tuple[str, bool]:
     """Return the pip command, and whether its virtual environment had to be created."""
-    if wanted["virtualenv"] is None:
-        return quote(wanted["executable"]) if wanted["executable"] else "python3 -m pip", False
-    place = posixpath.join(folder, host.path(wanted["virtualenv"]))
-    programs = quote(f"{place}/bin")
-    pip = f"PATH={programs}:$PATH {programs}/python -m pip"
-    if host.run(f"[ -x {programs}/python ]").ok:
+    if arguments["virtualenv"] is None:
+        return quote(arguments["executable"]) if arguments[
+            "executable"
+        ] else "python3 -m pip", False
+    virtualenv = posixpath.join(directory, host.path(arguments["virtualenv"]))
+    bin_dir = quote(f"{virtualenv}/bin")
+    pip = f"PATH={bin_dir}:$PATH {bin_dir}/python -m pip"
+    if host.run(f"[ -x {bin_dir}/python ]").ok:
         return pip, False
     if not host.context.check_mode:
-        host.ask(f"{scene}{_maker(wanted)} {quote(place)}", f"make {place}")
+        host.ask(
+            f"{preamble}{_virtualenv_command(arguments)} {quote(virtualenv)}",
+            f"create {virtualenv}",
+        )
     return pip, True
 
 
-def _maker(wanted: Mapping[str, Any]) -> str:
+def _virtualenv_command(arguments: Mapping[str, Any]) -> str:
     """Return the command that creates a virtual environment."""
-    command, python = wanted["virtualenv_command"], wanted["virtualenv_python"]
+    command, python = arguments["virtualenv_command"], arguments["virtualenv_python"]
     if command is None:
         command = f"{quote(python or 'python3')} -m venv"
     elif python and re.search(r"\b(py)?venv\b", command):
@@ -151,40 +164,40 @@ def _maker(wanted: Mapping[str, Any]) -> str:
         )
     elif python:
         command += f" -p {quote(python)}"
-    return f"{command}{' --system-site-packages' * wanted['virtualenv_site_packages']}"
+    return f"{command}{' --system-site-packages' * arguments['virtualenv_site_packages']}"
 
 
-def _would_change(host: OnHost, line: str, names: list[str], there: Mapping[str, str]) -> bool:
+def _would_change(host: OnHost, line: str, names: list[str], versions: Mapping[str, str]) -> bool:
     """Return whether pip would install anything.
 
     `pip --dry-run` needs pip 22.2, and fails if an earlier task would have created its input. In
     those cases, the requested versions are compared with the installed versions.
     """
-    told = host.run(f"{line} --dry-run")
-    if told.ok:
-        return "Would install" in told.out
+    outcome = host.run(f"{line} --dry-run")
+    if outcome.ok:
+        return "Would install" in outcome.out
     wanted = map(_pinned, names)
     return not names or any(
-        name not in there or version not in {"", there[name]} for name, version in wanted
+        name not in versions or version not in {"", versions[name]} for name, version in wanted
     )
 
 
-def _words(wanted: Mapping[str, Any], names: list[str]) -> str:
+def _words(arguments: Mapping[str, Any], names: list[str]) -> str:
     """Return the shell-quoted arguments for pip, or "" if there is nothing to do."""
-    what = [*(["-e"] * wanted["editable"]), *names]
-    if wanted["requirements"]:
-        what = ["-r", wanted["requirements"]]
+    targets = [*(["-e"] * arguments["editable"]), *names]
+    if arguments["requirements"]:
+        targets = ["-r", arguments["requirements"]]
     elif not names:
         return ""
-    if wanted["state"] == "absent":
-        return join(["uninstall", "-y", *what])
-    more = {"latest": ["-U"], "forcereinstall": ["-U", "--force-reinstall"]}.get(
-        wanted["state"], []
+    if arguments["state"] == "absent":
+        return join(["uninstall", "-y", *targets])
+    options = {"latest": ["-U"], "forcereinstall": ["-U", "--force-reinstall"]}.get(
+        arguments["state"], []
     )
     extra = (
-        f"{wanted['extra_args']} " if wanted["extra_args"] else ""
+        f"{arguments['extra_args']} " if arguments["extra_args"] else ""
     )  # not quoted: the shell splits it
-    return f"install {extra}{join([*more, *what])}"
+    return f"install {extra}{join([*options, *targets])}"
 
 
 def _pinned(requirement: str) -> tuple[str, str]:

@@ -67,16 +67,16 @@ class Replace(TaskModule):
         if isinstance(original, Result):
             return original
         if not original.exists:
-            return missing(original.path, "nothing in it can be replaced")
+            return missing(original.path, "replace needs an existing file")
         start, end = _section(original.text, arguments["after"] or "", arguments["before"] or "")
         if start < 0:
             part = _between(arguments["after"] or "", arguments["before"] or "")
             message = f"Pattern for before/after params did not match the given file: {part}"
             return Result(msg=message, values={"rc": 0})
-        wanted = compiled(arguments["regexp"], "regexp", re.MULTILINE)
+        pattern = compiled(arguments["regexp"], "regexp", re.MULTILINE)
 
         def edit(text: str) -> Edited:
-            new, count = _substituted(wanted, arguments["replace"], text[start:end])
+            new, count = _substituted(pattern, arguments["replace"], text[start:end])
             message = f"{count} replacements made" if new != text[start:end] else ""
             return Edited(text[:start] + new + text[end:], message)
 
@@ -88,16 +88,18 @@ def _section(text: str, after: str, before: str) -> tuple[int, int]:
     """Return the span of the text between two expressions, or (-1, -1) if they do not match."""
     if not after and not before:
         return 0, len(text)
-    found = compiled(_between(after, before), "after and before", re.DOTALL).search(text)
-    return found.span("subsection") if found else (-1, -1)
+    match = compiled(_between(after, before), "after and before", re.DOTALL).search(text)
+    return match.span("subsection") if match else (-1, -1)
 
 
 def _between(after: str, before: str) -> str:
     return f"{after}(?P<subsection>{'.*?' if after and before else '.*'}){before}"
 
 
-def _substituted(wanted: re.Pattern[str], replacement: str, text: str) -> tuple[str, int]:
+def _substituted(pattern: re.Pattern[str], replacement: str, text: str) -> tuple[str, int]:
     try:
-        return wanted.subn(replacement, text)
+        return pattern.subn(replacement, text)
     except (re.error, IndexError) as error:
-        raise TaskError(f"replace {replacement!r} cannot be filled in: {error}") from error
+        raise TaskError(
+            f"cannot expand the backreferences in replace {replacement!r}: {error}"
+        ) from error

@@ -12,7 +12,7 @@ from raftfleet.modules.on_host import OnHost
 from raftfleet.playbook.module import Argument, Result, Status
 
 from .commands.run import CONDITIONS, Invocation, run_command
-from .files.backup_and_validate import scratch
+from .files.backup_and_validate import remote_temp_directory
 from .files.content import refuse_encrypted
 from .files.write_file import install_file
 
@@ -62,12 +62,12 @@ class Script(TaskModule):
         host = OnHost(context)
         if context.check_mode:
             return run_command(host, _invocation("", arguments), arguments)
-        with scratch(host) as folder:
-            target = f"{folder}/{source.name}"
+        with remote_temp_directory(host) as directory:
+            target = f"{directory}/{source.name}"
             install_file(host, source, target, 0o700)
-            program = shlex.split(arguments["executable"] or "")
+            interpreter = shlex.split(arguments["executable"] or "")
             # As in Ansible, the shell evaluates the script's arguments.
-            line = " ".join([*map(shlex.quote, [*program, target]), words])
+            line = " ".join([*map(shlex.quote, [*interpreter, target]), words])
             return run_command(host, _invocation(line, arguments), arguments)
 
 
@@ -81,7 +81,7 @@ def _split(text: str) -> tuple[str, str]:
     except ValueError as error:
         raise TaskError(f"the script's name cannot be read: {error}") from error
     if not name:
-        raise TaskError("the script has no name")
+        raise TaskError("cmd does not name a script")
     return name, stream.read()
 
 

@@ -23,7 +23,7 @@ _USES: Final = ("auto", "service", "systemd", "sysvinit", "openrc")
 
 # Prints three results: the tool that enables services, 0 if the service starts at boot (according
 # to rc links or OpenRC), and the LSB status of its init script (0 means running).
-_ASK: Final = """
+_QUERY: Final = """
 [ -x "/etc/init.d/$1" ] || exit 98
 if command -v rc-update; then rc-update show | grep -q "^ *$1 |"
 elif command -v update-rc.d || command -v chkconfig; then ls /etc/rc?.d /etc/init.d/rc?.d 2>/dev/null | grep -q "^S[0-9]*$1\\$"
@@ -41,7 +41,7 @@ _ENABLE: Final = {
     "chkconfig": ("chkconfig {} on", "chkconfig {} off"),
 }
 _NO_SCRIPT: Final = 98
-_OF_SYSTEMD: Final = ("masked", "daemon_reload", "daemon_reexec", "no_block", "force")
+_SYSTEMD_ONLY: Final = ("masked", "daemon_reload", "daemon_reexec", "no_block", "force")
 
 
 class Service(TaskModule):
@@ -86,13 +86,15 @@ class Service(TaskModule):
         host = OnHost(context)
         if arguments["use"] in {"auto", "systemd"}:
             manager = prepared(host, arguments)
-            unit = manager.known(name)
+            unit = manager.unit_state(name)
             if unit is not None:
                 return apply_unit_state(manager, unit, arguments)
             if arguments["use"] == "systemd":
-                raise TaskError(f"{host.transport.host} is not run by systemd")
-        if only := next((one for one in _OF_SYSTEMD if arguments[one]), None):
-            raise TaskError(f"{only} needs systemd, which does not run {host.transport.host}")
+                raise TaskError(f"{host.transport.host} does not run systemd")
+        if unsupported := next((key for key in _SYSTEMD_ONLY if arguments[key]), None):
+            raise TaskError(
+                f"{unsupported} needs systemd, but {host.transport.host} does not run systemd"
+            )
         if arguments["state"] is None and arguments["enabled"] is None:
             raise TaskError("Neither 'state' nor 'enabled' set")
         return _by_script(host, name, arguments)
@@ -100,15 +102,15 @@ class Service(TaskModule):
 
 def _by_script(host: OnHost, name: str, arguments: Mapping[str, Any]) -> Result:
     """Manage a service through its init script."""
-    outcome = host.run(f"set -- {quote(name)}\n{_ASK}")
+    outcome = host.run(f"set -- {quote(name)}\n{_QUERY}")
     if getattr(outcome, "status", None) == _NO_SCRIPT:
         raise TaskError(
             f"Could not find the requested service {name}: host",
-            hint=f"{host.transport.host} is not run by systemd, and has no /etc/init.d/{name}",
+            hint=f"{host.transport.host} does not run systemd, and has no /etc/init.d/{name}",
         )
     lines = outcome.out.split()
     if not outcome.ok or len(lines) < 3:
-        raise TaskError(f"cannot ask about the service {name}: {failure_reason(outcome)}")
+        raise TaskError(f"cannot query the service {name}: {failure_reason(outcome)}")
     tool, enabled, running = lines[0].rpartition("/")[2], lines[-2] == "0", lines[-1] == "0"
     steps = []
     if arguments["enabled"] is not None and arguments["enabled"] != enabled:
@@ -147,12 +149,14 @@ def _action(state: str | None, *, running: bool) -> str | None:
 
 def _enabling(tool: str, name: str, *, on: bool) -> str:
     if tool not in _ENABLE:
-        raise TaskError(f"nothing on this host can enable the service {name}")
+        raise TaskError(
+            f"cannot enable or disable the service {name}: the host has no update-rc.d, chkconfig or rc-update"
+        )
     return _ENABLE[tool][0 if on else 1].format(quote(name))
 
 
-def _verb(name: str, action: str, more: str) -> str:
-    words = f"{action} {more}".strip()
+def _verb(name: str, action: str, extra_arguments: str) -> str:
+    words = f"{action} {extra_arguments}".strip()
     script = quote(f"/etc/init.d/{name}")
     return (
         f"if command -v service >/dev/null; then service {quote(name)} {words}; "

@@ -18,7 +18,7 @@ __all__ = ["ServiceFacts"]
 
 _BAD: Final = ("not-found", "masked", "failed")
 # `list-units` omits units that were never loaded, so one `systemctl show` queries all states.
-_ASK: Final = """
+_QUERY: Final = """
 export LC_ALL=C
 systemctl list-units --no-pager --no-legend --plain --all --type service || exit
 echo
@@ -49,23 +49,23 @@ class ServiceFacts(TaskModule):
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Query systemd for its service units and unit files."""
         del arguments
-        outcome = OnHost(context).run(_ASK)
+        outcome = OnHost(context).run(_QUERY)
         if not outcome.ok:
             raise TaskError(
                 f"cannot list services: {failure_reason(outcome)}",
-                hint="only those of systemd can be listed",
+                hint="service_facts supports only hosts that run systemd",
             )
         units, files, states, *_ = (*outcome.out.split("\n\n", 2), "", "")
-        found = {name: (state, status) for name, state, status in _units(units)}
+        by_name = {name: (state, status) for name, state, status in _units(units)}
         listed = [line.split()[:2] for line in files.split("\n") if line]
         loadable = (name for name, _ in listed if not name.endswith("@.service"))
         active = dict(zip(loadable, _states(states), strict=False))
         for name, status in listed:
-            state, before = found.get(name, (active.get(name, "unknown"), ""))
-            found[name] = (state, before if before in _BAD else status)
+            state, unit_status = by_name.get(name, (active.get(name, "unknown"), ""))
+            by_name[name] = (state, unit_status if unit_status in _BAD else status)
         services = {
             name: {"name": name, "state": state, "status": status, "source": "systemd"}
-            for name, (state, status) in found.items()
+            for name, (state, status) in by_name.items()
         }
         return Result(gathered={"services": services})
 

@@ -45,8 +45,8 @@ class SetFact(TaskModule):
         for name in facts:
             if not name.isascii() or not name.isidentifier() or keyword.iskeyword(name):
                 raise TaskError(
-                    f"{name!r} cannot be the name of a variable",
-                    hint="use letters, digits and _, no digit first, and no keyword of Python",
+                    f"{name!r} is not a valid variable name",
+                    hint="use letters, digits and underscores, do not start with a digit, and avoid Python keywords",
                 )
         gathered = facts if arguments["cacheable"] else {}
         return Result(values={"ansible_facts": facts}, facts=facts, gathered=gathered)

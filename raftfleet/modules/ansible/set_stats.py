@@ -43,5 +43,5 @@ class SetStats(TaskModule):
         del context
         for name in arguments["data"]:
             if not str(name).isidentifier():
-                raise TaskError(f"{name!r} is not a name for a variable")
+                raise TaskError(f"{name!r} is not a valid variable name")
         return Result(values={"ansible_stats": dict(arguments)})

@@ -24,7 +24,7 @@ __all__ = ["Setup", "may_be_fact"]
 _PREFIX: Final = "ansible_"
 # Facts take precedence over the inventory, so a fact must never set a connection or become
 # variable. This could happen because each network interface becomes a fact of its own name.
-_NEVER: Final = frozenset({*CONNECTION_VARIABLES, "ansible_python_interpreter"})
+_RESERVED: Final = frozenset({*CONNECTION_VARIABLES, "ansible_python_interpreter"})
 
 
 class Setup(TaskModule):
@@ -68,10 +68,10 @@ class Setup(TaskModule):
         )
         outcome = OnHost(context).run(line)
         if not outcome.ok or outcome.truncated:
-            why = "the answer is too long" if outcome.truncated else failure_reason(outcome)
-            raise TaskError(f"cannot gather facts: {why}")
-        found = read_facts(outcome.stdout.decode("utf-8", "replace"))
-        facts = {_PREFIX + name: value for name, value in found.items()}
+            reason = "the output is too large" if outcome.truncated else failure_reason(outcome)
+            raise TaskError(f"cannot gather facts: {reason}")
+        unprefixed = read_facts(outcome.stdout.decode("utf-8", "replace"))
+        facts = {_PREFIX + name: value for name, value in unprefixed.items()}
         facts = {name: value for name, value in facts.items() if may_be_fact(name)}
         facts |= {"gather_subset": subsets, "module_setup": True}
         facts = _filtered(facts, _words(arguments["filter"]))
@@ -86,7 +86,7 @@ def _words(given: Any) -> list[str]:
 
 def may_be_fact(name: str) -> bool:
     """Return whether a fact is allowed to have this name. Connection variables are reserved."""
-    return name not in _NEVER and not name.startswith("ansible_become")
+    return name not in _RESERVED and not name.startswith("ansible_become")
 
 
 def _filtered(facts: Mapping[str, Any], patterns: list[str]) -> dict[str, Any]:

@@ -67,7 +67,7 @@ class Shell(TaskModule):
         invocation = Invocation(line, text, given_input(arguments), arguments["strip_empty_ends"])
         result = run_command(OnHost(context), invocation, arguments)
         if result.values.get("rc") == _NOT_FOUND and result.values["stderr"] == _NO_SHELL:
-            quiet = {"rc": 2, "stderr": "", "stderr_lines": [], "changed": False}
+            overrides = {"rc": 2, "stderr": "", "stderr_lines": [], "changed": False}
             message = f"there is no executable {shell} on the host"
-            return Result(Status.FAILED, message, {**result.values, **quiet})
+            return Result(Status.FAILED, message, {**result.values, **overrides})
         return result

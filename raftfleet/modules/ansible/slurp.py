@@ -42,6 +42,6 @@ class Slurp(TaskModule):
         if not outcome.ok:
             raise TaskError(f"cannot read {path}: {failure_reason(outcome)}")
         if outcome.truncated:
-            raise TaskError(f"{path} is too large to be a value", hint="use fetch")
+            raise TaskError(f"{path} is too large for slurp", hint="use fetch")
         content = base64.b64encode(outcome.stdout).decode()
         return Result(values={"content": content, "encoding": "base64", "source": path})

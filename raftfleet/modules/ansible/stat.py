@@ -12,14 +12,14 @@ from raftfleet.modules.on_host import OnHost, word
 from raftfleet.playbook.module import Argument, Result
 
 from .files import attributes
-from .files.remote_file import SUMS, Remote, look
+from .files.remote_file import SUMS, RemoteFile, stat_path
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from raftfleet.playbook.module import ModuleContext
 
-__all__ = ["Stat", "described"]
+__all__ = ["Stat", "stat_values"]
 
 _KINDS: Final = {
     "isdir": stat.S_ISDIR,
@@ -109,35 +109,35 @@ class Stat(TaskModule):
         host = OnHost(context)
         path = host.path(arguments["path"])
         checksum = arguments["checksum_algorithm"] if arguments["get_checksum"] else None
-        found = look(host, path, follow=arguments["follow"], checksum=checksum)
-        if found is None:
+        metadata = stat_path(host, path, follow=arguments["follow"], checksum=checksum)
+        if metadata is None:
             return Result(values={"stat": {"exists": False}})
-        values = {"exists": True, **described(found), **_details(host, path, arguments)}
-        if found.checksum:
-            values["checksum"] = found.checksum
-        if found.is_link:
-            values |= _link_targets(host, found)
+        values = {"exists": True, **stat_values(metadata), **_details(host, path, arguments)}
+        if metadata.checksum:
+            values["checksum"] = metadata.checksum
+        if metadata.is_link:
+            values |= _link_targets(host, metadata)
         return Result(values={"stat": values})
 
 
-def described(found: Remote) -> dict[str, Any]:
+def stat_values(metadata: RemoteFile) -> dict[str, Any]:
     """Return the result fields for a path that the `stat` and `find` modules share."""
     return {
-        "path": found.path,
-        "mode": attributes.as_octal(found.mode),
-        **{name: test(found.mode) for name, test in _KINDS.items()},
-        **{name: bool(found.mode & bit) for name, bit in _PERMISSIONS.items()},
-        "size": found.size,
-        "uid": found.uid,
-        "gid": found.gid,
-        "pw_name": found.owner,
-        "gr_name": found.group,
-        "atime": found.accessed,
-        "mtime": found.modified,
-        "ctime": found.changed,
-        "inode": found.inode,
-        "dev": found.device,
-        "nlink": found.links,
+        "path": metadata.path,
+        "mode": attributes.as_octal(metadata.mode),
+        **{name: test(metadata.mode) for name, test in _KINDS.items()},
+        **{name: bool(metadata.mode & bit) for name, bit in _PERMISSIONS.items()},
+        "size": metadata.size,
+        "uid": metadata.uid,
+        "gid": metadata.gid,
+        "pw_name": metadata.owner,
+        "gr_name": metadata.group,
+        "atime": metadata.accessed,
+        "mtime": metadata.modified,
+        "ctime": metadata.changed,
+        "inode": metadata.inode,
+        "dev": metadata.device,
+        "nlink": metadata.links,
     }
 
 
@@ -154,43 +154,43 @@ def _details(host: OnHost, path: str, arguments: Mapping[str, Any]) -> dict[str,
         'lsattr -vd -- "$p"' if arguments["get_attributes"] else ":",
     )
     line = f"p={word(path)}; {{ {'; '.join(lines)}; }} 2>/dev/null; :"
-    said = host.ask(line, f"look at {path}").decode("utf-8", "surrogateescape")
-    may, blocks, kind, flags = said.split("\0")
-    values = {"readable": "r" in may, "writeable": "w" in may, "executable": "x" in may}
+    output = host.ask(line, f"stat {path}").decode("utf-8", "surrogateescape")
+    access, blocks, mime, flags = output.split("\0")
+    values = {"readable": "r" in access, "writeable": "w" in access, "executable": "x" in access}
     return {
         **values,
         **_blocks(blocks),
-        **(_mime(kind) if arguments["get_mime"] else {}),
+        **(_mime(mime) if arguments["get_mime"] else {}),
         **(_attributes(flags) if arguments["get_attributes"] else {}),
     }
 
 
-def _blocks(said: str) -> dict[str, int]:
-    if not said.strip():  # it was removed in the meantime
+def _blocks(output: str) -> dict[str, int]:
+    if not output.strip():  # it was removed in the meantime
         return {}
-    count, size, major, minor = said.split()
+    count, size, major, minor = output.split()
     device = os.makedev(int(major, 16), int(minor, 16))
     return {"blocks": int(count), "block_size": int(size), "device_type": device}
 
 
-def _mime(said: str) -> dict[str, str]:
-    found = re.search(r": *([^:;]+); charset=(\S+)\s*\Z", said)
-    kind, charset = found.groups() if found else ("unknown", "unknown")
+def _mime(output: str) -> dict[str, str]:
+    match = re.search(r": *([^:;]+); charset=(\S+)\s*\Z", output)
+    kind, charset = match.groups() if match else ("unknown", "unknown")
     return {"mimetype": kind, "charset": charset}
 
 
-def _attributes(said: str) -> dict[str, Any]:
+def _attributes(output: str) -> dict[str, Any]:
     """Parse the output of lsattr(1), which is empty on file systems without attributes."""
-    words = said.split()
+    words = output.split()
     version, flags = (words[0], words[1].replace("-", "")) if words else (None, "")
     names = [_ATTRIBUTES[flag] for flag in flags if flag in _ATTRIBUTES]
     return {"version": version, "attr_flags": flags, "attributes": names}
 
 
-def _link_targets(host: OnHost, found: Remote) -> dict[str, str]:
+def _link_targets(host: OnHost, metadata: RemoteFile) -> dict[str, str]:
     """Return a symlink's literal target and its fully resolved target."""
-    path = word(found.path)
+    path = word(metadata.path)
     # Fall back to -f, which every host supports but which requires the parent directories to exist.
     outcome = host.run(f"readlink -m -- {path} 2>/dev/null || readlink -f -- {path}")
     source = outcome.stdout.decode("utf-8", "surrogateescape").removesuffix("\n")
-    return {"lnk_target": found.target or "", "lnk_source": source}
+    return {"lnk_target": metadata.target or "", "lnk_source": source}

@@ -70,20 +70,20 @@ class Sysctl(TaskModule):
         after = _with_value(text, name, None if state == "absent" else value)
         differs = False
         if state == "present" and (arguments["reload"] or arguments["sysctl_set"]):
-            shown = host.run(f"sysctl -n -- {quote(name)}")
-            known = shown.ok or not arguments["ignoreerrors"]
-            differs = known and shown.out.split() != value.split()
+            current = host.run(f"sysctl -n -- {quote(name)}")
+            known = current.ok or not arguments["ignoreerrors"]
+            differs = known and current.out.split() != value.split()
         changed = after != text or differs
         if changed and not context.check_mode:
             ignore = "-e " if arguments["ignoreerrors"] else ""
-            what = f"set {name} in the kernel"
+            action = f"set {name} in the kernel"
             if differs and arguments["sysctl_set"]:
                 # Set the kernel first, so that a rejected value is not written to the file.
-                host.ask(f"sysctl {ignore}-w -- {quote(f'{name}={value}')} >/dev/null", what)
+                host.ask(f"sysctl {ignore}-w -- {quote(f'{name}={value}')} >/dev/null", action)
             if after != text:
                 write_file(host, after.encode(), file, Attributes(), follow=True)
             if arguments["reload"]:
-                host.ask(f"sysctl {ignore}-p {quote(file)} >/dev/null", what)
+                host.ask(f"sysctl {ignore}-p {quote(file)} >/dev/null", action)
         diff = (text, after) if after != text else None
         return Result(Status.CHANGED if changed else Status.OK, diff=diff)
 
@@ -94,17 +94,17 @@ def _with_value(text: str, name: str, value: str | None) -> str:
     As in Ansible, all settings of a changed file are rewritten as NAME=VALUE.
     """
     kept: list[str] = []
-    was = None
+    previous = None
     for line in map(str.strip, text.splitlines()):
-        given = re.match(r"([^#;=\s][^=]*?)\s*=\s*(.*)", line)
-        if given is None or given[1].replace("/", ".") != name.replace("/", "."):
-            kept.append(f"{given[1]}={given[2]}" if given else line)
+        match = re.match(r"([^#;=\s][^=]*?)\s*=\s*(.*)", line)
+        if match is None or match[1].replace("/", ".") != name.replace("/", "."):
+            kept.append(f"{match[1]}={match[2]}" if match else line)
             continue
-        if value is not None and was is None:
-            kept.append(f"{given[1]}={value}")
-        was = given[2]  # the last one counts
-    if was == value:
+        if value is not None and previous is None:
+            kept.append(f"{match[1]}={value}")
+        previous = match[2]  # the last one counts
+    if previous == value:
         return text
-    if was is None:
+    if previous is None:
         kept.append(f"{name}={value}")
     return "".join(f"{line}\n" for line in kept)

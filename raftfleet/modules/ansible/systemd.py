@@ -80,7 +80,7 @@ class Systemd(TaskModule):
         manager = prepared(OnHost(context), arguments)
         if arguments["name"] is None:
             return Result(values={"name": None, "status": {}})
-        unit = manager.known(unit_name(arguments["name"]))
+        unit = manager.unit_state(unit_name(arguments["name"]))
         if unit is None:
             raise _no_systemd(manager)
         return apply_unit_state(manager, unit, arguments)
@@ -106,7 +106,9 @@ def prepared(host: OnHost, arguments: Mapping[str, Any]) -> Manager:
 def unit_name(name: str) -> str:
     """Validate and return a unit name. Raise `TaskError` for a glob or an invalid name."""
     if not name or "\0" in name or any(sign in name for sign in "*?["):
-        raise TaskError(f"{name!r} is not the name of one unit", hint="patterns do not work here")
+        raise TaskError(
+            f"{name!r} is not the name of a single unit", hint="glob patterns are not supported"
+        )
     return name
 
 
@@ -119,21 +121,20 @@ def _check(arguments: Mapping[str, Any]) -> None:
 
 
 def _manage(manager: Manager, verb: str) -> None:
-    outcome = manager.do(verb)
-    if outcome is None:
+    error = manager.do(verb)
+    if error is None:
         return
-    if "not been booted with systemd" in outcome or "not found" in outcome:
+    if "not been booted with systemd" in error or "not found" in error:
         raise _no_systemd(manager)
-    raise TaskError(f"systemctl {verb}: {outcome}")
+    raise TaskError(f"systemctl {verb}: {error}")
 
 
 def _no_systemd(manager: Manager) -> TaskError:
     host = manager.host
-    first = host.run("cat /proc/1/comm").out.strip()
+    init = host.run("cat /proc/1/comm").out.strip()
     return TaskError(
-        f"{host.transport.host} is not run by systemd"
-        + (f" (its first process is {first})" if first else ""),
-        hint="service works with init scripts too",
+        f"{host.transport.host} does not run systemd" + (f" (PID 1 is {init})" if init else ""),
+        hint="use the `service` module, which also supports init scripts",
     )
 
 
@@ -187,7 +188,7 @@ class Manager(Record, frozen=True):
     scope: str = "system"
     options: tuple[str, ...] = ()
 
-    def known(self, unit: str) -> Unit | None:
+    def unit_state(self, unit: str) -> Unit | None:
         """Return the state of a unit, or None if the host does not run systemd."""
         outcome = self.host.run(
             f"[ -d /run/systemd/system ] && command -v systemctl >/dev/null || exit {_NO_SYSTEMD}\n"
@@ -197,11 +198,11 @@ class Manager(Record, frozen=True):
         if not outcome.ok:
             if getattr(outcome, "status", None) == _NO_SYSTEMD:
                 return None
-            raise TaskError(f"cannot ask systemd about {unit}: {failure_reason(outcome)}")
-        shown, word, code = outcome.out.split("\1")
-        if not shown.strip():
-            raise TaskError(f"cannot ask systemd about {unit}: {failure_reason(outcome)}")
-        return Unit(unit, _properties(shown), word.strip(), int(code))
+            raise TaskError(f"cannot query systemd for {unit}: {failure_reason(outcome)}")
+        properties, enabled_state, code = outcome.out.split("\1")
+        if not properties.strip():
+            raise TaskError(f"cannot query systemd for {unit}: {failure_reason(outcome)}")
+        return Unit(unit, _properties(properties), enabled_state.strip(), int(code))
 
     def do(self, action: str, unit: str | None = None) -> str | None:
         """Run a systemctl command, and return its error message or None on success.
@@ -220,16 +221,16 @@ class Manager(Record, frozen=True):
 
 def _properties(text: str) -> dict[str, str]:
     """Parse the output of ``systemctl show``, in which a value can span several lines."""
-    found: dict[str, str] = {}
+    properties: dict[str, str] = {}
     last = None
     for line in text.splitlines():
         match = _PROPERTY.fullmatch(line)
         if match:
             last = match[1]
-            found[last] = match[2]
+            properties[last] = match[2]
         elif last is not None:
-            found[last] += f"\n{line}"
-    return found
+            properties[last] += f"\n{line}"
+    return properties
 
 
 class _Change(Record):
@@ -241,20 +242,20 @@ class _Change(Record):
     before: list[str] = field(default_factory=list)
     after: list[str] = field(default_factory=list)
 
-    def make(self, key: str, was: object, becomes: object, action: str, unit: str) -> None:
-        self.before.append(f"{key}: {was}\n")
-        self.after.append(f"{key}: {becomes}\n")
+    def make(self, key: str, old: object, new: object, action: str, unit: str) -> None:
+        self.before.append(f"{key}: {old}\n")
+        self.after.append(f"{key}: {new}\n")
         if self.check:
             return
-        outcome = self.manager.do(action, unit)
-        if outcome is not None:
-            what = (
+        error = self.manager.do(action, unit)
+        if error is not None:
+            template = (
                 "Failed to {} the service ({})" if "mask" in action else "Unable to {} service {}"
             )
-            raise TaskError(f"{what.format(action, unit)}: {outcome}")
+            raise TaskError(f"{template.format(action, unit)}: {error}")
 
 
-def apply_unit_state(manager: Manager, unit: Unit, wanted: Mapping[str, Any]) -> Result:
+def apply_unit_state(manager: Manager, unit: Unit, arguments: Mapping[str, Any]) -> Result:
     """Bring a unit to the ``masked``, ``enabled`` and ``state`` values that the task sets.
 
     As in Ansible, ``status`` in the result describes the unit before the changes.
@@ -262,13 +263,13 @@ def apply_unit_state(manager: Manager, unit: Unit, wanted: Mapping[str, Any]) ->
     context = manager.host.context
     values: dict[str, Any] = {"name": unit.name, "status": dict(unit.status)}
     change = _Change(manager, context.check_mode, values)
-    masked = wanted.get("masked")
+    masked = arguments.get("masked")
     if masked is not None and masked != unit.masked:
         change.make("masked", unit.masked, masked, "mask" if masked else "unmask", unit.name)
-    if wanted.get("enabled") is not None:
-        _enable(change, unit, enabled=wanted["enabled"])
-    if wanted.get("state") is not None:
-        _run(change, unit, wanted["state"])
+    if arguments.get("enabled") is not None:
+        _enable(change, unit, enabled=arguments["enabled"])
+    if arguments.get("state") is not None:
+        _run(change, unit, arguments["state"])
     changed = bool(change.after)
     diff = ("".join(change.before), "".join(change.after)) if changed and context.diff else None
     return Result(Status.CHANGED if changed else Status.OK, values=values, diff=diff)
@@ -285,13 +286,13 @@ def _enable(change: _Change, unit: Unit, *, enabled: bool) -> None:
 def _run(change: _Change, unit: Unit, state: str) -> None:
     _require(unit, change.manager)
     change.values["state"] = state if state in _ACTIONS else "started"
-    now = unit.status.get("ActiveState", "unknown")
+    current = unit.status.get("ActiveState", "unknown")
     if state == "started" and unit.running:
         return
     if state == "stopped" and unit.stopped:
         return
     action = _ACTIONS.get(state) or (state.removesuffix("ed") if unit.running else "start")
-    change.make("state", now, change.values["state"], action, unit.name)
+    change.make("state", current, change.values["state"], action, unit.name)
     if change.values["state"] == "started" and not change.check:
         _check_running(change, unit)
 
@@ -301,10 +302,10 @@ def _check_running(change: _Change, unit: Unit) -> None:
     manager = change.manager
     if "--no-block" in manager.options or unit.status.get("Type") == "oneshot":
         return
-    found = manager.known(unit.name)
-    if found is not None and found.stopped:
+    current = manager.unit_state(unit.name)
+    if current is not None and current.stopped:
         change.values["state"] = "stopped"
-        text = f"{unit.name} does not run: a condition of the unit is not met, or it ended at once"
+        text = f"{unit.name} is not running: a condition of the unit is not met, or it exited immediately"
         change.values["warnings"] = [text]
 
 
@@ -312,7 +313,7 @@ def _require(unit: Unit, manager: Manager) -> None:
     if not unit.exists:
         raise TaskError(
             f"Could not find the requested service {unit.name}: host",
-            hint="a unit file that has just been written: daemon_reload: true",
+            hint="if the unit file is new, set daemon_reload: true",
         )
     if unit.status.get("LoadState") == "error":
         host = manager.host.transport.host

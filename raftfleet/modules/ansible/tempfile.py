@@ -10,7 +10,7 @@ from raftfleet.modules.base import TaskModule, arguments
 from raftfleet.modules.on_host import OnHost, word
 from raftfleet.playbook.module import Argument, Result, Status
 
-from .files.remote_file import look
+from .files.remote_file import stat_path
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -49,15 +49,15 @@ class Tempfile(TaskModule):
         """Create the file or directory."""
         prefix, suffix = arguments["prefix"], arguments["suffix"]
         if "/" in prefix + suffix:
-            raise TaskError("prefix and suffix are parts of a name and hold no '/'")
+            raise TaskError("prefix and suffix must not contain '/'")
         if context.check_mode:
             return Result(Status.CHANGED, values={"state": arguments["state"]})
         host = OnHost(context)
-        folder = host.path(arguments["path"]).rstrip("/")
+        directory = host.path(arguments["path"]).rstrip("/")
         # Not every mktemp supports suffixes. Both commands fail if the path already exists.
-        path = f"{folder}/{prefix}{secrets.token_hex(5)}{suffix}"
+        path = f"{directory}/{prefix}{secrets.token_hex(5)}{suffix}"
         make = "mkdir -m 0700 --" if arguments["state"] == "directory" else "umask 077; set -C; : >"
-        host.ask(f"{make} {word(path)}", f"make {path}")
-        made = look(host, path)
-        values = made.values() if made is not None else {}
+        host.ask(f"{make} {word(path)}", f"create {path}")
+        created = stat_path(host, path)
+        values = created.values() if created is not None else {}
         return Result(Status.CHANGED, values={"path": path, **values})

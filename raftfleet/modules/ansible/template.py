@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 __all__ = ["Template"]
 
 _NEWLINES: Final = {"\\n": "\n", "\\r": "\r", "\\r\\n": "\r\n"}
-_MARKS: Final = (
+_DELIMITERS: Final = (
     "block_start_string",
     "block_end_string",
     "variable_start_string",
@@ -87,7 +87,7 @@ class Template(TaskModule):
         newline_sequence=Argument(choices=(*_NEWLINES, *_NEWLINES.values())),
         output_encoding=Argument(default="utf-8"),
         **{name: Argument("bool") for name in _SWITCHES},
-        **{name: Argument() for name in _MARKS},
+        **{name: Argument() for name in _DELIMITERS},
         **SAFEGUARDS,
         **ATTRIBUTES,
     )
@@ -100,7 +100,9 @@ class Template(TaskModule):
         safeguards = BackupAndValidate.of(arguments)
         source = context.find("templates", arguments["src"])
         if source.is_dir():
-            raise TaskError(f"{source} is a directory", hint="a template is one file; use a loop")
+            raise TaskError(
+                f"{source} is a directory", hint="use a loop to render several templates"
+            )
         rendered = _rendered(source, arguments, context)
         encoding = arguments["output_encoding"]
         try:
@@ -128,23 +130,25 @@ def _rendered(source: Path, arguments: Mapping[str, Any], context: ModuleContext
     """Render a template file with the Jinja options of the task and of its header line."""
     whole = read_text(source, short_path(source))
     try:
-        about = _about(source, arguments, context)
+        variables = _template_variables(source, arguments, context)
     except OSError as error:
         raise TaskError(f"cannot read the template {source}: {error}") from error
     text, syntax = _header(whole, source)
-    for name in (*_SWITCHES, *_MARKS):
+    for name in (*_SWITCHES, *_DELIMITERS):
         if arguments[name] is not None:
             syntax[name] = arguments[name]
-    marks = [str(syntax.get(name, mark)) for name, mark in _OPENINGS.items()]
+    delimiters = [str(syntax.get(name, delimiter)) for name, delimiter in _OPENINGS.items()]
     given = arguments["newline_sequence"]
-    if given is None and not any(mark in text for mark in marks):
+    if given is None and not any(delimiter in text for delimiter in delimiters):
         return text  # a file without Jinja syntax keeps its line endings
     # Jinja applies this to the template's own line endings, but not to those inside values.
     newline = syntax["newline_sequence"] = _NEWLINES.get(given, given or "\n")
     # Render without the final newline, then restore the template's trailing newlines.
     body = re.sub(r"(\r\n|\r|\n)\Z", "", text)
-    begins = Mark(short_path(source), 2 if text is not whole else 1, 1, whole)
-    file = TemplateFile(body, tuple(syntax.items()), about, _folders(source, context), begins)
+    start = Mark(short_path(source), 2 if text is not whole else 1, 1, whole)
+    file = TemplateFile(
+        body, tuple(syntax.items()), variables, _search_path(source, context), start
+    )
     rendered = context.template(file)
     if not isinstance(rendered, str):
         return "" if rendered is None else str(rendered)
@@ -152,12 +156,12 @@ def _rendered(source: Path, arguments: Mapping[str, Any], context: ModuleContext
     return rendered + newline * missing
 
 
-def _folders(source: Path, context: ModuleContext) -> tuple[str, ...]:
+def _search_path(source: Path, context: ModuleContext) -> tuple[str, ...]:
     """Return the search path for includes: the role, the playbook, then the template's directory."""
     known = [context.variables.get(name) for name in ("role_path", "playbook_dir")]
-    places = [Path(str(place)) for place in known if place]
-    folders = [folder for place in places for folder in (place / "templates", place)]
-    return tuple(dict.fromkeys(str(folder) for folder in (*folders, source.parent)))
+    roots = [Path(str(root)) for root in known if root]
+    directories = [directory for root in roots for directory in (root / "templates", root)]
+    return tuple(dict.fromkeys(str(directory) for directory in (*directories, source.parent)))
 
 
 def _newlines_at_end(text: str, newline: str) -> int:
@@ -178,25 +182,27 @@ def _header(text: str, source: Path) -> tuple[str, dict[str, str | bool]]:
         try:
             if name in _SWITCHES:
                 syntax[name] = to_flag(value)
-            elif name in _MARKS:
+            elif name in _DELIMITERS:
                 syntax[name] = value.strip("\"'")
             else:
                 raise TaskError(
-                    f"{source}: {name!r} is not an option of a template",
-                    hint=f"known: {', '.join((*_SWITCHES, *_MARKS))}",
+                    f"{source}: {name!r} is not a supported #jinja2 option",
+                    hint=f"supported options: {', '.join((*_SWITCHES, *_DELIMITERS))}",
                 )
         except WrongKindError as error:
             raise TaskError(f"{source}: {name} must be {error.wanted}, not {value!r}") from None
     return rest, syntax
 
 
-def _about(source: Path, arguments: Mapping[str, Any], context: ModuleContext) -> Mapping[str, Any]:
+def _template_variables(
+    source: Path, arguments: Mapping[str, Any], context: ModuleContext
+) -> Mapping[str, Any]:
     """Return the `template_*` variables. Raise `OSError` if the file cannot be read."""
-    found = source.stat()
+    info = source.stat()
     try:
         owner = source.owner()
     except KeyError:
-        owner = str(found.st_uid)
+        owner = str(info.st_uid)
     managed = {} if "ansible_managed" in context.variables else {"ansible_managed": _MANAGED}
     return {
         **managed,
@@ -205,7 +211,7 @@ def _about(source: Path, arguments: Mapping[str, Any], context: ModuleContext) -
         "template_path": str(arguments["src"]),
         "template_fullpath": str(source.absolute()),
         "template_destpath": arguments["dest"],
-        "template_mtime": dt.datetime.fromtimestamp(found.st_mtime),  # noqa: DTZ006 - local time
+        "template_mtime": dt.datetime.fromtimestamp(info.st_mtime),  # noqa: DTZ006 - local time
         "template_run_date": dt.datetime.fromtimestamp(context.clock.wall()),  # noqa: DTZ006
     }
 

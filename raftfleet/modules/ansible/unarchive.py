@@ -16,16 +16,16 @@ from raftfleet.playbook.module import Argument, Result, Status
 
 from .archives.archive import Archive, read_archive
 from .archives.by_tar import unpacked_by_tar
-from .archives.repack import Choice, repacked
+from .archives.repack import Selection, repacked
 from .commands.run import CONDITIONS
 from .files.attributes import Attributes, apply_to_many
-from .files.backup_and_validate import scratch
+from .files.backup_and_validate import remote_temp_directory
 from .files.content import refuse_encrypted
-from .files.remote_file import Remote, look
-from .files.selinux import refuse_context_of_many
+from .files.remote_file import RemoteFile, stat_path
+from .files.selinux import reject_recursive_context
 from .files.write_file import install_file
 from .http.client import HttpClient
-from .http.request import NoAnswerError, bare_url
+from .http.request import NoResponseError, bare_url
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -97,28 +97,28 @@ class Unarchive(TaskModule):
         host = OnHost(context)
         dest = host.path(arguments["dest"]).rstrip("/") or "/"
         creates = arguments["creates"]
-        if creates and look(host, host.path(creates)) is not None:
-            output = f"skipped, since {creates} exists"
-            return Result(Status.SKIPPED, output, {"dest": dest})
-        refuse_context_of_many(host, arguments)
-        choice = Choice(
+        if creates and stat_path(host, host.path(creates)) is not None:
+            message = f"skipped, since {creates} exists"
+            return Result(Status.SKIPPED, message, {"dest": dest})
+        reject_recursive_context(host, arguments)
+        selection = Selection(
             tuple(map(str, arguments["include"])), tuple(map(str, arguments["exclude"]))
         )
-        stripped = _stripped_folders([str(one) for one in arguments["extra_opts"]])
-        with tempfile.TemporaryDirectory(prefix="raftfleet-") as folder:
-            source = _archive_here(host, arguments, Path(folder))
-            shown = arguments["src"] if source.is_relative_to(folder) else str(source)
+        stripped = _stripped_folders([str(option) for option in arguments["extra_opts"]])
+        with tempfile.TemporaryDirectory(prefix="raftfleet-") as directory:
+            source = _local_archive(host, arguments, Path(directory))
+            shown = arguments["src"] if source.is_relative_to(directory) else str(source)
             if _is_zstandard(source):
-                source = _decompressed(host, source, Path(folder))
+                source = _decompressed(host, source, Path(directory))
             if stripped is None:
                 read_archive(source, 0)  # rejects paths that lead outside dest
-                return _left_to_tar(host, dest, source, {**arguments, "src": shown})
-            archive = read_archive(repacked(source, Path(folder), choice), stripped)
+                return _extract_with_tar(host, dest, source, {**arguments, "src": shown})
+            archive = read_archive(repacked(source, Path(directory), selection), stripped)
             if not archive.members:
-                raise TaskError(f"{source.name} holds nothing to unpack")
+                raise TaskError(f"{source.name} contains no files to extract")
             if arguments["keep_newer"] and (kept := _newer(host, dest, archive)):
-                older = replace(choice, left=frozenset(kept))
-                inside = Path(tempfile.mkdtemp(dir=folder))
+                older = replace(selection, skipped=frozenset(kept))
+                inside = Path(tempfile.mkdtemp(dir=directory))
                 archive = read_archive(repacked(source, inside, older), stripped)
             return _unpacked(host, dest, archive, {**arguments, "src": shown})
 
@@ -128,21 +128,23 @@ def _is_zstandard(source: Path) -> bool:
         return file.read(len(_ZSTANDARD)) == _ZSTANDARD
 
 
-def _decompressed(host: OnHost, source: Path, folder: Path) -> Path:
+def _decompressed(host: OnHost, source: Path, directory: Path) -> Path:
     """Decompress a file with the host's zstd(1), because Python cannot read that format."""
-    here = folder / "decompressed"
-    with scratch(host) as there:
-        install_file(host, source, f"{there}/a.zst", 0o600)
-        host.ask(f"zstd -qd -- {word(there)}/a.zst", f"decompress {source.name}")
-        where, become = PurePosixPath(there, "a"), host.context.become
-        host.transport.get(where, here, timeout=host.left, become=become)
-    return here
+    local_path = directory / "decompressed"
+    with remote_temp_directory(host) as remote_dir:
+        install_file(host, source, f"{remote_dir}/a.zst", 0o600)
+        host.ask(f"zstd -qd -- {word(remote_dir)}/a.zst", f"decompress {source.name}")
+        remote_path, become = PurePosixPath(remote_dir, "a"), host.context.become
+        host.transport.get(remote_path, local_path, timeout=host.left, become=become)
+    return local_path
 
 
-def _left_to_tar(host: OnHost, dest: str, source: Path, arguments: Mapping[str, Any]) -> Result:
+def _extract_with_tar(
+    host: OnHost, dest: str, source: Path, arguments: Mapping[str, Any]
+) -> Result:
     """Let the host's tar(1) compare and extract the archive, to support unknown options."""
     values = {"dest": dest, "src": arguments["src"]}
-    existing = _folder(host, dest)
+    existing = _destination(host, dest)
     if existing is None:
         return Result(Status.CHANGED, values=values)
     changed, names = unpacked_by_tar(host, source, dest, arguments)
@@ -151,9 +153,9 @@ def _left_to_tar(host: OnHost, dest: str, source: Path, arguments: Mapping[str, 
     return Result(status, values={**values, **existing.values(), **more})
 
 
-def _folder(host: OnHost, dest: str) -> Remote | None:
+def _destination(host: OnHost, dest: str) -> RemoteFile | None:
     """Return the destination directory, or None if it does not exist yet in check mode."""
-    existing = look(host, dest, follow=True)
+    existing = stat_path(host, dest, follow=True)
     if existing is None and host.context.check_mode:
         return None
     if existing is None or not existing.is_directory:
@@ -174,16 +176,16 @@ def _unpacked(host: OnHost, dest: str, archive: Archive, arguments: Mapping[str,
             f"{member.name}/" if member.kind == "directory" else member.name
             for member in archive.members
         ]
-    existing = _folder(host, dest)
+    existing = _destination(host, dest)
     if existing is None:
         return Result(Status.CHANGED, values=values)
     values |= existing.values()
     wanted = Attributes.of(arguments)
-    if _is_there(host, dest, archive):
+    if _matches_archive(host, dest, archive):
         changed = not host.context.check_mode and apply_to_many(host, dest, archive.names, wanted)
         return Result(Status.CHANGED if changed else Status.OK, values=values)
     if not host.context.check_mode:
-        owners = _OWN_FILES if _OWN_FILES in arguments["extra_opts"] else ""
+        owners = _NO_SAME_OWNER if _NO_SAME_OWNER in arguments["extra_opts"] else ""
         _unpack(host, dest, archive, wanted, owners)
     return Result(Status.CHANGED, values=values)
 
@@ -193,17 +195,17 @@ def _newer(host: OnHost, dest: str, archive: Archive) -> list[str]:
     files = [member for member in archive.members if member.kind == "file"]
     lines = [f"stat -L -c %Y -- {word(member.name)} 2>/dev/null || echo 0" for member in files]
     script = "\n".join([f"cd -- {word(dest)} 2>/dev/null || exit 0", *lines, ""])
-    output = host.ask("exec sh -s", f"look at what is in {dest}", stdin=script.encode())
+    output = host.ask("exec sh -s", f"read the modification times in {dest}", stdin=script.encode())
     times = zip(files, map(int, output.split()), strict=False)
     return [member.stored_name for member, modified in times if modified > member.modified]
 
 
-def _is_there(host: OnHost, dest: str, archive: Archive) -> bool:
+def _matches_archive(host: OnHost, dest: str, archive: Archive) -> bool:
     """Return whether all members of the archive already exist on the host and match."""
     outcome = host.run("exec sh -s", stdin=f"cd -- {word(dest)} || exit 2\n{archive.test}".encode())
     if outcome.ok or getattr(outcome, "status", None) == 1:
         return outcome.ok
-    raise TaskError(f"cannot compare what is in {dest}: {failure_reason(outcome)}")
+    raise TaskError(f"cannot compare the archive with {dest}: {failure_reason(outcome)}")
 
 
 def _unpack(host: OnHost, dest: str, archive: Archive, wanted: Attributes, owners: str) -> None:
@@ -225,47 +227,47 @@ def _unpack(host: OnHost, dest: str, archive: Archive, wanted: Attributes, owner
 _STRIP: Final = "--strip-components="
 _STRIP_WORDS: Final = ("--strip-components", "--strip")
 _ZSTANDARD: Final = b"\x28\xb5\x2f\xfd"
-_OWN_FILES: Final = "--no-same-owner"
+_NO_SAME_OWNER: Final = "--no-same-owner"
 _REFUSED: Final = ("-P", "--absolute-names")  # would allow files outside dest
-_KNOWN: Final = (_OWN_FILES, "--overwrite", "-v", "--verbose")
+_KNOWN: Final = (_NO_SAME_OWNER, "--overwrite", "-v", "--verbose")
 
 
-def _archive_here(host: OnHost, arguments: Mapping[str, Any], folder: Path) -> Path:
+def _local_archive(host: OnHost, arguments: Mapping[str, Any], directory: Path) -> Path:
     """Return the archive's path on the controller, downloading or fetching it if necessary."""
     given = arguments["src"]
-    here = folder / "archive"
+    local_path = directory / "archive"
     if "://" in given:
-        web = HttpClient.plain(host, given, validate_certs=arguments["validate_certs"])
+        client = HttpClient.plain(host, given, validate_certs=arguments["validate_certs"])
         try:
-            with web.ask("GET", {}) as answer:
-                if answer.status != 200:
+            with client.request("GET", {}) as response:
+                if response.status != 200:
                     raise TaskError(
-                        f"{bare_url(given)} cannot be downloaded: status {answer.status}"
+                        f"{bare_url(given)} cannot be downloaded: status {response.status}"
                     )
-                with here.open("wb") as file:
-                    file.writelines(answer.pieces())
-        except NoAnswerError as error:
+                with local_path.open("wb") as file:
+                    file.writelines(response.chunks())
+        except NoResponseError as error:
             raise TaskError(f"{bare_url(given)} cannot be downloaded: {error}") from error
-        return here
+        return local_path
     if not arguments["remote_src"] and arguments["copy"] is not False:
-        found = host.context.find("files", given)
-        refuse_encrypted(found, decrypt=arguments["decrypt"])
-        return found
+        source = host.context.find("files", given)
+        refuse_encrypted(source, decrypt=arguments["decrypt"])
+        return source
     path = PurePosixPath(host.path(given))
-    host.transport.get(path, here, timeout=host.left, become=host.context.become)
-    return here
+    host.transport.get(path, local_path, timeout=host.left, become=host.context.become)
+    return local_path
 
 
 def _stripped_folders(options: list[str]) -> int | None:
     """Return the value of --strip-components, or None if any option is unknown to raftfleet."""
-    count, left = 0, list(options)
-    while left:
-        option = left.pop(0)
+    count, remaining = 0, list(options)
+    while remaining:
+        option = remaining.pop(0)
         if option in _KNOWN:
             continue
         name, equals, number = option.partition("=")
-        if name in _STRIP_WORDS and not equals and left:
-            number = left.pop(0)
+        if name in _STRIP_WORDS and not equals and remaining:
+            number = remaining.pop(0)
         if name in _REFUSED or (name in _STRIP_WORDS and not number.isdecimal()):
             raise TaskError(f"the option {option!r} is not supported", hint=f"supported: {_STRIP}N")
         if name not in _STRIP_WORDS:

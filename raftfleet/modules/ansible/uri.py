@@ -14,13 +14,13 @@ from raftfleet.playbook.module import Argument, Result, Status
 
 from .commands.run import skipped_because
 from .files.attributes import Attributes
-from .files.remote_file import look
+from .files.remote_file import stat_path
 from .files.selinux import sets_context
 from .files.write_file import write_file
 from .http.body import body_of
 from .http.client import WEB_ARGUMENTS, HttpClient
 from .http.download import file_name, since
-from .http.request import Answer, NoAnswerError, bare_url, content_of, values_of
+from .http.request import HttpResponse, NoResponseError, bare_url, content_of, values_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -32,9 +32,9 @@ __all__ = ["Uri"]
 _FORMATS: Final = ("raw", "json", "form-urlencoded", "form-multipart")
 _FOLLOW: Final = ("safe", "all", "none", "no", "yes", "urllib2")
 _JSON: Final = frozenset({"json", "javascript"})
-_MOST: Final = 32 * 1024 * 1024
+_MAX_BODY_BYTES: Final = 32 * 1024 * 1024
 _NOT_MODIFIED: Final = 304
-_NONE: Final = -1
+_NO_RESPONSE: Final = -1
 
 
 class Uri(TaskModule):
@@ -109,7 +109,7 @@ class Uri(TaskModule):
     @sets_context
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Send the request and check the status code of the response."""
-        wanted, method = _statuses(arguments["status_code"]), _method(arguments["method"])
+        expected, method = _statuses(arguments["status_code"]), _method(arguments["method"])
         host = OnHost(context)
         if reason := skipped_because(host, arguments):
             message = f"skipped, since {reason}"
@@ -119,32 +119,40 @@ class Uri(TaskModule):
         headers, body = body_of(arguments, host)
         dest = host.path(arguments["dest"]) if arguments["dest"] else None
         if dest and not arguments["force"]:
-            headers |= since(look(host, dest, follow=True))
+            headers |= since(stat_path(host, dest, follow=True))
         began = context.clock.monotonic()
-        web = HttpClient(host, arguments, arguments["follow_redirects"])
+        client = HttpClient(host, arguments, arguments["follow_redirects"])
         try:
-            with web.ask(method, headers, body) as answer:
-                content = content_of(answer, decompress=arguments["decompress"], most=_MOST)
-        except NoAnswerError as error:
-            nothing = {"status": _NONE, "url": bare_url(arguments["url"]), "redirected": False}
-            return _check_status(Result(msg=f"Request failed: {error}", values=nothing), wanted)
-        values = values_of(answer, web.cookies) | {
-            "redirected": answer.url != bare_url(arguments["url"]),
+            with client.request(method, headers, body) as response:
+                content = content_of(
+                    response, decompress=arguments["decompress"], max_bytes=_MAX_BODY_BYTES
+                )
+        except NoResponseError as error:
+            no_response = {
+                "status": _NO_RESPONSE,
+                "url": bare_url(arguments["url"]),
+                "redirected": False,
+            }
+            return _check_status(
+                Result(msg=f"Request failed: {error}", values=no_response), expected
+            )
+        values = values_of(response, client.cookies) | {
+            "redirected": response.url != bare_url(arguments["url"]),
             "elapsed": round(context.clock.monotonic() - began),
-            **_content_values(answer, content, arguments),
+            **_content_values(response, content, arguments),
         }
         result = Result(msg=str(values.pop("msg")), values=values)
-        if dest is not None and answer.status == _NOT_MODIFIED and "If-Modified-Since" in headers:
+        if dest is not None and response.status == _NOT_MODIFIED and "If-Modified-Since" in headers:
             return Result(msg=result.msg, values=values | {"path": dest})
-        result = _check_status(result, wanted)
+        result = _check_status(result, expected)
         if dest is None or result.status is Status.FAILED:
             return result
-        return _save_answer(host, dest, content, answer, result, arguments)
+        return _save_body(host, dest, content, response, result, arguments)
 
 
 def _statuses(given: list[Any]) -> list[int]:
     try:
-        return [int(one) for one in given]
+        return [int(code) for code in given]
     except (TypeError, ValueError):
         raise TaskError(f"status_code needs numbers, not {given!r}") from None
 
@@ -156,10 +164,12 @@ def _method(given: str) -> str:
     return method
 
 
-def _content_values(answer: Answer, content: bytes, arguments: Mapping[str, Any]) -> dict[str, Any]:
+def _content_values(
+    response: HttpResponse, content: bytes, arguments: Mapping[str, Any]
+) -> dict[str, Any]:
     """Return `content` if the task requests it, and `json` if the response is valid JSON."""
     head = email.message.Message()
-    head["Content-Type"] = answer.headers.get("Content-Type", "application/octet-stream")
+    head["Content-Type"] = response.headers.get("Content-Type", "application/octet-stream")
     charset = head.get_content_charset("utf-8")
     try:
         text = content.decode(charset, "replace")
@@ -174,24 +184,26 @@ def _content_values(answer: Answer, content: bytes, arguments: Mapping[str, Any]
     return values
 
 
-def _check_status(result: Result, wanted: list[int]) -> Result:
+def _check_status(result: Result, expected: list[int]) -> Result:
     status = result.values["status"]
-    if status in wanted:
+    if status in expected:
         return result
-    message = f"Status code was {status} and not {wanted}: {result.msg}"
+    message = f"Status code was {status} and not {expected}: {result.msg}"
     return Result(Status.FAILED, message, result.values)
 
 
-def _save_answer(
+def _save_body(
     host: OnHost,
     dest: str,
     content: bytes,
-    answer: Answer,
+    response: HttpResponse,
     result: Result,
     arguments: Mapping[str, Any],
 ) -> Result:
     """Write the response body to `dest`."""
-    done = write_file(host, content, dest, Attributes.of(arguments), name=file_name(answer))
-    values = {key: value for key, value in done.values.items() if key not in {"dest", "checksum"}}
-    values |= {**result.values, "path": done.values["dest"]}
-    return Result(done.status, result.msg, values, diff=done.diff)
+    written = write_file(host, content, dest, Attributes.of(arguments), name=file_name(response))
+    values = {
+        key: value for key, value in written.values.items() if key not in {"dest", "checksum"}
+    }
+    values |= {**result.values, "path": written.values["dest"]}
+    return Result(written.status, result.msg, values, diff=written.diff)

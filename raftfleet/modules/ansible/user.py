@@ -26,7 +26,7 @@ __all__ = ["User"]
 
 # Prints the passwd entry, the groups that list the user as a member (which can include the primary
 # group), whether the home directory exists, and the shadow fields.
-_ASK: Final = """
+_QUERY: Final = """
 entry=$(by_name passwd "$1"); [ "$entry" ] || exit 0
 echo "$entry"
 getent group | awk -F: -v "name=$1" '{ n = split($4, all, ","); for (i = 1; i <= n; i++) if (all[i] == name) { printf "%s ", $1; break } }'
@@ -45,7 +45,7 @@ file=$1 owner=$2 comment=${3:-ansible-generated on $(uname -n)} folder=$(dirname
 rm -f -- "$file" "$file.pub"
 ssh-keygen -q -N '' -C "$comment" -f "$file" "$@" </dev/null && chown -- "$owner" "$file" "$file.pub"
 """
-_TOLD: Final = {True: ("system", "create_home"), False: ("append", "move_home")}
+_REPORTED_FLAGS: Final = {True: ("system", "create_home"), False: ("append", "move_home")}
 _AGES: Final = (
     ("-m", "password_expire_min", 2),
     ("-M", "password_expire_max", 3),
@@ -156,193 +156,200 @@ class User(TaskModule):
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Create, modify or delete the account if it is not in the requested state."""
         if arguments["groups"] is not None:
-            names = [str(one).strip() for one in arguments["groups"]]
+            names = [str(group).strip() for group in arguments["groups"]]
             arguments = {**arguments, "groups": list(filter(None, names))}
         host, name = OnHost(context), arguments["name"]
-        before = now = _account(host, name)
+        before = account = _account(host, name)
         values: dict[str, Any] = {"name": name, "state": arguments["state"]}
         if context.check_mode and before is None and arguments["state"] == "present":
             # Its groups might not exist yet, because an earlier task would create them.
             return Result(Status.CHANGED, values=values)
-        lines = list(_lines(arguments, now, host))
+        lines = list(_lines(arguments, account, host))
         if lines and not context.check_mode:
             for line, stdin in lines:
                 host.ask(line, f"change the user {name}", stdin=stdin)
-            now = _account(host, name)
+            account = _account(host, name)
         changed = bool(lines)
         if arguments["state"] == "absent":
             if changed and not context.check_mode:
                 values |= {"remove": arguments["remove"], "force": arguments["force"]}
-        elif now is not None:
-            values |= _told(arguments, now, new=before is None)
+        elif account is not None:
+            values |= _result_values(arguments, account, new=before is None)
             if arguments["generate_ssh_key"]:
-                made, key = _key(host, arguments, now)
-                changed, values = changed or made, values | key
+                generated, key = _key(host, arguments, account)
+                changed, values = changed or generated, values | key
         return Result(Status.CHANGED if changed else Status.OK, values=values)
 
 
-def _told(wanted: Mapping[str, Any], now: _Account, *, new: bool) -> dict[str, Any]:
+def _result_values(arguments: Mapping[str, Any], account: _Account, *, new: bool) -> dict[str, Any]:
     """Return the result values that describe an account."""
-    values: dict[str, Any] = {"uid": now.uid, "group": now.gid, "comment": now.comment}
-    values |= {"home": now.home, "shell": now.shell}
-    values |= {key: wanted[key] for key in _TOLD[new]}
-    if wanted["groups"] is not None:
-        values["groups"] = ",".join(wanted["groups"])
-    if wanted["password"] is not None:
+    values: dict[str, Any] = {"uid": account.uid, "group": account.gid, "comment": account.comment}
+    values |= {"home": account.home, "shell": account.shell}
+    values |= {key: arguments[key] for key in _REPORTED_FLAGS[new]}
+    if arguments["groups"] is not None:
+        values["groups"] = ",".join(arguments["groups"])
+    if arguments["password"] is not None:
         values["password"] = "NOT_LOGGING_PASSWORD"  # noqa: S105 - what Ansible returns
     return values
 
 
 def _account(host: OnHost, name: str) -> _Account | None:
     """Read an account from the host, or return None if it does not exist."""
-    lines = host.ask(f"{BY_NAME}\nset -- {quote(name)}\n{_ASK}\ntrue", f"look for the user {name}")
+    lines = host.ask(f"{BY_NAME}\nset -- {quote(name)}\n{_QUERY}\ntrue", f"look up the user {name}")
     entry, *more = lines.decode(errors="replace").split("\n")
     if not entry:
         return None
     groups, home_exists, shadow, *_ = (*more, "")
     _, _, uid, gid, comment, home, shell = entry.split(":")
     return _Account(
-        int(uid),
-        int(gid),
-        comment,
-        home,
-        shell,
-        (*groups.split(),),
-        home_exists == "home",
-        (*shadow.split(":"), *[""] * 6),
+        uid=int(uid),
+        gid=int(gid),
+        comment=comment,
+        home=home,
+        shell=shell,
+        groups=tuple(groups.split()),
+        has_home=home_exists == "home",
+        shadow=tuple(shadow.split(":") + [""] * 6),  # padded in case it is unreadable
     )
 
 
 def _lines(
-    wanted: Mapping[str, Any], now: _Account | None, host: OnHost
+    arguments: Mapping[str, Any], account: _Account | None, host: OnHost
 ) -> Iterator[tuple[str, bytes]]:
     """Yield the shell commands that bring an account to the requested state, with their stdin."""
-    name = wanted["name"]
-    if wanted["state"] == "absent":
-        if now is not None:
-            options = [*(["-f"] * wanted["force"]), *(["-r"] * wanted["remove"])]
+    name = arguments["name"]
+    if arguments["state"] == "absent":
+        if account is not None:
+            options = [*(["-f"] * arguments["force"]), *(["-r"] * arguments["remove"])]
             yield join(["userdel", *options, name]), b""
         return
-    if now is None:
-        yield _added(wanted, host), b""
+    if account is None:
+        yield _useradd_command(arguments, host), b""
     else:
-        changes = _changes(wanted, now, host)
+        changes = _usermod_options(arguments, account, host)
         if changes:
             yield join(["usermod", *changes, name]), b""
-        if wanted["create_home"] and not now.has_home:
-            home = quote(wanted["home"] or now.home)
-            skeleton = quote(wanted["skeleton"] or "")
-            yield f"set -- {home} {skeleton} {now.uid}:{now.gid}\n{_MAKE_HOME}", b""
-    if _needs_password(wanted, now):
+        if arguments["create_home"] and not account.has_home:
+            home = quote(arguments["home"] or account.home)
+            skeleton = quote(arguments["skeleton"] or "")
+            yield f"set -- {home} {skeleton} {account.uid}:{account.gid}\n{_MAKE_HOME}", b""
+    if _needs_password(arguments, account):
         # Pass the hash on stdin, because other users can see command lines.
-        password = "!" * bool(wanted["password_lock"]) + wanted["password"]
+        password = "!" * bool(arguments["password_lock"]) + arguments["password"]
         yield "chpasswd -e", f"{name}:{password}\n".encode()
     ages = [
-        [option, str(wanted[key])]
+        [option, str(arguments[key])]
         for option, key, field in _AGES
-        if wanted[key] is not None and (now is None or now.shadow[field] != str(wanted[key]))
+        if arguments[key] is not None
+        and (account is None or account.shadow[field] != str(arguments[key]))
     ]
     if ages:
         yield join(["chage", *chain(*ages), name]), b""
 
 
-def _needs_password(wanted: Mapping[str, Any], now: _Account | None) -> bool:
+def _needs_password(arguments: Mapping[str, Any], account: _Account | None) -> bool:
     """Return whether the password hash must be changed, ignoring whether it is locked."""
-    if wanted["password"] is None or now is None:
-        return wanted["password"] is not None
-    same = now.password.lstrip("!") == wanted["password"].lstrip("!")
-    return not same and wanted["update_password"] == "always"  # noqa: S105 - not a password
+    if arguments["password"] is None or account is None:
+        return arguments["password"] is not None
+    same = account.password.lstrip("!") == arguments["password"].lstrip("!")
+    return not same and arguments["update_password"] == "always"  # noqa: S105 - not a password
 
 
-def _expiry(wanted: Mapping[str, Any], now: _Account | None = None) -> list[str]:
+def _expiry(arguments: Mapping[str, Any], account: _Account | None = None) -> list[str]:
     """Return the `-e` option for the account's expiry date, or [] if it needs no change."""
-    if wanted["expires"] is None:
+    if arguments["expires"] is None:
         return []
-    day = int(wanted["expires"] // 86400) if wanted["expires"] >= 0 else None
-    if now is not None and now.shadow[6] == ("" if day is None else str(day)):
+    day = int(arguments["expires"] // 86400) if arguments["expires"] >= 0 else None
+    if account is not None and account.shadow[6] == ("" if day is None else str(day)):
         return []
     return ["-e", "" if day is None else str(dt.date(1970, 1, 1) + dt.timedelta(day))]
 
 
-def _added(wanted: Mapping[str, Any], host: OnHost) -> str:
+def _useradd_command(arguments: Mapping[str, Any], host: OnHost) -> str:
     """Return the useradd command that creates the account."""
-    name, home = wanted["name"], wanted["home"]
-    words = ["useradd", *_numbered(wanted)]
-    for group in wanted["groups"] or []:
+    name, home = arguments["name"], arguments["home"]
+    words = ["useradd", *_uid_options(arguments)]
+    for group in arguments["groups"] or []:
         _known_group(host, group)
-    if wanted["group"] is not None:
-        words += ["-g", str(_known_group(host, wanted["group"])[1])]
+    if arguments["group"] is not None:
+        words += ["-g", str(_known_group(host, arguments["group"])[1])]
     elif _group(host, name):
         words.append("-N")
-    if wanted["groups"]:
-        words += ["-G", ",".join(wanted["groups"])]
+    if arguments["groups"]:
+        words += ["-G", ",".join(arguments["groups"])]
     for option, key in (("-c", "comment"), ("-d", "home"), ("-s", "shell")):
-        if wanted[key] is not None:
-            words += [option, wanted[key]]
-    words += ["-m"] if wanted["create_home"] else ["-M"]
-    if wanted["create_home"] and wanted["skeleton"] is not None:
-        words += ["-k", wanted["skeleton"]]
+        if arguments[key] is not None:
+            words += [option, arguments[key]]
+    words += ["-m"] if arguments["create_home"] else ["-M"]
+    if arguments["create_home"] and arguments["skeleton"] is not None:
+        words += ["-k", arguments["skeleton"]]
     for key in ("umask", "uid_min", "uid_max"):
-        if wanted[key] is not None and (key != "umask" or wanted["create_home"]):
-            words += ["-K", f"{key.upper()}={wanted[key]}"]
-    words += [*_expiry(wanted), *(["-r"] * wanted["system"])]
+        if arguments[key] is not None and (key != "umask" or arguments["create_home"]):
+            words += ["-K", f"{key.upper()}={arguments[key]}"]
+    words += [*_expiry(arguments), *(["-r"] * arguments["system"])]
     parents = (
-        f'mkdir -p -- "$(dirname -- {quote(home)})" && ' if home and wanted["create_home"] else ""
+        f'mkdir -p -- "$(dirname -- {quote(home)})" && '
+        if home and arguments["create_home"]
+        else ""
     )
     return parents + join([*words, name])
 
 
-def _numbered(wanted: Mapping[str, Any]) -> list[str]:
-    if wanted["uid"] is None:
+def _uid_options(arguments: Mapping[str, Any]) -> list[str]:
+    if arguments["uid"] is None:
         return []
-    return ["-u", str(wanted["uid"]), *(["-o"] * wanted["non_unique"])]
+    return ["-u", str(arguments["uid"]), *(["-o"] * arguments["non_unique"])]
 
 
-def _changes(wanted: Mapping[str, Any], now: _Account, host: OnHost) -> list[str]:
+def _usermod_options(arguments: Mapping[str, Any], account: _Account, host: OnHost) -> list[str]:
     """Return the usermod options for the settings that differ."""
-    words = _numbered(wanted) if wanted["uid"] not in {None, now.uid} else []
-    if wanted["group"] is not None:
-        _, gid = _known_group(host, wanted["group"])
-        words += ["-g", str(gid)] if gid != now.gid else []
-    if wanted["groups"] is not None:
-        names = {_known_group(host, one)[0] for one in wanted["groups"]}
-        there = set(now.groups)
-        if names - there or (there - names and not wanted["append"]):
-            words += [*(["-a"] * wanted["append"]), "-G", ",".join(sorted(names))]
+    words = _uid_options(arguments) if arguments["uid"] not in {None, account.uid} else []
+    if arguments["group"] is not None:
+        _, gid = _known_group(host, arguments["group"])
+        words += ["-g", str(gid)] if gid != account.gid else []
+    if arguments["groups"] is not None:
+        names = {_known_group(host, group)[0] for group in arguments["groups"]}
+        current_groups = set(account.groups)
+        if names - current_groups or (current_groups - names and not arguments["append"]):
+            words += [*(["-a"] * arguments["append"]), "-G", ",".join(sorted(names))]
     for option, key in (("-c", "comment"), ("-d", "home"), ("-s", "shell")):
-        if wanted[key] is not None and wanted[key] != getattr(now, key):
-            words += [option, wanted[key]]
-            words += ["-m"] * (key == "home" and wanted["move_home"])
-    lock = wanted["password_lock"]
-    if lock not in {None, now.password.startswith("!")} and not _needs_password(wanted, now):
+        if arguments[key] is not None and arguments[key] != getattr(account, key):
+            words += [option, arguments[key]]
+            words += ["-m"] * (key == "home" and arguments["move_home"])
+    lock = arguments["password_lock"]
+    if lock not in {None, account.password.startswith("!")} and not _needs_password(
+        arguments, account
+    ):
         words.append("-L" if lock else "-U")
-    return [*words, *_expiry(wanted, now)]
+    return [*words, *_expiry(arguments, account)]
 
 
-def _key(host: OnHost, wanted: Mapping[str, Any], now: _Account) -> tuple[bool, dict[str, Any]]:
+def _key(
+    host: OnHost, arguments: Mapping[str, Any], account: _Account
+) -> tuple[bool, dict[str, Any]]:
     """Generate an SSH key if needed. Return whether it was generated, and its result values."""
-    kind = wanted["ssh_key_type"]
-    file = posixpath.join(now.home, wanted["ssh_key_file"] or f".ssh/id_{kind}")
+    kind = arguments["ssh_key_type"]
+    file = posixpath.join(account.home, arguments["ssh_key_file"] or f".ssh/id_{kind}")
     missing = not host.run(f"[ -e {quote(file)} ] || [ -e {quote(file)}.pub ]").ok
-    made = missing or wanted["force"]
-    if made and not host.context.check_mode:
-        bits = ["-b", str(wanted["ssh_key_bits"])] if wanted["ssh_key_bits"] else []
-        owner = f"{now.uid}:{now.gid}"
-        words = join([file, owner, wanted["ssh_key_comment"] or "", "-t", kind, *bits])
-        host.ask(f"set -- {words}\n{_MAKE_KEY}", f"make the key {file}")
-    mark = host.run(f"ssh-keygen -l -f {quote(file)}")
+    generated = missing or arguments["force"]
+    if generated and not host.context.check_mode:
+        bits = ["-b", str(arguments["ssh_key_bits"])] if arguments["ssh_key_bits"] else []
+        owner = f"{account.uid}:{account.gid}"
+        words = join([file, owner, arguments["ssh_key_comment"] or "", "-t", kind, *bits])
+        host.ask(f"set -- {words}\n{_MAKE_KEY}", f"generate the SSH key {file}")
+    fingerprint = host.run(f"ssh-keygen -l -f {quote(file)}")
     public = host.run(f"cat -- {quote(file)}.pub")
-    return made, {
+    return generated, {
         "ssh_key_file": file,
-        "ssh_fingerprint": (mark.out or mark.err).strip(),
+        "ssh_fingerprint": (fingerprint.out or fingerprint.err).strip(),
         "ssh_public_key": public.out.strip() if public.ok else None,
     }
 
 
 def _known_group(host: OnHost, given: str) -> tuple[str, int]:
-    if found := _group(host, given):
-        return found
-    raise TaskError(f"Group {given} does not exist", hint="make it first, with `group`")
+    if group := _group(host, given):
+        return group
+    raise TaskError(f"Group {given} does not exist", hint="create it first with the `group` module")
 
 
 def _group(host: OnHost, given: str) -> tuple[str, int] | None:

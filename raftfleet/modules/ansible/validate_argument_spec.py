@@ -51,8 +51,8 @@ class ValidateArgumentSpec(TaskModule):
         """Validate the declared variables, and report all errors together."""
         declared = arguments["argument_spec"]
         known = [name for name in declared if name in context.variables]
-        found = {name: context.template("{{ " + name + " }}") for name in known}
-        given = {**found, **arguments["provided_arguments"]}
+        variables = {name: context.template("{{ " + name + " }}") for name in known}
+        given = {**variables, **arguments["provided_arguments"]}
         errors = list(_errors(declared, given))
         if errors:
             message = "\n".join(["Validation of arguments failed:", *errors])
@@ -61,29 +61,29 @@ class ValidateArgumentSpec(TaskModule):
 
 
 def _errors(
-    declared: Mapping[str, Any], given: Mapping[str, Any], inside: str = ""
+    declared: Mapping[str, Any], given: Mapping[str, Any], parent: str = ""
 ) -> Iterator[str]:
     """Yield a message for each invalid value. ``parent`` names the enclosing variable."""
     given = {name: value for name, value in given.items() if not isinstance(value, Omit)}
-    where = f" found in {inside}" if inside else ""
+    location = f" found in {parent}" if parent else ""
     names = {
         name: (name, *((option or {}).get("aliases") or ())) for name, option in declared.items()
     }
     known = {alias for aliases in names.values() for alias in aliases}
     if unknown := sorted(given.keys() - known):
-        yield f"{', '.join(unknown)}{where}: not declared; declared are {', '.join(sorted(declared))}"
+        yield f"{', '.join(unknown)}{location}: not declared in the argument spec. Declared arguments: {', '.join(sorted(declared))}"
     missing = []
     for name, option in declared.items():
         value = next((given[alias] for alias in names[name] if alias in given), None)
         if value is not None:
-            yield from _wrong(f"{inside}.{name}" if inside else name, value, option or {})
+            yield from _value_errors(f"{parent}.{name}" if parent else name, value, option or {})
         elif (option or {}).get("required") and not given.keys() & set(names[name]):
             missing.append(name)
     if missing:
-        yield f"missing required arguments: {', '.join(sorted(missing))}{where}"
+        yield f"missing required arguments: {', '.join(sorted(missing))}{location}"
 
 
-def _wrong(name: str, value: Any, option: Mapping[str, Any]) -> Iterator[str]:
+def _value_errors(name: str, value: Any, option: Mapping[str, Any]) -> Iterator[str]:
     kind = option.get("type", "str")
     try:
         value = _converted(value, kind)
@@ -94,8 +94,8 @@ def _wrong(name: str, value: Any, option: Mapping[str, Any]) -> Iterator[str]:
         return
     parts = value if isinstance(value, list) else [value]
     choices = option.get("choices")
-    if choices and (wrong := [part for part in parts if part not in choices]):
-        yield f"value of {name} must be one of: {', '.join(map(str, choices))}, got: {wrong[0]}"
+    if choices and (invalid := [part for part in parts if part not in choices]):
+        yield f"value of {name} must be one of: {', '.join(map(str, choices))}, got: {invalid[0]}"
     for part in parts if option.get("options") else ():
         if isinstance(part, dict):
             yield from _errors(option["options"], part, name)

@@ -41,8 +41,8 @@ _STATES: Final = {
     "TIME_WAIT": "06",
 }
 _ACTIVE: Final = tuple(_STATES)
-_GONE: Final = ("absent", "stopped")
-_THERE: Final = ("started", "present")
+_ABSENT: Final = ("absent", "stopped")
+_PRESENT: Final = ("started", "present")
 _SLICE: Final = 2.0
 
 
@@ -105,9 +105,9 @@ class WaitFor(TaskModule):
             pause_for(context, arguments["delay"])
         if arguments["port"] is None and arguments["path"] is None:
             pause_for(context, arguments["timeout"])
-            seen = _Observation(holds=True, words="the time has passed")
+            observation = _Observation(holds=True, description="the time has passed")
         else:
-            seen = _wait(host, _looking(host, arguments), arguments["timeout"])
+            observation = _wait(host, _observer(host, arguments), arguments["timeout"])
         values = {
             "elapsed": round(context.clock.monotonic() - began),
             "state": arguments["state"],
@@ -115,26 +115,28 @@ class WaitFor(TaskModule):
             "port": arguments["port"],
             "path": arguments["path"],
             "search_regex": arguments["search_regex"],
-            "match_groups": list(seen.found.groups()) if seen.found else [],
-            "match_groupdict": seen.found.groupdict() if seen.found else {},
+            "match_groups": list(observation.match.groups()) if observation.match else [],
+            "match_groupdict": observation.match.groupdict() if observation.match else {},
         }
-        if seen.holds:
+        if observation.holds:
             return Result(values=values)
-        late = arguments["msg"] or f"Timeout when waiting for {_expected(arguments, seen)}"
-        return Result(Status.FAILED, late, values | {"last_seen": seen.words})
+        message = (
+            arguments["msg"] or f"Timeout when waiting for {_expected(arguments, observation)}"
+        )
+        return Result(Status.FAILED, message, values | {"last_seen": observation.description})
 
 
-def _expected(arguments: Mapping[str, Any], seen: _Observation) -> str:
+def _expected(arguments: Mapping[str, Any], observation: _Observation) -> str:
     """Describe the unmet condition in Ansible's wording, which users search for."""
     port, path, state = arguments["port"], arguments["path"], arguments["state"]
-    where = path if port is None else f"{arguments['host']}:{port}"
+    address = path if port is None else f"{arguments['host']}:{port}"
     if state == "drained":
-        return f"{where} to drain"
-    if state in _GONE:
-        return f"{where} to be absent." if port is None else f"{where} to stop."
+        return f"{address} to drain"
+    if state in _ABSENT:
+        return f"{address} to be absent." if port is None else f"{address} to stop."
     if arguments["search_regex"] is not None:
-        return f"search string {arguments['search_regex']} in {where}; last seen: {seen.words}"
-    return f"file {where}" if port is None else where
+        return f"search string {arguments['search_regex']} in {address}; last seen: {observation.description}"
+    return f"file {address}" if port is None else address
 
 
 def _check(arguments: Mapping[str, Any]) -> None:
@@ -142,62 +144,64 @@ def _check(arguments: Mapping[str, Any]) -> None:
     if port is not None and path is not None:
         raise TaskError("port and path cannot be used together")
     if path is not None and state == "stopped":
-        raise TaskError("state: stopped needs port", hint="of a path: state: absent")
+        raise TaskError("state: stopped needs port", hint="for a path, use state: absent")
     if state == "drained" and port is None:
         raise TaskError("state: drained needs port")
-    if port is not None and arguments["search_regex"] is not None and state not in _THERE:
-        raise TaskError("search_regex of a port needs state: started")
+    if port is not None and arguments["search_regex"] is not None and state not in _PRESENT:
+        raise TaskError("search_regex with port needs state: started")
     if port is not None and not 0 < port < 65536:
-        raise TaskError(f"{port} is not a port")
+        raise TaskError(f"{port} is not a valid port number")
 
 
-def _wait(host: OnHost, look: Callable[[float], _Observation], timeout: float) -> _Observation:
+def _wait(host: OnHost, observe: Callable[[float], _Observation], timeout: float) -> _Observation:
     """Poll on the host in slices of a few seconds, checking for an interruption in between."""
     context = host.context
     end = Deadline.after(min(timeout, host.left), context.clock)
     while True:
-        seen = look(min(_SLICE, end.left))
-        if seen.holds or end.passed:
-            return seen
+        observation = observe(min(_SLICE, end.left))
+        if observation.holds or end.passed:
+            return observation
         if context.stopping():
-            raise InterruptedRun(f"interrupted while waiting; last seen: {seen.words}")
-        context.progress(f"waiting, {end.left:.0f} s left: {seen.words}")
+            raise InterruptedRun(f"interrupted while waiting; last seen: {observation.description}")
+        context.progress(f"waiting, {end.left:.0f} s left: {observation.description}")
 
 
-def _looking(host: OnHost, arguments: Mapping[str, Any]) -> Callable[[float], _Observation]:
+def _observer(host: OnHost, arguments: Mapping[str, Any]) -> Callable[[float], _Observation]:
     """Return a function that polls for a number of seconds and returns its last observation."""
-    gone = arguments["state"] in _GONE
-    longest = arguments["sleep"]
+    gone = arguments["state"] in _ABSENT
+    max_interval = arguments["sleep"]
     if arguments["port"] is not None:
-        where = f"{arguments['host']}:{arguments['port']}"
+        address = f"{arguments['host']}:{arguments['port']}"
         if arguments["state"] == "drained":
-            watch = _watch_connections(arguments, longest=longest)
-            words = f"{where} has connections"
-            return lambda seconds: _Observation(watch.run(host, seconds).ok, words)
+            watch = _watch_connections(arguments, max_interval=max_interval)
+            description = f"{address} has connections"
+            return lambda seconds: _Observation(watch.run(host, seconds).ok, description)
         if arguments["search_regex"] is not None:
-            wanted = _wanted_text(arguments["search_regex"])
-            return lambda seconds: _read_from_port(host, arguments, wanted, seconds)
+            pattern = _compile_search_regex(arguments["search_regex"])
+            return lambda seconds: _read_from_port(host, arguments, pattern, seconds)
         watch = _watch_port(
             arguments["host"],
             arguments["port"],
             closed=gone,
-            longest=longest,
+            max_interval=max_interval,
             connect=arguments["connect_timeout"],
         )
-        words = f"{where} accepts connections" if gone else f"{where} accepts no connection"
-        return lambda seconds: _Observation(watch.run(host, seconds).ok, words)
+        description = (
+            f"{address} accepts connections" if gone else f"{address} does not accept connections"
+        )
+        return lambda seconds: _Observation(watch.run(host, seconds).ok, description)
     path = host.path(arguments["path"])
     if arguments["search_regex"] is not None and not gone:
-        return Reader(host, path, _wanted_text(arguments["search_regex"]), longest)
-    watch = watch_path(path, absent=gone, longest=longest)
-    words = f"{path} exists" if gone else f"{path} does not exist"
-    return lambda seconds: _Observation(watch.run(host, seconds).ok, words)
+        return Reader(host, path, _compile_search_regex(arguments["search_regex"]), max_interval)
+    watch = watch_path(path, absent=gone, max_interval=max_interval)
+    description = f"{path} exists" if gone else f"{path} does not exist"
+    return lambda seconds: _Observation(watch.run(host, seconds).ok, description)
 
 
 _PAUSES: Final = (0.05, 0.1, 0.2, 0.5)
-_LONGEST: Final = 1.0
+_MAX_INTERVAL: Final = 1.0
 _NOT_YET: Final = 3
-_MOST: Final = 3 * 1024 * 1024
+_MAX_READ_BYTES: Final = 3 * 1024 * 1024
 # /proc/uptime has hundredths of a second. Leading zeros are removed, or the shell would read the
 # number as octal.
 _LOOP: Final = """
@@ -221,7 +225,7 @@ class Watch(Record, frozen=True):
     """
 
     check: str
-    longest: float
+    max_interval: float
     then: str = ""
 
     def run(self, host: OnHost, seconds: float, seen: str = "") -> Outcome:
@@ -229,23 +233,23 @@ class Watch(Record, frozen=True):
 
         ``seen`` is passed to the condition as `$seen`. Raise `TaskError` if the check cannot run.
         """
-        pauses = [pause for pause in _PAUSES if pause < self.longest]
-        pauses.append(max(0.01, min(self.longest, _LONGEST)))
+        pauses = [pause for pause in _PAUSES if pause < self.max_interval]
+        pauses.append(max(0.01, min(self.max_interval, _MAX_INTERVAL)))
         loop = _LOOP.replace("@HUNDREDTHS@", str(round(seconds * 100)))
         loop = loop.replace("@PAUSES@", " ".join(f"{pause:g}" for pause in pauses))
         line = f"set -- {quote(seen)}\ncheck() {{ {self.check}; }}\n{loop}{self.then}"
         outcome = host.run(line, repeatable=False)
         if not outcome.ok and getattr(outcome, "status", None) != _NOT_YET:
-            raise TaskError(f"cannot look: {failure_reason(outcome)}")
+            raise TaskError(f"cannot check the condition: {failure_reason(outcome)}")
         return outcome
 
 
-def watch_path(path: str, *, absent: bool, longest: float) -> Watch:
+def watch_path(path: str, *, absent: bool, max_interval: float) -> Watch:
     """Return a watch that waits for a path to exist, or to be absent."""
-    return Watch(f"{'! ' if absent else ''}[ -e {word(path)} ]", longest)
+    return Watch(f"{'! ' if absent else ''}[ -e {word(path)} ]", max_interval)
 
 
-def watch_content(path: str, *, longest: float) -> Watch:
+def watch_content(path: str, *, max_interval: float) -> Watch:
     """Return a watch that waits for a file to change, then prints its signature and content.
 
     The signature consists of the device, inode, size and mtime, or is ``none`` for a missing file.
@@ -253,17 +257,22 @@ def watch_content(path: str, *, longest: float) -> Watch:
     """
     stat = f"stat -L -c '%d %i %s %.9Y' -- {word(path)} 2>/dev/null"
     check = f'now=$({stat}) || now=none; [ "$now" != "$seen" ]'
-    then = f'echo "$now"; [ "$now" = none ] || tail -c {_MOST} -- {word(path)}\n'
-    return Watch(check, longest, then)
+    then = f'echo "$now"; [ "$now" = none ] || tail -c {_MAX_READ_BYTES} -- {word(path)}\n'
+    return Watch(check, max_interval, then)
 
 
-def _watch_port(host: str, port: int, *, closed: bool, longest: float, connect: float) -> Watch:
+def _watch_port(
+    host: str, port: int, *, closed: bool, max_interval: float, connect: float
+) -> Watch:
     """Return a watch that waits for a TCP port to accept connections, or to stop doing so."""
-    tried = f"timeout {connect:g} bash -c ': <\"/dev/tcp/$0/$1\"' {quote(host)} {port} 2>/dev/null"
-    without = _listening(port) if _is_loopback(host) else _give_up(host)
-    probe = f"if command -v bash >/dev/null; then {tried}; else {without}; fi"
+    with_bash = (
+        f"timeout {connect:g} bash -c ': <\"/dev/tcp/$0/$1\"' {quote(host)} {port} 2>/dev/null"
+    )
+    without_bash = _listening(port) if _is_loopback(host) else _fail_without_bash(host)
+    probe = f"if command -v bash >/dev/null; then {with_bash}; else {without_bash}; fi"
     return Watch(
-        f"if {probe}; then {'! :' if closed else ':'}; else {':' if closed else '! :'}; fi", longest
+        f"if {probe}; then {'! :' if closed else ':'}; else {':' if closed else '! :'}; fi",
+        max_interval,
     )
 
 
@@ -283,23 +292,23 @@ def _listening(port: int) -> str:
     )
 
 
-def _give_up(host: str) -> str:
-    received = quote(f"only bash can try a port of {host}, and the host has none")
-    return f"{{ echo {received} >&2; exit 4; }}"
+def _fail_without_bash(host: str) -> str:
+    message = quote(f"checking a port on {host} requires bash, which is not installed on the host")
+    return f"{{ echo {message} >&2; exit 4; }}"
 
 
-_PIECE: Final = 4096
+_CHUNK_BYTES: Final = 4096
 
 
 class _Observation(Record, frozen=True):
     """The result of a check: whether the condition holds, and a description for messages."""
 
     holds: bool
-    words: str
-    found: re.Match[str] | None = None
+    description: str
+    match: re.Match[str] | None = None
 
 
-def _wanted_text(expression: str) -> re.Pattern[str]:
+def _compile_search_regex(expression: str) -> re.Pattern[str]:
     """Compile `search_regex`. Raise `TaskError` if it is invalid."""
     try:
         return re.compile(expression, re.MULTILINE)
@@ -308,21 +317,26 @@ def _wanted_text(expression: str) -> re.Pattern[str]:
 
 
 def _read_from_port(
-    host: OnHost, arguments: Mapping[str, Any], wanted: re.Pattern[str], seconds: float
+    host: OnHost, arguments: Mapping[str, Any], pattern: re.Pattern[str], seconds: float
 ) -> _Observation:
     """Connect from the host and search the received data for up to ``seconds``."""
-    where, end = (arguments["host"], arguments["port"]), Deadline.after(seconds, host.context.clock)
-    received, words = b"", f"{where[0]}:{where[1]} accepts no connection"
+    address, end = (
+        (arguments["host"], arguments["port"]),
+        Deadline.after(seconds, host.context.clock),
+    )
+    received, description = b"", f"{address[0]}:{address[1]} does not accept connections"
     with contextlib.suppress(OSError):  # refused or timed out: the description says which
-        tunnel = host.transport.tunnel(*where, timeout=arguments["connect_timeout"])
-        words = f"{where[0]}:{where[1]} sends nothing that matches {wanted.pattern!r}"
+        tunnel = host.transport.tunnel(*address, timeout=arguments["connect_timeout"])
+        description = f"{address[0]}:{address[1]} sends nothing that matches {pattern.pattern!r}"
         with contextlib.closing(tunnel):
-            while not end.passed and (piece := tunnel.recv(_PIECE, timeout=max(end.left, 0.01))):
-                received += piece
-                if found := wanted.search(received.decode("utf-8", "replace")):
-                    return _Observation(holds=True, words="", found=found)
+            while not end.passed and (
+                chunk := tunnel.recv(_CHUNK_BYTES, timeout=max(end.left, 0.01))
+            ):
+                received += chunk
+                if match := pattern.search(received.decode("utf-8", "replace")):
+                    return _Observation(holds=True, description="", match=match)
     pause_for(host.context, min(arguments["sleep"], end.left))
-    return _Observation(holds=False, words=words)
+    return _Observation(holds=False, description=description)
 
 
 class Reader:
@@ -332,15 +346,15 @@ class Reader:
         self,
         host: OnHost,
         path: str,
-        wanted: re.Pattern[str],
-        longest: float,
+        pattern: re.Pattern[str],
+        max_interval: float,
     ) -> None:
         self._host = host
         self._path = path
-        self._wanted = wanted
-        self._watch: Watch = watch_content(path, longest=longest)
+        self._wanted = pattern
+        self._watch: Watch = watch_content(path, max_interval=max_interval)
         self._signature = ""
-        self._seen = _Observation(holds=False, words=f"{path} was not checked")
+        self._seen = _Observation(holds=False, description=f"{path} was not checked")
 
     def __call__(self, seconds: float) -> _Observation:
         """Wait up to ``seconds`` for the file to change, and return the latest observation."""
@@ -353,52 +367,54 @@ class Reader:
 
     def _observe(self, text: str) -> _Observation:
         if self._signature == "none":
-            return _Observation(holds=False, words=f"{self._path} does not exist")
-        found = self._wanted.search(text)
-        has = "matches" if found else "has nothing that matches"
-        words = f"{self._path} {has} {self._wanted.pattern!r}"
-        return _Observation(found is not None, words, found)
+            return _Observation(holds=False, description=f"{self._path} does not exist")
+        match = self._wanted.search(text)
+        has = "matches" if match else "has nothing that matches"
+        description = f"{self._path} {has} {self._wanted.pattern!r}"
+        return _Observation(match is not None, description, match)
 
 
 _ANYWHERE: Final = "[0-9A-F]+"
 _MAPPED: Final = "0000000000000000FFFF0000"
 
 
-def _watch_connections(arguments: Mapping[str, Any], *, longest: float) -> Watch:
+def _watch_connections(arguments: Mapping[str, Any], *, max_interval: float) -> Watch:
     """Return a watch that waits for all connections to a local port to close.
 
     /proc/net/tcp and tcp6 show addresses in hexadecimal, with each group of four bytes reversed
     (see proc(5)). Raise `TaskError` for invalid arguments.
     """
     states = "|".join(_state(str(name)) for name in arguments["active_connection_states"])
-    here = _addresses([arguments["host"]])
-    line = f"^ *[0-9]+: ({here}):{arguments['port']:04X} [0-9A-F]+:[0-9A-F]+ ({states}) "
+    local_addresses = _addresses([arguments["host"]])
+    line = f"^ *[0-9]+: ({local_addresses}):{arguments['port']:04X} [0-9A-F]+:[0-9A-F]+ ({states}) "
     listed = f"grep -hsE '{line}' /proc/net/tcp /proc/net/tcp6"
     if arguments["exclude_hosts"]:
-        others = _addresses(map(str, arguments["exclude_hosts"]))
-        listed += f" | grep -vE '^ *[0-9]+: [0-9A-F]+:[0-9A-F]+ ({others}):'"
-    return Watch(f'[ -z "$({listed})" ]', longest)
+        excluded = _addresses(map(str, arguments["exclude_hosts"]))
+        listed += f" | grep -vE '^ *[0-9]+: [0-9A-F]+:[0-9A-F]+ ({excluded}):'"
+    return Watch(f'[ -z "$({listed})" ]', max_interval)
 
 
 def _state(name: str) -> str:
     if name not in _STATES:
         known = ", ".join(_STATES)
-        raise TaskError(f"{name!r} is not a state of a connection", hint=f"known: {known}")
+        raise TaskError(
+            f"{name!r} is not a valid TCP connection state", hint=f"valid states: {known}"
+        )
     return _STATES[name]
 
 
 def _addresses(names: Iterable[str]) -> str:
     """Return a regular expression that matches the addresses in the format of /proc/net/tcp."""
-    found = []
+    alternatives = []
     for name in names:
         try:
             address = ipaddress.ip_address("127.0.0.1" if name == "localhost" else name)
         except ValueError:
-            raise TaskError(f"state: drained needs addresses, not {name!r}") from None
+            raise TaskError(f"state: drained needs IP addresses, not {name!r}") from None
         if address.is_unspecified:
             return _ANYWHERE
         packed = address.packed
         groups = [packed[at : at + 4][::-1].hex().upper() for at in range(0, len(packed), 4)]
-        shown = "".join(groups)
-        found += [shown, _MAPPED + shown] if address.version == 4 else [shown]
-    return "|".join(found)
+        encoded = "".join(groups)
+        alternatives += [encoded, _MAPPED + encoded] if address.version == 4 else [encoded]
+    return "|".join(alternatives)

@@ -60,16 +60,16 @@ class WaitForConnection(TaskModule):
         end = Deadline.after(min(arguments["timeout"], context.deadline), context.clock)
         pause = min(_FIRST, arguments["sleep"])
         while True:
-            seen = _try(context, min(arguments["connect_timeout"], max(end.left, 0.1)))
+            error = _try(context, min(arguments["connect_timeout"], max(end.left, 0.1)))
             elapsed = round(context.clock.monotonic() - began)
-            if seen is None:
+            if error is None:
                 return Result(values={"elapsed": elapsed})
             if context.stopping():
-                raise InterruptedRun(f"interrupted while waiting; last seen: {seen}")
+                raise InterruptedRun(f"interrupted while waiting; last seen: {error}")
             if end.left <= pause:
-                late = f"not reachable within {arguments['timeout']:g} s: {seen}"
-                return Result(Status.FAILED, late, {"elapsed": elapsed, "last_seen": seen})
-            context.progress(f"waiting, {end.left:.0f} s left: {seen}")
+                message = f"not reachable within {arguments['timeout']:g} s: {error}"
+                return Result(Status.FAILED, message, {"elapsed": elapsed, "last_seen": error})
+            context.progress(f"waiting, {end.left:.0f} s left: {error}")
             pause_for(context, pause)
             pause = min(pause * 2, arguments["sleep"])
 
@@ -83,4 +83,4 @@ def _try(context: ModuleContext, seconds: float) -> str | None:
         raise
     except (UnreachableError, TaskError) as error:
         return error.message
-    return None if outcome.ok else f"its shell does not work: {outcome.err.strip()}"
+    return None if outcome.ok else f"the host's shell cannot run a command: {outcome.err.strip()}"

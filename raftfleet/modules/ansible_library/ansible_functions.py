@@ -30,9 +30,9 @@ if TYPE_CHECKING:
 
 __all__ = ["AnsibleFunctions"]
 
-_OF_A_COLLECTION: Final = re.compile(r"[a-z_]\w*(\.[a-z_]\w*){2,}")
-_OF_CORE: Final = frozenset({"password_hash", "vault", "unvault", "config", "url"})
-_LONGEST: Final = 60.0  # timeout for one call, in seconds
+_QUALIFIED_NAME: Final = re.compile(r"[a-z_]\w*(\.[a-z_]\w*){2,}")
+_CORE_PLUGINS: Final = frozenset({"password_hash", "vault", "unvault", "config", "url"})
+_TIMEOUT: Final = 60.0  # timeout for one call, in seconds
 _LOOKUPS: Final = Path(__file__).with_name("lookup")
 _CALLS: Final = {
     "filter": "{{ given.arguments[0] | NAME(*given.arguments[1:], **given.options) }}",
@@ -46,7 +46,7 @@ class AnsibleFunctions:
 
     def __init__(self, plugins: PluginFolders) -> None:
         self._plugins = plugins
-        self._known: dict[str, Any] = {}
+        self._cache: dict[str, Any] = {}
         self._lock = threading.Lock()
         self._process: _Process | None = None
 
@@ -54,25 +54,25 @@ class AnsibleFunctions:
         """Return whether Ansible is installed and might provide this filter, test or lookup."""
         if ansible_playbook() is None:
             return False
-        if name in _OF_CORE or self._in_project(kind, name):
+        if name in _CORE_PLUGINS or self._in_project(kind, name):
             return True
-        of_a_collection = _OF_A_COLLECTION.fullmatch(name) or name in redirected(kind)
+        in_collection = _QUALIFIED_NAME.fullmatch(name) or name in redirected(kind)
         missing = missing_collection(kind, name, self._plugins.playbook_dir)
-        return bool(of_a_collection) and missing is None
+        return bool(in_collection) and missing is None
 
     def _in_project(self, kind: str, name: str) -> bool:
         """Return whether the project might define the plugin.
 
         A lookup has the name of its file. A filter or test could be defined in any plugin file.
         """
-        folders = self._plugins.of(kind)
+        directories = self._plugins.of(kind)
         if kind == "lookup":
-            return any((folder / f"{name}.py").is_file() for folder in folders)
-        return bool(folders)
+            return any((directory / f"{name}.py").is_file() for directory in directories)
+        return bool(directories)
 
-    def add_folder(self, folder: Path) -> None:
+    def add_folder(self, directory: Path) -> None:
         """Add the directory of a playbook or role to the plugin search path."""
-        self._plugins.add(folder)
+        self._plugins.add(directory)
 
     def call(
         self, kind: str, name: str, arguments: Sequence[Any], options: Mapping[str, Any]
@@ -83,9 +83,9 @@ class AnsibleFunctions:
         with self._lock:
             if kind == "lookup":  # not cached, because its result can change
                 return self._value(call)
-            if call not in self._known:
-                self._known[call] = self._value(call)
-            return self._known[call]
+            if call not in self._cache:
+                self._cache[call] = self._value(call)
+            return self._cache[call]
 
     def close(self) -> None:
         """Stop the Ansible process. The next call starts a new one."""
@@ -96,10 +96,10 @@ class AnsibleFunctions:
 
     def _value(self, call: str) -> Any:
         environment = self._plugins.environment()
-        if self._process is None or not self._process.serves(environment):
+        if self._process is None or not self._process.is_usable(environment):
             self._process = _Process(environment)
-        done, value = json.loads(self._process.ask(call))
-        if not done:
+        succeeded, value = json.loads(self._process.evaluate(call))
+        if not succeeded:
             raise TaskError(str(value))
         return value
 
@@ -108,8 +108,8 @@ class _Process:
     """An `ansible-playbook` process that evaluates calls until it is closed or collected."""
 
     def __init__(self, environment: Mapping[str, str]) -> None:
-        program = ansible_playbook()
-        if program is None:
+        command = ansible_playbook()
+        if command is None:
             raise TaskError("Ansible is not installed", hint=INSTALL)
         self._plugins = environment
         scratch = tempfile.TemporaryDirectory(prefix="raftfleet-ansible-")
@@ -121,7 +121,7 @@ class _Process:
         ours, theirs = socket.socketpair()
         with theirs, (self._folder / "output").open("wb") as output:
             self._process = subprocess.Popen(
-                [*program, "-i", "localhost,", "-c", "local", str(self._folder / "play.json")],
+                [*command, "-i", "localhost,", "-c", "local", str(self._folder / "play.json")],
                 env={
                     **run_environment(self._folder),
                     **environment,
@@ -134,30 +134,32 @@ class _Process:
                 stderr=output,
                 start_new_session=True,
             )
-        ours.settimeout(_LONGEST)
+        ours.settimeout(_TIMEOUT)
         self._calls = ours.makefile("rw", encoding="utf-8")
         self.close = weakref.finalize(self, _close, ours, self._process, scratch)
 
-    def serves(self, environment: Mapping[str, str]) -> bool:
+    def is_usable(self, environment: Mapping[str, str]) -> bool:
         """Return whether the process is still running and was started with these plugin paths."""
         return self._plugins == environment and self.close.alive and self._process.poll() is None
 
-    def ask(self, call: str) -> str:
+    def evaluate(self, call: str) -> str:
         """Send a call and return the JSON response. Raise `TaskError` if there is no response."""
         try:
             self._calls.write(f"{call}\n")
             self._calls.flush()
-            answer = self._calls.readline()
+            response = self._calls.readline()
         except TimeoutError:
             self.close()
-            raise TaskError(f"Ansible gave no value within {_LONGEST:g} s") from None
+            raise TaskError(
+                f"Ansible did not evaluate the filter, test or lookup within {_TIMEOUT:g} s"
+            ) from None
         except OSError:  # the process has exited
-            answer = ""
-        if answer:
-            return answer
-        why = last_line(self._folder)
+            response = ""
+        if response:
+            return response
+        detail = last_line(self._folder)
         self.close()
-        raise TaskError(f"Ansible ended without a value{why}")
+        raise TaskError(f"Ansible exited before it evaluated the filter, test or lookup{detail}")
 
 
 def _close(

@@ -48,14 +48,14 @@ _CORE: Final = "ansible.builtin"
 _PYTHON = "ansible_python_interpreter"
 
 
-def ansible_connection(known_hosts: Path, otherwise: Mapping[str, object]) -> AnsibleConnection:
+def ansible_connection(known_hosts: Path, defaults: Mapping[str, object]) -> AnsibleConnection:
     """Return a function that builds Ansible's connection variables for a host.
 
     ``defaults`` supplies the variables that a host does not set itself.
     """
 
     def connection(host: Host) -> dict[str, Any]:
-        variables = add_defaults(host.variables, otherwise)
+        variables = add_defaults(host.variables, defaults)
         options = options_from_variables(host.name, variables, project_known_hosts=known_hosts)
         if isinstance(options, LocalOptions):
             python = variables.get(_PYTHON) or "{{ ansible_playbook_python }}"
@@ -81,16 +81,16 @@ def ansible_playbook() -> tuple[str, ...] | None:
 
     An Ansible in raftfleet's own Python environment is preferred to one on the PATH.
     """
-    found = importlib.util.find_spec("ansible")
+    spec = importlib.util.find_spec("ansible")
     if (
-        found is not None and found.origin is not None
+        spec is not None and spec.origin is not None
     ):  # a plain directory named "ansible" has no origin
         return (sys.executable, "-P", "-m", "ansible", "playbook")
-    program = shutil.which("ansible-playbook")
-    return None if program is None else (program,)
+    binary = shutil.which("ansible-playbook")
+    return None if binary is None else (binary,)
 
 
-_USUAL: Final = frozenset({
+_COMMON_REDIRECTS: Final = frozenset({
     "acl", "alternatives", "archive", "authorized_key", "blockdev", "docker_compose",
     "docker_container", "docker_image", "docker_network", "docker_volume", "filesystem", "firewalld",
     "htpasswd", "ini_file", "java_cert", "locale_gen", "lvg", "lvol", "make", "modprobe", "mount",
@@ -106,15 +106,15 @@ def redirected_modules() -> Collection[str]:
 
     If Ansible is not installed, return a fixed list of common names.
     """
-    return redirected("modules") if ansible_playbook() else _USUAL
+    return redirected("modules") if ansible_playbook() else _COMMON_REDIRECTS
 
 
 @functools.cache
 def redirected(kind: str) -> Mapping[str, str]:
     """Return Ansible's redirects from short names to fully qualified names for a plugin type."""
-    for folder in _packages():
+    for directory in _packages():
         with suppress(OSError):
-            text = (folder / "config/ansible_builtin_runtime.yml").read_text(encoding="utf-8")
+            text = (directory / "config/ansible_builtin_runtime.yml").read_text(encoding="utf-8")
             section = re.search(rf"^  {kind}:\n(.*?)(?=^  \w|\Z)", text, re.MULTILINE | re.DOTALL)
             return dict(_REDIRECT.findall(section[1] if section else ""))
     return {}
@@ -123,50 +123,50 @@ def redirected(kind: str) -> Mapping[str, str]:
 @functools.cache
 def missing_collection(kind: str, name: str, playbook_dir: Path) -> str | None:
     """Return the collection that a module or plugin needs if it is not installed, else None."""
-    space, _, rest = redirected(kind).get(name, name).partition(".")
+    namespace, _, rest = redirected(kind).get(name, name).partition(".")
     collection, dot, _ = rest.partition(".")
-    if not dot or (space == "ansible" and collection in {"builtin", "legacy"}):
+    if not dot or (namespace == "ansible" and collection in {"builtin", "legacy"}):
         return None
-    name = f"{space}.{collection}"
-    return None if _collection_folder(name, playbook_dir) else name
+    name = f"{namespace}.{collection}"
+    return None if _collection_directory(name, playbook_dir) else name
 
 
-def _collection_folder(collection: str, playbook_dir: Path) -> Path | None:
-    named = os.environ.get("ANSIBLE_COLLECTIONS_PATH", COLLECTIONS).split(":")
-    places = [playbook_dir / "collections", *map(Path, named), *(p.parent for p in _packages())]
-    folder = Path("ansible_collections", *collection.split("."))
-    found = (place.expanduser() / folder for place in places)
-    return next((path for path in found if path.is_dir()), None)
+def _collection_directory(collection: str, playbook_dir: Path) -> Path | None:
+    configured = os.environ.get("ANSIBLE_COLLECTIONS_PATH", COLLECTIONS).split(":")
+    roots = [playbook_dir / "collections", *map(Path, configured), *(p.parent for p in _packages())]
+    directory = Path("ansible_collections", *collection.split("."))
+    candidates = (root.expanduser() / directory for root in roots)
+    return next((path for path in candidates if path.is_dir()), None)
 
 
 @functools.cache
 def modules_in_group(name: str, playbook_dir: Path) -> frozenset[str]:
     """Return the fully qualified module names in an action group, or none if it is unknown."""
-    found: set[str] = set()
+    modules: set[str] = set()
     seen: set[str] = set()
-    waiting = [name]
-    while waiting:
-        group = waiting.pop()
+    pending = [name]
+    while pending:
+        group = pending.pop()
         collection, _, short = group.rpartition(".")
         if group in seen:
             continue
         seen.add(group)
         for member in _action_groups(collection or _CORE, playbook_dir).get(short, ()):
             if isinstance(member, str):
-                found.add(member if "." in member else f"{collection or _CORE}.{member}")
+                modules.add(member if "." in member else f"{collection or _CORE}.{member}")
             else:
-                waiting += member["metadata"].get("extend_group", ())
-    return frozenset(found)
+                pending += member["metadata"].get("extend_group", ())
+    return frozenset(modules)
 
 
 @functools.cache
 def _action_groups(collection: str, playbook_dir: Path) -> Mapping[str, Sequence[Any]]:
     """Return the action groups that a collection declares."""
     if collection == _CORE:
-        files = [folder / "config/ansible_builtin_runtime.yml" for folder in _packages()]
+        files = [directory / "config/ansible_builtin_runtime.yml" for directory in _packages()]
     else:
-        folder = _collection_folder(collection, playbook_dir)
-        files = [] if folder is None else [folder / "meta/runtime.yml"]
+        directory = _collection_directory(collection, playbook_dir)
+        files = [] if directory is None else [directory / "meta/runtime.yml"]
     for file in files:
         with suppress(OSError):
             if section := _GROUPS.search(file.read_text(encoding="utf-8")):
@@ -177,11 +177,11 @@ def _action_groups(collection: str, playbook_dir: Path) -> Mapping[str, Sequence
 
 def _packages() -> list[Path]:
     """Return the candidate directories of the installed `ansible` Python package."""
-    found = importlib.util.find_spec("ansible")
-    if found is not None and found.origin is not None:
-        return [Path(found.origin).parent]
-    program = shutil.which("ansible-playbook")
-    if program is None:
+    spec = importlib.util.find_spec("ansible")
+    if spec is not None and spec.origin is not None:
+        return [Path(spec.origin).parent]
+    binary = shutil.which("ansible-playbook")
+    if binary is None:
         return []
-    prefix = Path(program).resolve().parents[1]
+    prefix = Path(binary).resolve().parents[1]
     return [*prefix.glob("lib/python3*/*-packages/ansible")]

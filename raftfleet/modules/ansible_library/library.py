@@ -89,21 +89,21 @@ class Libraries:
         self._connection = connection
         self._plugins = plugins
         self._reserved = frozenset(reserved)
-        self._other_folders = {folder.resolve() for folder in other_folders}
+        self._other_folders = {directory.resolve() for directory in other_folders}
 
-    def __call__(self, folder: Path) -> dict[str, Module]:
+    def __call__(self, directory: Path) -> dict[str, Module]:
         """Return the modules in a directory, keyed by file name with and without the extension.
 
         The result is empty if the directory does not exist.
         """
-        if not folder.is_dir() or folder.resolve() in self._other_folders:
+        if not directory.is_dir() or directory.resolve() in self._other_folders:
             return {}
         reserved = self._reserved
-        if not self._plugins.holds_actions(folder):
+        if not self._plugins.holds_actions(directory):
             reserved |= _CONTROLLER_MODULES
         return {
             name: LibraryModule(file.stem, file, self._plugins, self._connection)
-            for file in sorted(folder.iterdir())
+            for file in sorted(directory.iterdir())
             for name in (file.stem, file.name)
             if file.is_file()
             and not file.name.startswith(("_", "."))

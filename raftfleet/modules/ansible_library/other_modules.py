@@ -29,8 +29,8 @@ if TYPE_CHECKING:
 
 __all__ = ["OtherModule", "OtherModules"]
 
-_OF_A_COLLECTION: Final = re.compile(r"[a-z_]\w*(\.[a-z_]\w*){2,}")
-_OF_CORE: Final = (
+_QUALIFIED_NAME: Final = re.compile(r"[a-z_]\w*(\.[a-z_]\w*){2,}")
+_CORE_MODULES: Final = (
     "assemble", "deb822_repository", "debconf", "dnf5",
     "dpkg_selections", "expect", "gather_facts", "iptables",
     "known_hosts", "mount_facts", "raw", "reboot", "rpm_key",
@@ -38,18 +38,18 @@ _OF_CORE: Final = (
     "yum_repository",
 )  # fmt: skip
 _BUILTIN: Final = "ansible.builtin."
-_TAKES_TEXT: Final = frozenset({"raw", "expect"})
-_READS_OUR_FILES: Final = frozenset({"include_vars", "script", "template"})
+_FREE_FORM: Final = frozenset({"raw", "expect"})
+_NOT_DELEGATED: Final = frozenset({"include_vars", "script", "template"})
 """Modules that cannot be delegated: Ansible would not find their files in the playbook directory."""
 _FALSE: Final = ("False", "false", "no", "off", "0")
-_SOURCE_IS_HERE: Final[Mapping[str, Callable[[Mapping[str, Any]], bool]]] = {
-    "assemble": lambda given: str(given.get("remote_src", True)) in _FALSE,
-    "copy": lambda given: str(given.get("remote_src", False)) in _FALSE,
-    "unarchive": lambda given: (
-        str(given.get("remote_src", False)) in _FALSE and str(given.get("copy", True)) not in _FALSE
+_SOURCE_IS_LOCAL: Final[Mapping[str, Callable[[Mapping[str, Any]], bool]]] = {
+    "assemble": lambda args: str(args.get("remote_src", True)) in _FALSE,
+    "copy": lambda args: str(args.get("remote_src", False)) in _FALSE,
+    "unarchive": lambda args: (
+        str(args.get("remote_src", False)) in _FALSE and str(args.get("copy", True)) not in _FALSE
     ),
-    "ansible.posix.patch": lambda given: str(given.get("remote_src", False)) in _FALSE,
-    "ansible.posix.synchronize": lambda given: given.get("mode", "push") == "push",
+    "ansible.posix.patch": lambda args: str(args.get("remote_src", False)) in _FALSE,
+    "ansible.posix.synchronize": lambda args: args.get("mode", "push") == "push",
 }
 """For each module, a test of whether its ``src`` is a file on the controller."""
 
@@ -63,7 +63,7 @@ class OtherModule(TaskModule):
 
     def __init__(self, name: str, connection: AnsibleConnection, plugins: PluginFolders) -> None:
         self.name = name
-        self.free_form = "_raw_params" if name in _TAKES_TEXT else None
+        self.free_form = "_raw_params" if name in _FREE_FORM else None
         self._connection = connection
         self._plugins = plugins
 
@@ -79,8 +79,8 @@ class OtherModule(TaskModule):
     def missing_requirement(self) -> tuple[str, str] | None:
         """Return an error message and a hint if Ansible or the collection is missing, else None."""
         if ansible_playbook() is None:
-            instead = ALTERNATIVES.get(self.name)
-            hint = f"{INSTALL}; or write {instead}" if instead else INSTALL
+            alternative = ALTERNATIVES.get(self.name)
+            hint = f"{INSTALL}; or write {alternative}" if alternative else INSTALL
             return f"the module {self.name} needs Ansible, which is not installed", hint
         collection = missing_collection("modules", self.name, self._plugins.playbook_dir)
         if collection is None:
@@ -108,12 +108,12 @@ class OtherModule(TaskModule):
     ) -> Mapping[str, Any]:
         """Make a ``src`` on the controller absolute, because Ansible runs in another directory."""
         source = arguments.get("src")
-        is_here = _SOURCE_IS_HERE.get(self.full_name)
-        if not source or is_here is None or not is_here(arguments) or ":" in str(source):
+        is_local = _SOURCE_IS_LOCAL.get(self.full_name)
+        if not source or is_local is None or not is_local(arguments) or ":" in str(source):
             return arguments
-        found = context.find("files", str(source)).absolute()
+        path = context.find("files", str(source)).absolute()
         slash = "/" if str(source).endswith("/") else ""
-        return {**arguments, "src": f"{found}{slash}"}
+        return {**arguments, "src": f"{path}{slash}"}
 
 
 class OtherModules(Mapping[str, "Module"]):
@@ -132,9 +132,11 @@ class OtherModules(Mapping[str, "Module"]):
             return False
         if name.startswith(_BUILTIN):
             bare = name.removeprefix(_BUILTIN)
-            return bare not in _READS_OUR_FILES and (bare in _OF_CORE or bare in ansible_modules())
-        full = _OF_A_COLLECTION.fullmatch(name)
-        return bool(full or name in _OF_CORE or name in redirected_modules())
+            return bare not in _NOT_DELEGATED and (
+                bare in _CORE_MODULES or bare in ansible_modules()
+            )
+        full = _QUALIFIED_NAME.fullmatch(name)
+        return bool(full or name in _CORE_MODULES or name in redirected_modules())
 
     def __getitem__(self, name: str) -> Module:
         if name not in self:
@@ -142,7 +144,7 @@ class OtherModules(Mapping[str, "Module"]):
         return OtherModule(str(name), self._connection, self._plugins)
 
     def __iter__(self) -> Iterator[str]:
-        return iter(_OF_CORE)
+        return iter(_CORE_MODULES)
 
     def __len__(self) -> int:
-        return len(_OF_CORE)
+        return len(_CORE_MODULES)

@@ -25,26 +25,26 @@ class PluginFolders:
     """
 
     def __init__(
-        self, playbook_dir: Path, of_settings: Mapping[str, Sequence[Path]] = MappingProxyType({})
+        self, playbook_dir: Path, configured: Mapping[str, Sequence[Path]] = MappingProxyType({})
     ) -> None:
         self.playbook_dir = playbook_dir
         self._folders = {playbook_dir: None}
-        self._of_settings = of_settings
+        self._configured = configured
 
-    def add(self, folder: Path) -> None:
+    def add(self, directory: Path) -> None:
         """Add the directory of a role or an imported playbook."""
-        self._folders.setdefault(folder)
+        self._folders.setdefault(directory)
 
     def of(self, kind: str) -> list[Path]:
         """Return the directories for a plugin type: action, filter, lookup or test."""
-        return [*self._named(f"{kind}_plugins"), *self._of_settings.get(kind, ())]
+        return [*self._named(f"{kind}_plugins"), *self._configured.get(kind, ())]
 
-    def holds_actions(self, folder: Path) -> bool:
+    def holds_actions(self, directory: Path) -> bool:
         """Return whether a directory holds action plugins, which run on the controller."""
-        return folder.name == "action_plugins" or folder in self._of_settings.get("action", ())
+        return directory.name == "action_plugins" or directory in self._configured.get("action", ())
 
     def _named(self, name: str) -> list[Path]:
-        return [path for folder in [*self._folders] if (path := folder / name).is_dir()]
+        return [path for directory in [*self._folders] if (path := directory / name).is_dir()]
 
     def environment(self, library: Path | None = None) -> dict[str, str]:
         """Return the environment variables that pass the search paths to Ansible.
@@ -52,14 +52,14 @@ class PluginFolders:
         Modules in ``library`` take precedence over other modules.
         """
         first = [] if library is None else [library]
-        beside = [folder.with_name("module_utils") for folder in first]
-        folders = {
+        module_utils = [directory.with_name("module_utils") for directory in first]
+        directories = {
             "ANSIBLE_LIBRARY": [*first, *self._named("library")],
-            "ANSIBLE_MODULE_UTILS": [*beside, *self._named("module_utils")],
+            "ANSIBLE_MODULE_UTILS": [*module_utils, *self._named("module_utils")],
             **{f"ANSIBLE_{kind.upper()}_PLUGINS": self.of(kind) for kind in _KINDS},
         }
         collections = os.environ.get("ANSIBLE_COLLECTIONS_PATH", COLLECTIONS)
         return {
             "ANSIBLE_COLLECTIONS_PATH": f"{self.playbook_dir}/collections:{collections}",
-            **{name: ":".join(map(str, paths)) for name, paths in folders.items() if paths},
+            **{name: ":".join(map(str, paths)) for name, paths in directories.items() if paths},
         }

@@ -42,8 +42,8 @@ __all__ = [
 ]
 
 _POLL: Final = 0.1  # seconds between checks for an interruption
-_LAST_LOOK: Final = 60.0  # extra seconds for Ansible to notice that an async job has finished
-_LEAVING: Final = 5.0  # seconds for Ansible to stop its child processes
+_ASYNC_GRACE: Final = 60.0  # extra seconds for Ansible to notice that an async job has finished
+_STOP_TIMEOUT: Final = 5.0  # seconds for Ansible to stop its child processes
 _KEPT: Final = ("ANSIBLE_HOME",)
 _NO_TRACEBACK: Final = "(traceback unavailable)"
 
@@ -79,29 +79,31 @@ class AnsibleRun:
         """
         contexts = [context for _, context in calls]
         with tempfile.TemporaryDirectory(prefix="raftfleet-ansible-") as name:
-            folder = Path(name)
+            directory = Path(name)
             # With delegate_to, several calls can target one host, so each call gets its own name.
             names = [f"{number}" for number in range(len(calls))]
             hosts = {name: self._variables(*call) for name, call in zip(names, calls, strict=True)}
             if with_variables:
-                link_files(folder, contexts[0].variables)
+                link_files(directory, contexts[0].variables)
                 names = [str(context.variables["inventory_hostname"]) for context in contexts]
-                known = (task_variables(context.variables) for context in contexts)
+                task_vars = (task_variables(context.variables) for context in contexts)
                 hosts = {
-                    name: more | own
-                    for name, more, own in zip(names, known, hosts.values(), strict=True)
+                    name: variables | host_variables
+                    for name, variables, host_variables in zip(
+                        names, task_vars, hosts.values(), strict=True
+                    )
                 }
-            write_json(folder / "inventory.json", {"all": {"hosts": hosts}})
-            left_running = any(context.leave_after or context.poll for context in contexts)
-            write_json(folder / "play.json", [_play(self._module, background=left_running)])
-            silent = set(range(len(calls)))
-            for line in self._lines(folder, contexts):
+            write_json(directory / "inventory.json", {"all": {"hosts": hosts}})
+            is_async = any(context.leave_after or context.poll for context in contexts)
+            write_json(directory / "play.json", [_play(self._module, background=is_async)])
+            pending = set(range(len(calls)))
+            for line in self._lines(directory, contexts):
                 host, status, values = json.loads(line)
                 number = names.index(host)
-                silent.remove(number)
+                pending.remove(number)
                 yield number, _result(status, values, diff=contexts[number].diff)
-            for number in silent:
-                message = f"Ansible ended without a result{last_line(folder)}"
+            for number in pending:
+                message = f"Ansible exited without a result for this host{last_line(directory)}"
                 yield number, Result(Status.FAILED, message)
 
     def _variables(self, arguments: Mapping[str, Any], context: ModuleContext) -> dict[str, Any]:
@@ -119,36 +121,36 @@ class AnsibleRun:
             "raftfleet_poll": math.ceil(context.poll or 0),
         }
 
-    def _environment(self, folder: Path, contexts: Sequence[ModuleContext]) -> dict[str, str]:
+    def _environment(self, directory: Path, contexts: Sequence[ModuleContext]) -> dict[str, str]:
         return {
-            **run_environment(folder),
+            **run_environment(directory),
             **self._plugins.environment(self._library),
             "ANSIBLE_FORKS": str(len(contexts)),
             "ANSIBLE_NO_TARGET_SYSLOG": str(any(context.secret for context in contexts)),
         }
 
-    def _lines(self, folder: Path, contexts: Sequence[ModuleContext]) -> Iterator[str]:
+    def _lines(self, directory: Path, contexts: Sequence[ModuleContext]) -> Iterator[str]:
         """Run Ansible and yield the lines of its results file as they are written.
 
         Ansible is stopped if the task times out or the run is interrupted.
         """
-        program = ansible_playbook()
-        if program is None:
+        command = ansible_playbook()
+        if command is None:
             raise TaskError("Ansible is not installed", hint=INSTALL)
         # Ansible enforces the time limit of an async job itself.
-        seconds = min(c.deadline + (c.poll + _LAST_LOOK if c.poll else 0) for c in contexts)
+        seconds = min(c.deadline + (c.poll + _ASYNC_GRACE if c.poll else 0) for c in contexts)
         deadline = Deadline.after(seconds, contexts[0].clock)
-        with (folder / "output").open("wb") as output:
+        with (directory / "output").open("wb") as output:
             process = subprocess.Popen(
-                [*program, "-i", str(folder / "inventory.json"), str(folder / "play.json")],
-                env=self._environment(folder, contexts),
+                [*command, "-i", str(directory / "inventory.json"), str(directory / "play.json")],
+                env=self._environment(directory, contexts),
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=output,
                 start_new_session=True,  # raftfleet handles Ctrl-C and then stops Ansible
             )
         try:
-            with (folder / "results").open(encoding="utf-8") as results:
+            with (directory / "results").open(encoding="utf-8") as results:
                 running, rest = True, ""
                 while running:
                     with suppress(subprocess.TimeoutExpired):
@@ -159,32 +161,32 @@ class AnsibleRun:
                     if contexts[0].stopping():
                         raise InterruptedRun("the run was interrupted")
                     if running and deadline.passed:
-                        message = f"not done within {seconds:g} s; Ansible was stopped"
+                        message = f"the task timed out after {seconds:g} s and Ansible was stopped"
                         raise TaskError(message, hint="give the task a longer `timeout:`")
         finally:
             end(process)
 
 
-def run_environment(folder: Path) -> dict[str, str]:
+def run_environment(directory: Path) -> dict[str, str]:
     """Return an environment for Ansible that ignores the user's `ANSIBLE_*` settings.
 
     Also create an empty configuration file and results file in the given directory.
     """
     for empty in ("ansible.cfg", "results"):
-        (folder / empty).touch()
+        (directory / empty).touch()
     inherited = {
         name: value
         for name, value in os.environ.items()
         if not name.startswith("ANSIBLE_") or name in _KEPT
     }
     return inherited | {
-        "ANSIBLE_CONFIG": str(folder / "ansible.cfg"),
+        "ANSIBLE_CONFIG": str(directory / "ansible.cfg"),
         "ANSIBLE_CALLBACK_PLUGINS": str(Path(__file__).with_name("callback")),
         "ANSIBLE_STDOUT_CALLBACK": "raftfleet_results",
-        "RAFTFLEET_RESULTS": str(folder / "results"),
+        "RAFTFLEET_RESULTS": str(directory / "results"),
         "ANSIBLE_INVENTORY_ENABLED": "ansible.builtin.yaml",
         "ANSIBLE_INJECT_FACT_VARS": "false",  # avoids a warning about templated arguments
-        "ANSIBLE_LOCAL_TEMP": str(folder / "tmp"),
+        "ANSIBLE_LOCAL_TEMP": str(directory / "tmp"),
         "ANSIBLE_REMOTE_TEMP": "/tmp",  # noqa: S108 - ~/.ansible would be left on the hosts
         "ANSIBLE_PIPELINING": "true",
         "ANSIBLE_NOCOLOR": "true",
@@ -196,19 +198,19 @@ def end(process: subprocess.Popen[bytes]) -> None:
     if process.poll() is None:
         process.terminate()
         with suppress(subprocess.TimeoutExpired):
-            process.wait(_LEAVING)
+            process.wait(_STOP_TIMEOUT)
         process.kill()
         process.wait()
 
 
 def _play(module: str, *, background: bool) -> dict[str, Any]:
-    def opened(name: str) -> str:
+    def decoded(name: str) -> str:
         return f"{{{{ {name} | b64decode | from_json }}}}"
 
     task = {
         module: None,
-        "args": opened("raftfleet_arguments"),
-        "environment": opened("raftfleet_environment"),
+        "args": decoded("raftfleet_arguments"),
+        "environment": decoded("raftfleet_environment"),
         "check_mode": "{{ raftfleet_check }}",
         "diff": "{{ raftfleet_diff }}",
     }
@@ -247,8 +249,8 @@ def _result(status: str, values: dict[str, Any], *, diff: bool) -> Result:
     return Result(Status(status), values=kept, gathered=gathered)
 
 
-def last_line(folder: Path) -> str:
+def last_line(directory: Path) -> str:
     """Return the last line of Ansible's output as ": LINE", or "" if there is no output."""
-    lines_written = (folder / "output").read_text(encoding="utf-8", errors="replace").split("\n")
+    lines_written = (directory / "output").read_text(encoding="utf-8", errors="replace").split("\n")
     lines = [line.strip() for line in lines_written if line.strip()]
     return f": {lines[-1]}" if lines else ""

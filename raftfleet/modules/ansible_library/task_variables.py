@@ -25,17 +25,17 @@ def task_variables(variables: Mapping[str, Any]) -> dict[str, Any]:
 
     raw = getattr(variables, "raw", variables.__getitem__)
     return {
-        name: _written(raw(name))
+        name: _for_inventory(raw(name))
         for name in variables
         if name not in _LEFT_OUT and (may_be_fact(name) or name == "ansible_facts")
     }
 
 
-def _written(value: Any) -> Any:
+def _for_inventory(value: Any) -> Any:
     if isinstance(value, Mapping):
-        return {str(key): _written(item) for key, item in value.items()}
+        return {str(key): _for_inventory(item) for key, item in value.items()}
     if isinstance(value, list | tuple):
-        return [_written(item) for item in value]
+        return [_for_inventory(item) for item in value]
     if isinstance(value, MarkedStr):
         return str(value)
     if isinstance(value, str) and "{" in value:
@@ -43,13 +43,13 @@ def _written(value: Any) -> Any:
     return value if isinstance(value, str | int | float | None) else str(value)
 
 
-def link_files(folder: Path, variables: Mapping[str, Any]) -> None:
+def link_files(directory: Path, variables: Mapping[str, Any]) -> None:
     """Symlink the files, templates and vars of a task's role and playbook into a directory."""
     for kind in _KINDS:
-        (folder / kind).mkdir()
-        for place in ("role_path", "playbook_dir"):
-            if place in variables and (found := Path(str(variables[place])) / kind).is_dir():
-                for path in found.iterdir():
-                    link = folder / kind / path.name
+        (directory / kind).mkdir()
+        for variable in ("role_path", "playbook_dir"):
+            if variable in variables and (source := Path(str(variables[variable])) / kind).is_dir():
+                for path in source.iterdir():
+                    link = directory / kind / path.name
                     if not link.is_symlink():
                         link.symlink_to(path)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from raftfleet.errors import TaskError
-from raftfleet.modules.ansible.facts import QUESTIONS, choose_snippets, read_facts
+from raftfleet.modules.ansible.facts import SNIPPETS, choose_snippets, read_facts
 from raftfleet.playbook.module import Status
 from raftfleet.transport.protocol import Exited
 
@@ -52,11 +52,11 @@ def test_what_this_machine_says_of_itself(bench: Bench) -> None:
 
 def test_every_question_is_answered_here_so_that_none_is_misspelt(bench: Bench) -> None:
     """Each part gives at least one fact on a Linux machine with iproute2."""
-    for question in QUESTIONS:
-        if question.name in {"systemd", "python", "ssh_pub_keys"}:
+    for snippet in SNIPPETS:
+        if snippet.name in {"systemd", "python", "ssh_pub_keys"}:
             continue  # of programs that need not be there
-        found = facts(bench, gather_subset=["!all", "!min", question.name])
-        assert len(found) > 2, question.name
+        found = facts(bench, gather_subset=["!all", "!min", snippet.name])
+        assert len(found) > 2, snippet.name
 
 
 def test_the_environment_of_the_task_is_what_env_shows(bench: Bench) -> None:
@@ -120,7 +120,7 @@ def test_subsets_mean_what_they_mean_to_ansible(
     subsets: list[str], there: set[str], absent: set[str]
 ) -> None:
     """Observed with ansible-core 2.19: exclusions alone leave the smallest set."""
-    names = {question.name for question in choose_snippets(subsets)}
+    names = {snippet.name for snippet in choose_snippets(subsets)}
     assert there <= names
     assert not absent & names
 
@@ -178,7 +178,7 @@ def test_a_shell_without_gnu_tools_answers_too(bench: Bench, tmp_path: Path) -> 
     del bench
     (tmp_path / "cat").symlink_to("/bin/cat")
     said = subprocess.run(
-        ["/bin/dash", "-c", script(QUESTIONS)],
+        ["/bin/dash", "-c", script(SNIPPETS)],
         env={"PATH": str(tmp_path)},
         capture_output=True,
         check=True,

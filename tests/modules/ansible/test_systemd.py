@@ -289,7 +289,7 @@ def test_values_may_go_on_over_several_lines(faked: Bench, fake: FakeTransport) 
 
     text = b"LoadState=loaded\nStatusText=one\n two\nMainPID=7\n\1enabled\n\0010"
     fake.on("*show*", Exited(status=0, stdout=text))
-    unit = Manager(OnHost(faked.context)).known("web")
+    unit = Manager(OnHost(faked.context)).unit_state("web")
     assert unit is not None
     assert unit.status == {"LoadState": "loaded", "StatusText": "one\n two", "MainPID": "7"}
     assert unit.enabled

@@ -26,7 +26,7 @@ def status(outcome: object) -> int:
 def test_content_is_told_again_only_when_it_has_changed(bench: Bench, tmp_path: Path) -> None:
     path = tmp_path / "log"
     path.write_text("one\n")
-    host, watch = OnHost(bench.context), watch_content(str(path), longest=1)
+    host, watch = OnHost(bench.context), watch_content(str(path), max_interval=1)
     first = watch.run(host, 0.1)
     signature, _, text = first.stdout.decode().partition("\n")
     assert text == "one\n"
@@ -41,7 +41,7 @@ def test_content_is_told_again_only_when_it_has_changed(bench: Bench, tmp_path: 
 def test_only_the_end_of_a_large_file_is_told(bench: Bench, tmp_path: Path) -> None:
     path = tmp_path / "log"
     path.write_bytes(b"start " + b"x" * 4_000_000 + b" end")
-    said = watch_content(str(path), longest=1).run(OnHost(bench.context), 0.1).stdout
+    said = watch_content(str(path), max_interval=1).run(OnHost(bench.context), 0.1).stdout
     assert said.endswith(b" end")
     assert b"start" not in said
 
@@ -50,8 +50,8 @@ def test_what_holds_at_once_takes_no_time_and_what_does_not_is_status_3(
     bench: Bench, tmp_path: Path
 ) -> None:
     host = OnHost(bench.context)
-    assert status(watch_path(str(tmp_path), absent=False, longest=1).run(host, 0)) == 0
-    assert status(watch_path(str(tmp_path), absent=True, longest=1).run(host, 0)) == 3
+    assert status(watch_path(str(tmp_path), absent=False, max_interval=1).run(host, 0)) == 0
+    assert status(watch_path(str(tmp_path), absent=True, max_interval=1).run(host, 0)) == 3
 
 
 def test_a_host_that_cannot_look_is_a_failure_and_not_a_no(bench: Bench) -> None:
@@ -68,5 +68,5 @@ def test_pauses_grow_up_to_the_longest(
     faked: Bench, fake: FakeTransport, longest: float, pauses: str
 ) -> None:
     fake.on("*")
-    watch_path("/x", absent=False, longest=longest).run(OnHost(faked.context), 1)
+    watch_path("/x", absent=False, max_interval=longest).run(OnHost(faked.context), 1)
     assert f"set -- {pauses}\n" in fake.lines()[-1]

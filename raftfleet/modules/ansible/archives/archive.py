@@ -53,7 +53,7 @@ class Member(Record, frozen=True):
 class Archive(Record, frozen=True):
     """A tar archive whose members are all known to stay inside the destination directory.
 
-    ``option`` is tar's decompression option. ``holds_folder`` is true if the archive has an entry
+    ``option`` is tar's decompression option. ``has_root_entry`` is true if the archive has an entry
     for the destination directory itself.
     """
 
@@ -62,13 +62,13 @@ class Archive(Record, frozen=True):
     option: str
     stripped: int
     members: tuple[Member, ...]
-    holds_folder: bool = False
+    has_root_entry: bool = False
 
     @property
     def names(self) -> list[str]:
         """The paths that extraction creates: all members and their top-level directories."""
         names = {member.name for member in self.members}
-        itself = {"."} if self.holds_folder else set()
+        itself = {"."} if self.has_root_entry else set()
         return sorted(names | {name.split("/", 1)[0] for name in names} | itself)
 
     @property
@@ -91,12 +91,12 @@ def read_archive(path: Path, stripped: int = 0) -> Archive:
     Raise `TaskError` if the file is not a tar archive or would write outside the destination.
     """
     try:
-        found = path.stat()
-        return _read(path, stripped, found.st_mtime_ns, found.st_ino)
+        info = path.stat()
+        return _read(path, stripped, info.st_mtime_ns, info.st_ino)
     except (OSError, EOFError, tarfile.TarError) as error:
         raise TaskError(
             f"{path} cannot be read as a tar archive: {error}",
-            hint="tar, tar.gz, tar.bz2 and tar.xz can be unpacked",
+            hint="the supported formats are tar, tar.gz, tar.bz2 and tar.xz",
         ) from error
 
 
@@ -108,17 +108,19 @@ def _read(path: Path, stripped: int, _changed_ns: int, _inode: int) -> Archive:
         digest = hashlib.file_digest(file, "sha256").hexdigest()
     with tarfile.open(path) as opened:
         members = _members(opened, stripped)
-        holds_folder = any(_inside(one.name, stripped) is None for one in opened if one.isdir())
-    return Archive(path, digest, option, stripped, tuple(members), holds_folder)
+        has_root_entry = any(
+            _stripped_path(info.name, stripped) is None for info in opened if info.isdir()
+        )
+    return Archive(path, digest, option, stripped, tuple(members), has_root_entry)
 
 
 def _members(opened: tarfile.TarFile, stripped: int) -> list[Member]:
     members = [member for info in opened if (member := _member(opened, info, stripped))]
     links = {member.name for member in members if member.kind == "link"}
     for member in members:
-        folders = member.name.split("/")[:-1]
-        for depth in range(1, len(folders) + 1):
-            if (through := "/".join(folders[:depth])) in links:
+        directories = member.name.split("/")[:-1]
+        for depth in range(1, len(directories) + 1):
+            if (through := "/".join(directories[:depth])) in links:
                 raise TaskError(
                     f"{member.name!r} in the archive is reached through the link {through!r}"
                 )
@@ -126,54 +128,56 @@ def _members(opened: tarfile.TarFile, stripped: int) -> list[Member]:
 
 
 def _member(opened: tarfile.TarFile, info: tarfile.TarInfo, stripped: int) -> Member | None:
-    name = _inside(info.name, stripped)
+    name = _stripped_path(info.name, stripped)
     if name is None:
         return None
     if info.isdir():
         return Member(name, "directory")
     if info.issym():
-        return Member(name, "link", target=_link_inside(name, info.linkname))
+        return Member(name, "link", target=_checked_link_target(name, info.linkname))
     if info.islnk():
-        return Member(name, "hard", target=_inside(info.linkname, stripped) or "")
+        return Member(name, "hard", target=_stripped_path(info.linkname, stripped) or "")
     source = opened.extractfile(info) if info.isreg() else None
     if source is None:
         raise TaskError(f"{info.name!r} in the archive is a device or a pipe")
     digest = hashlib.sha256()
-    while piece := source.read(_BLOCK):
-        digest.update(piece)
+    while chunk := source.read(_BLOCK):
+        digest.update(chunk)
     executable = bool(info.mode & 0o100)
     return Member(name, "file", executable, digest.hexdigest(), "", info.name, info.mtime)
 
 
-def _inside(path: str, stripped: int) -> str | None:
+def _stripped_path(path: str, stripped: int) -> str | None:
     """Strip the leading directories from a member's path. Return None if nothing remains.
 
     Raise `TaskError` if the path escapes the destination, or has characters that the line-based
     comparison script cannot handle.
     """
-    _refuse_special_files(path)
+    _reject_unsupported_name(path)
     parts = [part for part in path.split("/") if part not in {"", "."}]
     if path.startswith("/") or ".." in parts:
-        raise TaskError(f"{path!r} in the archive would be unpacked outside of the target folder")
+        raise TaskError(
+            f"{path!r} in the archive would be unpacked outside the destination directory"
+        )
     return "/".join(parts[stripped:]) or None
 
 
-def _link_inside(name: str, target: str) -> str:
+def _checked_link_target(name: str, target: str) -> str:
     """Return a symlink's target, or raise `TaskError` if it is outside the destination.
 
     A ``..`` after a name is also rejected, because that name could itself be a symlink.
     """
-    _refuse_special_files(target)
+    _reject_unsupported_name(target)
     parts = [part for part in target.split("/") if part not in {"", "."}]
     up = next((at for at, part in enumerate(parts) if part != ".."), len(parts))
     if target.startswith("/") or ".." in parts[up:] or up > name.count("/"):
         raise TaskError(
-            f"the link {name!r} in the archive points outside of the target folder: {target}"
+            f"the link {name!r} in the archive points outside the destination directory: {target}"
         )
     return target
 
 
-def _refuse_special_files(path: str) -> None:
+def _reject_unsupported_name(path: str) -> None:
     if "\n" in path or "\\" in path:
         raise TaskError(
             f"the name {path!r} in the archive contains a newline or a backslash, which is not supported"

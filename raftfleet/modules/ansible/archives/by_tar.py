@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftfleet.errors import TaskError
 from raftfleet.modules.ansible.files.attributes import Attributes, apply_to_many
-from raftfleet.modules.ansible.files.backup_and_validate import scratch
+from raftfleet.modules.ansible.files.backup_and_validate import remote_temp_directory
 from raftfleet.modules.ansible.files.write_file import install_file
 from raftfleet.modules.on_host import failure_reason, word
 
@@ -31,11 +31,11 @@ def unpacked_by_tar(
     host: OnHost, source: Path, dest: str, arguments: Mapping[str, Any]
 ) -> tuple[bool, list[str]]:
     """Upload and extract an archive unless its files match. Return (changed, member names)."""
-    with scratch(host) as folder:
-        archive = f"{folder}/archive"
+    with remote_temp_directory(host) as directory:
+        archive = f"{directory}/archive"
         install_file(host, source, archive, 0o600)
         names = _tar(host, "--list --show-transformed-names", archive, dest, arguments)
-        if _is_there(host, archive, dest, arguments):
+        if _matches_archive(host, archive, dest, arguments):
             return False, names
         if not host.context.check_mode:
             _tar(host, "--extract", archive, dest, arguments)
@@ -44,27 +44,29 @@ def unpacked_by_tar(
 
 
 def _tar(
-    host: OnHost, what: str, archive: str, dest: str, arguments: Mapping[str, Any]
+    host: OnHost, operation: str, archive: str, dest: str, arguments: Mapping[str, Any]
 ) -> list[str]:
-    outcome = host.run(_line(what, archive, dest, arguments))
+    outcome = host.run(_line(operation, archive, dest, arguments))
     if not outcome.ok:
         raise TaskError(f"tar cannot read the archive: {failure_reason(outcome)}")
     return outcome.out.splitlines()
 
 
-def _line(what: str, archive: str, dest: str, arguments: Mapping[str, Any]) -> str:
-    options = [str(one) for one in arguments["extra_opts"]]
-    options += [f"--exclude={one}" for one in arguments["exclude"]]
-    options += ["--keep-newer-files"] if arguments["keep_newer"] and what == "--extract" else []
+def _line(operation: str, archive: str, dest: str, arguments: Mapping[str, Any]) -> str:
+    options = [str(option) for option in arguments["extra_opts"]]
+    options += [f"--exclude={option}" for option in arguments["exclude"]]
+    options += (
+        ["--keep-newer-files"] if arguments["keep_newer"] and operation == "--extract" else []
+    )
     words = " ".join(map(quote, [*options, *map(str, arguments["include"])]))
-    return f"export LC_ALL=C; tar {what} -C {word(dest)} -f {word(archive)} {words}"
+    return f"export LC_ALL=C; tar {operation} -C {word(dest)} -f {word(archive)} {words}"
 
 
-def _is_there(host: OnHost, archive: str, dest: str, arguments: Mapping[str, Any]) -> bool:
+def _matches_archive(host: OnHost, archive: str, dest: str, arguments: Mapping[str, Any]) -> bool:
     """Return whether the files match the archive, ignoring owners and a mode set by the task."""
     outcome = host.run(_line("--diff", archive, dest, arguments))
-    said = [*outcome.out.splitlines(), *outcome.err.splitlines()]
-    differ = [line for line in said if not _NO_DIFFERENCE.search(line)]
+    messages = [*outcome.out.splitlines(), *outcome.err.splitlines()]
+    differences = [line for line in messages if not _NO_DIFFERENCE.search(line)]
     if arguments["mode"] is not None:
-        differ = [line for line in differ if not _MODE_DIFFERS.search(line)]
-    return outcome.ok or not differ
+        differences = [line for line in differences if not _MODE_DIFFERS.search(line)]
+    return outcome.ok or not differences

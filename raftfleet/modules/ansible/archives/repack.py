@@ -16,12 +16,12 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from pathlib import Path
 
-__all__ = ["Choice", "repacked"]
+__all__ = ["Selection", "repacked"]
 
 _LINK_LIMIT = 4096
 
 
-class Choice(Record, frozen=True):
+class Selection(Record, frozen=True):
     """Selects archive members by shell-style patterns. An empty ``include`` selects all.
 
     A pattern also matches everything below a matching directory. As in tar, an ``exclude`` pattern
@@ -31,18 +31,18 @@ class Choice(Record, frozen=True):
 
     include: Sequence[str] = ()
     exclude: Sequence[str] = ()
-    left: frozenset[str] = frozenset()
+    skipped: frozenset[str] = frozenset()
 
     def takes(self, name: str, *, zipped: bool = False) -> bool:
         """Return whether a member is selected."""
-        if name in self.left:
+        if name in self.skipped:
             return False
         parts = name.removeprefix("./").rstrip("/").split("/")
         if self.include and not _any_matches(self.include, _leading(parts)):
             return False
         if zipped:
             return not any(fnmatch.fnmatchcase(name, pattern) for pattern in self.exclude)
-        inner = [found for at in range(len(parts)) for found in _leading(parts[at:])]
+        inner = [path for at in range(len(parts)) for path in _leading(parts[at:])]
         return not _any_matches(self.exclude, inner)
 
 
@@ -52,27 +52,27 @@ def _leading(parts: Sequence[str]) -> list[str]:
 
 
 def _any_matches(patterns: Sequence[str], names: Sequence[str]) -> bool:
-    wanted = [pattern.removeprefix("./").rstrip("/") for pattern in patterns]
-    return any(fnmatch.fnmatchcase(name, one) for one in wanted for name in names)
+    normalized = [pattern.removeprefix("./").rstrip("/") for pattern in patterns]
+    return any(fnmatch.fnmatchcase(name, pattern) for pattern in normalized for name in names)
 
 
-def repacked(source: Path, folder: Path, choice: Choice) -> Path:
+def repacked(source: Path, directory: Path, choice: Selection) -> Path:
     """Write the selected members to a new tar archive in a directory, and return its path.
 
     Return ``source`` if it needs no conversion. Raise `TaskError` if it cannot be read.
     """
     zipped = zipfile.is_zipfile(source) and not tarfile.is_tarfile(source)
-    if not zipped and choice == Choice():
+    if not zipped and choice == Selection():
         return source
-    made = folder / "repacked.tar"
+    output = directory / "repacked.tar"
     try:
-        with tarfile.open(made, "w") as target:
+        with tarfile.open(output, "w") as target:
             for info, file in _of_zip(source) if zipped else _of_tar(source):
                 if choice.takes(info.name, zipped=zipped):
                     target.addfile(info, file)
     except (OSError, EOFError, RuntimeError, tarfile.TarError, zipfile.BadZipFile) as error:
         raise TaskError(f"{source} cannot be read as an archive: {error}") from error
-    return made
+    return output
 
 
 def _of_tar(source: Path) -> Iterator[tuple[tarfile.TarInfo, IO[bytes] | None]]:
@@ -84,20 +84,20 @@ def _of_tar(source: Path) -> Iterator[tuple[tarfile.TarInfo, IO[bytes] | None]]:
 def _of_zip(source: Path) -> Iterator[tuple[tarfile.TarInfo, IO[bytes] | None]]:
     with zipfile.ZipFile(source) as opened:
         for entry in opened.infolist():
-            made = tarfile.TarInfo(entry.filename.rstrip("/"))
+            info = tarfile.TarInfo(entry.filename.rstrip("/"))
             # The upper 16 bits hold the mode if the archive was created on Unix. Otherwise they are
             # 0.
             mode = entry.external_attr >> 16
-            made.mtime = int(time.mktime((*entry.date_time, 0, 0, -1)))
+            info.mtime = int(time.mktime((*entry.date_time, 0, 0, -1)))
             if entry.is_dir():
-                made.type, made.mode = tarfile.DIRTYPE, stat.S_IMODE(mode) or 0o755
-                yield made, None
+                info.type, info.mode = tarfile.DIRTYPE, stat.S_IMODE(mode) or 0o755
+                yield info, None
             elif stat.S_ISLNK(mode):
                 if entry.file_size > _LINK_LIMIT:
                     raise TaskError(f"the link {entry.filename!r} in the archive is too long")
-                made.type, made.linkname = tarfile.SYMTYPE, opened.read(entry).decode()
-                yield made, None
+                info.type, info.linkname = tarfile.SYMTYPE, opened.read(entry).decode()
+                yield info, None
             else:
-                made.size, made.mode = entry.file_size, stat.S_IMODE(mode) or 0o644
+                info.size, info.mode = entry.file_size, stat.S_IMODE(mode) or 0o644
                 with opened.open(entry) as file:
-                    yield made, file
+                    yield info, file

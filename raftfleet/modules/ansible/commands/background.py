@@ -19,12 +19,12 @@ from raftfleet.modules.on_host import word
 if TYPE_CHECKING:
     from raftfleet.modules.on_host import OnHost
 
-__all__ = ["TIMED_OUT", "forget", "look_at", "record_of_ansible", "start"]
+__all__ = ["TIMED_OUT", "ansible_job_status", "forget", "job_result", "start"]
 
-_FOLDER: Final = "~/.raftfleet_async"
+_JOB_DIRECTORY: Final = "~/.raftfleet_async"
 _NAME: Final = re.compile(r"[0-9a-f]{16}")
-_FOLDER_OF_ANSIBLE: Final = "~/.ansible_async"
-_NAME_OF_ANSIBLE: Final = re.compile(r"j?[0-9]+\.[0-9]+")
+_ANSIBLE_JOB_DIRECTORY: Final = "~/.ansible_async"
+_ANSIBLE_JOB_ID: Final = re.compile(r"j?[0-9]+\.[0-9]+")
 TIMED_OUT: Final = 124  # exit status of timeout(1)
 
 # $1 is the command and $2 its timeout in seconds. The command keeps the task's normal umask.
@@ -40,65 +40,65 @@ def start(
 ) -> dict[str, Any]:
     """Start a shell command in the background, and return the task values with its job ID."""
     job = secrets.token_hex(8)
-    folder = f"{host.path(_FOLDER)}/{job}"
+    directory = f"{host.path(_JOB_DIRECTORY)}/{job}"
     inside = f"cd {word(cwd)} && {{ {line}\n}}" if cwd else line
     host.ask(
-        f"(umask 077 && mkdir -p -- {word(folder)} && cat >{word(folder)}/stdin) && "
-        f"cd {word(folder)} && {{ sh -c {quote(_WRAPPER)} sh {quote(inside)} {math.ceil(seconds)} "
+        f"(umask 077 && mkdir -p -- {word(directory)} && cat >{word(directory)}/stdin) && "
+        f"cd {word(directory)} && {{ sh -c {quote(_WRAPPER)} sh {quote(inside)} {math.ceil(seconds)} "
         "</dev/null >/dev/null 2>&1 & }",
         "start the command",
         stdin=stdin,
     )
-    return {"ansible_job_id": job, "started": True, "finished": False, "results_file": folder}
+    return {"ansible_job_id": job, "started": True, "finished": False, "results_file": directory}
 
 
-def look_at(host: OnHost, job: str) -> tuple[int, bytes, bytes] | None:
+def job_result(host: OnHost, job: str) -> tuple[int, bytes, bytes] | None:
     """Return a job's exit status, stdout and stderr, or None if it is still running.
 
     Raise `LookupError` if the job does not exist.
     """
-    folder = _folder(host, job)
+    directory = _job_path(host, job)
     status = host.ask(
-        f"[ -d {folder} ] || {{ echo none; exit; }}; cat {folder}/status 2>/dev/null || :",
-        "look for the job",
+        f"[ -d {directory} ] || {{ echo none; exit; }}; cat {directory}/status 2>/dev/null || :",
+        "read the job's status",
     ).strip()
     if status == b"none":
         raise LookupError(job)
     if not status:
         return None
-    out = host.ask(f"cat {folder}/stdout", "read its output")
-    return int(status), out, host.ask(f"cat {folder}/stderr", "read its errors")
+    out = host.ask(f"cat {directory}/stdout", "read the job's stdout")
+    return int(status), out, host.ask(f"cat {directory}/stderr", "read the job's stderr")
 
 
-def record_of_ansible(host: OnHost, job: str) -> dict[str, Any] | None:
+def ansible_job_status(host: OnHost, job: str) -> dict[str, Any] | None:
     """Return the status of a job that Ansible started, or None if the ID is not Ansible's.
 
     Raise `LookupError` if the job does not exist.
     """
-    if not _NAME_OF_ANSIBLE.fullmatch(job):
+    if not _ANSIBLE_JOB_ID.fullmatch(job):
         return None
-    text = host.ask(f"cat {_folder(host, job)} 2>/dev/null || echo none", "read the job's record")
+    text = host.ask(f"cat {_job_path(host, job)} 2>/dev/null || echo none", "read the job's record")
     if text.strip() == b"none":
         raise LookupError(job)
     try:
-        found: dict[str, Any] = json.loads(text)
+        record: dict[str, Any] = json.loads(text)
     except ValueError:  # Ansible is still writing the file
         return {"started": True, "finished": False}
-    return found
+    return record
 
 
 def forget(host: OnHost, job: str) -> str:
     """Remove a job's files, and return their path."""
-    folder = _folder(host, job)
-    host.ask(f"rm -rf -- {folder}", "remove the job's folder")
-    return folder
+    directory = _job_path(host, job)
+    host.ask(f"rm -rf -- {directory}", "remove the job's directory")
+    return directory
 
 
-def _folder(host: OnHost, job: str) -> str:
-    if _NAME_OF_ANSIBLE.fullmatch(job):
-        return word(f"{host.path(_FOLDER_OF_ANSIBLE)}/{job}")
+def _job_path(host: OnHost, job: str) -> str:
+    if _ANSIBLE_JOB_ID.fullmatch(job):
+        return word(f"{host.path(_ANSIBLE_JOB_DIRECTORY)}/{job}")
     if not _NAME.fullmatch(job):
         raise TaskError(
-            f"{job!r} is not a job", hint="jid is the ansible_job_id that was registered"
+            f"{job!r} is not a job ID", hint="set `jid` to the registered ansible_job_id"
         )
-    return word(f"{host.path(_FOLDER)}/{job}")
+    return word(f"{host.path(_JOB_DIRECTORY)}/{job}")

@@ -57,7 +57,7 @@ def given_input(arguments: Mapping[str, Any]) -> bytes:
 def run_command(host: OnHost, invocation: Invocation, arguments: Mapping[str, Any]) -> Result:
     """Run a command unless `creates`, `removes` or check mode skip it."""
     chdir = host.path(arguments["chdir"]) if arguments["chdir"] else None
-    if chdir is not None and invocation.relative and _depends(host, arguments):
+    if chdir is not None and invocation.relative and _might_skip(host, arguments):
         entered = host.run(":", cwd=chdir)
         if _chdir_failed(entered):
             return _chdir_failure(entered, _values(invocation, 0, "", ""))
@@ -109,16 +109,16 @@ def decode_output(data: bytes, stream: str, *, truncated: bool = False) -> str:
         ) from error
 
 
-def _depends(host: OnHost, arguments: Mapping[str, Any]) -> bool:
+def _might_skip(host: OnHost, arguments: Mapping[str, Any]) -> bool:
     """Return whether `creates`, `removes` or check mode could skip the command."""
     return bool(host.context.check_mode or arguments["creates"] or arguments["removes"])
 
 
 def _chdir_failure(outcome: Exited | Signalled, values: Mapping[str, Any]) -> Result:
     """Return the failed result for a `chdir` directory that cannot be entered."""
-    nothing: dict[str, Any] = {"rc": None, "stderr": "", "stderr_lines": [], "changed": False}
-    data = f"Unable to change directory before execution: {outcome.err.strip()}"
-    return Result(Status.FAILED, data, {**values, **nothing})
+    overrides: dict[str, Any] = {"rc": None, "stderr": "", "stderr_lines": [], "changed": False}
+    message = f"Unable to change directory before execution: {outcome.err.strip()}"
+    return Result(Status.FAILED, message, {**values, **overrides})
 
 
 def skipped_because(

@@ -7,6 +7,6 @@ Fact names in this package omit the prefix ``ansible_``, which `setup` adds.
 from __future__ import annotations
 
 from .read_facts import read_facts
-from .snippets import QUESTIONS, choose_snippets, script
+from .snippets import SNIPPETS, choose_snippets, script
 
-__all__ = ["QUESTIONS", "choose_snippets", "read_facts", "script"]
+__all__ = ["SNIPPETS", "choose_snippets", "read_facts", "script"]

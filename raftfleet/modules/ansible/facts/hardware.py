@@ -22,16 +22,16 @@ _DMI: Final = {
 _ESCAPE: Final = re.compile(r"\\([0-7]{3})")
 
 
-def cpu(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def cpu(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse /proc/cpuinfo. If it lists no sockets, each processor entry counts as one socket."""
     info, _, usable = text.partition("\1")
-    described: list[str] = []
+    descriptions: list[str] = []
     sockets = set[str]()
     cores = siblings = 1
     for line in info.splitlines():
         name, _, value = (part.strip() for part in line.partition(":"))
         if name in {"processor", "vendor_id", "model name", "Processor"}:
-            described.append(value)
+            descriptions.append(value)
         elif name == "physical id":
             sockets.add(value)
         elif name == "cpu cores":
@@ -44,7 +44,7 @@ def cpu(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
     threads = max(1, siblings // cores)
     count = len(sockets) or lines
     return {
-        "processor": described,
+        "processor": descriptions,
         "processor_count": count,
         "processor_cores": cores,
         "processor_threads_per_core": threads,
@@ -53,7 +53,7 @@ def cpu(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def memory(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def memory(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse /proc/meminfo into memory facts in MB, rounded down."""
     kb = {}
     for line in text.splitlines():
@@ -81,25 +81,25 @@ def memory(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def uptime(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def uptime(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse /proc/uptime into the uptime in whole seconds."""
     return {"uptime_seconds": int(float(text.split(maxsplit=1)[0]))}
 
 
-def mounts(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def mounts(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse /proc/mounts and the file system sizes, skipping mounts that have no device."""
     table, _, sizes = text.partition("\1")
-    known = {}
+    usage = {}
     for line in sizes.splitlines():
-        *numbers, at = line.split(" ", 5)
-        known[at] = tuple(map(int, numbers))
-    found = []
+        *numbers, mount_point = line.split(" ", 5)
+        usage[mount_point] = tuple(map(int, numbers))
+    entries = []
     for line in table.splitlines():
-        device, at, kind, options, dump, passno = map(_unescaped, line.split())
+        device, mount_point, kind, options, dump, passno = map(_unescaped, line.split())
         if not (device.startswith("/") or ":/" in device) or kind == "none":
             continue
         entry: dict[str, Any] = {
-            "mount": at,
+            "mount": mount_point,
             "device": device,
             "fstype": kind,
             "options": options,
@@ -107,8 +107,8 @@ def mounts(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
             "passno": int(passno),
             "uuid": "N/A",
         }
-        found.append(entry | _sizes(known[at]) if at in known else entry)
-    return {"mounts": found}
+        entries.append(entry | _sizes(usage[mount_point]) if mount_point in usage else entry)
+    return {"mounts": entries}
 
 
 def _unescaped(word: str) -> str:
@@ -131,14 +131,14 @@ def _sizes(numbers: tuple[int, ...]) -> dict[str, int]:
     }
 
 
-def dmi(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def dmi(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse the DMI fields of the BIOS, board and product. An empty field becomes ``NA``."""
     values = dict(line.split("\t", 1) for line in text.splitlines())
     return {fact_name: values.get(name) or "NA" for name, fact_name in _DMI.items()}
 
 
 # (pattern, type, role). The first match wins, so containers are listed before virtual machines.
-_SIGNS: Final[tuple[tuple[str, str, str], ...]] = (
+_INDICATORS: Final[tuple[tuple[str, str, str], ...]] = (
     ("/docker[/-]", "docker", "guest"),
     ("/lxc/|container=lxc", "lxc", "guest"),
     ("container=podman", "podman", "guest"),
@@ -167,11 +167,13 @@ _SIGNS: Final[tuple[tuple[str, str, str], ...]] = (
 )
 
 
-def virtualization(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def virtualization(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Detect the virtualization type, and whether this machine is a guest or a host."""
-    seen = [line.rstrip() for line in text.splitlines()]
-    for pattern, kind, role in _SIGNS:
-        match = next(filter(None, (re.fullmatch(pattern, sign) for sign in seen)), None)
+    indicators = [line.rstrip() for line in text.splitlines()]
+    for pattern, kind, role in _INDICATORS:
+        match = next(
+            filter(None, (re.fullmatch(pattern, indicator) for indicator in indicators)), None
+        )
         if match:
             return {"virtualization_type": kind or match[1], "virtualization_role": role}
     return {"virtualization_type": "NA", "virtualization_role": "NA"}

@@ -15,9 +15,9 @@ _PROMISCUOUS: Final = 0x100  # IFF_PROMISC of <linux/if.h>
 _NO_ADDRESS: Final = "00:00:00:00:00:00"
 
 
-def devices(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def devices(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse /sys/class/net into one fact per interface and a list of interface names."""
-    found: dict[str, Any] = {}
+    facts: dict[str, Any] = {}
     for line in text.splitlines():
         name, kind, mac, mtu, state, number, flags, speed = line.split("\t")
         entry: dict[str, Any] = {
@@ -31,38 +31,38 @@ def devices(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
             entry["macaddress"] = mac
         if speed.isdecimal():
             entry["speed"] = int(speed)
-        found[_fact(name)] = entry
-    return {"interfaces": [entry["device"] for entry in found.values()], **found}
+        facts[_fact(name)] = entry
+    return {"interfaces": [entry["device"] for entry in facts.values()], **facts}
 
 
-def addresses(text: str, before: Mapping[str, Any]) -> dict[str, Any]:
+def addresses(text: str, earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse the output of `ip -o addr` and the default IPv4 and IPv6 routes."""
-    table, way4, way6 = text.split("\1")
-    found: dict[str, Any] = {"all_ipv4_addresses": [], "all_ipv6_addresses": []}
+    table, route4, route6 = text.split("\1")
+    facts: dict[str, Any] = {"all_ipv4_addresses": [], "all_ipv6_addresses": []}
     for line in table.splitlines():
         words = line.split()
-        family, (device, entry) = words[2], _entry(words[1], before)
-        found[device] = found.get(device, entry)
+        family, (device, entry) = words[2], _entry(words[1], earlier_facts)
+        facts[device] = facts.get(device, entry)
         if family == "inet":
-            _add_v4(found, found[device], words[3:])
+            _add_v4(facts, facts[device], words[3:])
         elif family == "inet6":
-            _add_v6(found, found[device], words[3:])
-    for key, fields in (("default_ipv4", way4), ("default_ipv6", way6)):
-        found[key] = _default(fields, {**before, **found}, four=key == "default_ipv4")
-    return found
+            _add_v6(facts, facts[device], words[3:])
+    for key, fields in (("default_ipv4", route4), ("default_ipv6", route6)):
+        facts[key] = _default(fields, {**earlier_facts, **facts}, ipv4=key == "default_ipv4")
+    return facts
 
 
-def _entry(name: str, before: Mapping[str, Any]) -> tuple[str, dict[str, Any]]:
+def _entry(name: str, earlier_facts: Mapping[str, Any]) -> tuple[str, dict[str, Any]]:
     """Return an interface's fact name and a copy of the values gathered for it so far."""
     device = name.split("@", maxsplit=1)[0]
-    return _fact(device), dict(before.get(_fact(device), {"device": device}))
+    return _fact(device), dict(earlier_facts.get(_fact(device), {"device": device}))
 
 
 def _fact(device: str) -> str:
     return device.replace("-", "_")
 
 
-def _add_v4(found: dict[str, Any], entry: dict[str, Any], words: list[str]) -> None:
+def _add_v4(facts: dict[str, Any], entry: dict[str, Any], words: list[str]) -> None:
     fields = dict(pairwise(words))
     address = words[0].split("/")[0]
     length = fields.get("peer", words[0]).partition("/")[2] or "32"
@@ -79,32 +79,34 @@ def _add_v4(found: dict[str, Any], entry: dict[str, Any], words: list[str]) -> N
     else:
         entry["ipv4"] = value
     if not ipaddress.ip_address(address).is_loopback:
-        found["all_ipv4_addresses"].append(address)
+        facts["all_ipv4_addresses"].append(address)
 
 
-def _add_v6(found: dict[str, Any], entry: dict[str, Any], words: list[str]) -> None:
+def _add_v6(facts: dict[str, Any], entry: dict[str, Any], words: list[str]) -> None:
     fields = dict(pairwise(words))
     address, _, length = words[0].partition("/")
     value = {"address": address, "prefix": length, "scope": fields.get("scope", "")}
     entry.setdefault("ipv6", []).append(value)
     if not ipaddress.ip_address(address).is_loopback:
-        found["all_ipv6_addresses"].append(address)
+        facts["all_ipv6_addresses"].append(address)
 
 
-def _default(fields: str, facts: Mapping[str, Any], *, four: bool) -> dict[str, Any]:
+def _default(fields: str, facts: Mapping[str, Any], *, ipv4: bool) -> dict[str, Any]:
     """Return the interface and source address of the default route, or {} if there is none."""
     words = fields.split()
     route = dict(pairwise(words))
     if not {"dev", "src"} <= route.keys():
         return {}
     entry = facts.get(_fact(route["dev"]), {})
-    mine = [entry.get("ipv4", {}), *entry.get("ipv4_secondaries", [])]
-    mine = mine if four else entry.get("ipv6", [])
-    address: dict[str, Any] = next((one for one in mine if one.get("address") == route["src"]), {})
+    candidates = [entry.get("ipv4", {}), *entry.get("ipv4_secondaries", [])]
+    candidates = candidates if ipv4 else entry.get("ipv6", [])
+    address: dict[str, Any] = next(
+        (candidate for candidate in candidates if candidate.get("address") == route["src"]), {}
+    )
     link = {key: entry[key] for key in ("macaddress", "mtu", "type") if key in entry}
-    found = {**address, **link, "interface": route["dev"], "address": route["src"]}
+    default = {**address, **link, "interface": route["dev"], "address": route["src"]}
     if "via" in route:
-        found["gateway"] = route["via"]
-    if four:
-        found["alias"] = route["dev"]
-    return found
+        default["gateway"] = route["via"]
+    if ipv4:
+        default["alias"] = route["dev"]
+    return default

@@ -42,25 +42,25 @@ _READERS: Final[Mapping[str, Callable[[str, Mapping[str, Any]], dict[str, Any]]]
 }
 
 
-def read_facts(answer: str) -> dict[str, Any]:
+def read_facts(output: str) -> dict[str, Any]:
     """Parse the output of `script` into facts, named without the prefix ``ansible_``.
 
     If the output of a snippet cannot be parsed, only the facts of that snippet are omitted.
     """
-    parts = answer.split("\0")
+    parts = output.split("\0")
     # The output starts with a NUL. The environment comes last, because it contains NULs itself.
-    answers: dict[str, str] = {}
+    sections: dict[str, str] = {}
     rest = parts[1:]
     while rest:
         name, rest = rest[0], rest[1:]
         if name == "env":
-            answers[name] = "\0".join(rest)
+            sections[name] = "\0".join(rest)
             break
-        answers[name], rest = (rest[0] if rest else ""), rest[1:]
-    found: dict[str, Any] = {}
-    for name, text in answers.items():
+        sections[name], rest = (rest[0] if rest else ""), rest[1:]
+    facts: dict[str, Any] = {}
+    for name, text in sections.items():
         try:
-            found |= _READERS[name](text, found)
+            facts |= _READERS[name](text, facts)
         except (ValueError, IndexError, KeyError):
             continue
-    return found
+    return facts

@@ -15,9 +15,9 @@ from raftfleet.record import Record
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-__all__ = ["PACKAGE_MANAGERS", "QUESTIONS", "Snippet", "choose_snippets", "script"]
+__all__ = ["PACKAGE_MANAGERS", "SNIPPETS", "Snippet", "choose_snippets", "script"]
 
-_ALWAYS_WITH: Final = {"network": {"platform", "distribution"}, "hardware": {"platform"}}
+_DEPENDENCIES: Final = {"network": {"platform", "distribution"}, "hardware": {"platform"}}
 _NOT_COLLECTED: Final = frozenset({"facter", "ohai"})
 
 
@@ -34,7 +34,7 @@ class Snippet(Record, frozen=True):
 
 
 # The byte 0x01 separates the parts of a snippet's output.
-_APART: Final = r"printf '\1'"
+_SEPARATOR: Final = r"printf '\1'"
 
 # The path of each package manager, mapped to Ansible's name for it. The last match wins.
 PACKAGE_MANAGERS: Final = {
@@ -70,7 +70,7 @@ done"""
 
 # Reads the sizes of all file systems with one command. The timeout keeps an unresponsive network
 # file system from blocking the remaining facts.
-_MOUNTS: Final = rf"""cat /proc/self/mounts; {_APART}
+_MOUNTS: Final = rf"""cat /proc/self/mounts; {_SEPARATOR}
 set --
 while read -r device at rest; do
   case $device in /*|*:/*) ;; *) continue ;; esac
@@ -79,19 +79,19 @@ while read -r device at rest; do
 done </proc/self/mounts
 [ $# = 0 ] || timeout "$rf_limit" stat -f -c '%S %b %a %c %d %n' "$@" """
 
-QUESTIONS: Final = (
+SNIPPETS: Final = (
     Snippet(
         "platform",
         "min",
-        f"uname -s; uname -n; uname -r; uname -m; uname -v; getconf LONG_BIT; {_APART}; "
-        f"timeout 3 hostname -f; {_APART}; "
+        f"uname -s; uname -n; uname -r; uname -m; uname -v; getconf LONG_BIT; {_SEPARATOR}; "
+        f"timeout 3 hostname -f; {_SEPARATOR}; "
         "cat /etc/machine-id || cat /var/lib/dbus/machine-id",
         ("architecture", "kernel", "machine", "machine_id", "system"),
     ),
     Snippet(
         "distribution",
         "min",
-        f"cat /etc/os-release || cat /usr/lib/os-release; {_APART}; cat /etc/debian_version",
+        f"cat /etc/os-release || cat /usr/lib/os-release; {_SEPARATOR}; cat /etc/debian_version",
         (
             "distribution_version",
             "distribution_release",
@@ -161,7 +161,7 @@ QUESTIONS: Final = (
         "cpu",
         "hardware",
         "grep -E '^(processor|vendor_id|model name|Processor|physical id|cpu cores|siblings)' "
-        f"/proc/cpuinfo; {_APART}; nproc",
+        f"/proc/cpuinfo; {_SEPARATOR}; nproc",
         ("processor", "processor_cores", "processor_count"),
     ),
     Snippet("memory", "hardware", "cat /proc/meminfo"),
@@ -179,7 +179,7 @@ QUESTIONS: Final = (
     Snippet(
         "addresses",
         "network",
-        f"ip -o addr show; {_APART}; ip -4 route get 8.8.8.8; {_APART}; ip -6 route get 2001:4860:4860::8888",
+        f"ip -o addr show; {_SEPARATOR}; ip -4 route get 8.8.8.8; {_SEPARATOR}; ip -6 route get 2001:4860:4860::8888",
         ("all_ipv4_addresses", "all_ipv6_addresses", "default_ipv4", "default_ipv6"),
     ),
     Snippet(
@@ -219,27 +219,39 @@ def choose_snippets(subsets: Sequence[str]) -> tuple[Snippet, ...]:
         else:
             named |= _members(subset)
     wanted = (wanted - removed) | named
-    for group, names in _ALWAYS_WITH.items():
+    for group, names in _DEPENDENCIES.items():
         wanted |= names if wanted & _members(group) else set()
-    return tuple(question for question in QUESTIONS if question.name in wanted)
+    return tuple(snippet for snippet in SNIPPETS if snippet.name in wanted)
 
 
 def _members(subset: str) -> set[str]:
     """Return the names of a subset's snippets."""
     if subset == "all":
-        return {question.name for question in QUESTIONS}
-    found = {q.name for q in QUESTIONS if subset in (q.name, q.group, *q.names)}
-    if not found and subset not in _NOT_COLLECTED:
-        known = {"all", *(name for q in QUESTIONS for name in (q.name, q.group, *q.names))}
+        return {snippet.name for snippet in SNIPPETS}
+    members = {
+        snippet.name
+        for snippet in SNIPPETS
+        if subset in (snippet.name, snippet.group, *snippet.names)
+    }
+    if not members and subset not in _NOT_COLLECTED:
+        known = {
+            "all",
+            *(
+                name
+                for snippet in SNIPPETS
+                for name in (snippet.name, snippet.group, *snippet.names)
+            ),
+        }
         raise TaskError(
             f"gather_subset: there is no subset {subset!r}",
-            hint=nearest(subset, known) or "all, min, hardware, network and virtual are subsets",
+            hint=nearest(subset, known)
+            or "the main subsets are all, min, hardware, network and virtual",
         )
-    return found
+    return members
 
 
 def script(
-    questions: Iterable[Snippet], *, python: str = "", local: str = "", limit: float = 10
+    snippets: Iterable[Snippet], *, python: str = "", local: str = "", limit: float = 10
 ) -> str:
     """Return a script that runs the snippets. Each output follows its NUL-delimited name.
 
@@ -247,6 +259,6 @@ def script(
     commands that could hang.
     """
     lines = ["exec 2>/dev/null", f"rf_python={python}", f"rf_local={local}", f"rf_limit={limit:g}"]
-    for question in questions:
-        lines += [f"printf '\\0%s\\0' {question.name}", question.line]
+    for snippet in snippets:
+        lines += [f"printf '\\0%s\\0' {snippet.name}", snippet.line]
     return "\n".join((*lines, ":"))

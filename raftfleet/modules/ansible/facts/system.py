@@ -48,7 +48,7 @@ _FAMILIES: Final = {
     "suse": "Suse",
     "ubuntu": "Debian",
 }
-_OWN_FAMILY: Final = {
+_FAMILY_BY_ID: Final = {
     "almalinux": "RedHat",
     "amzn": "RedHat",
     "centos": "RedHat",
@@ -65,15 +65,15 @@ _OWN_FAMILY: Final = {
     **_FAMILIES,
 }
 _SETTING: Final = re.compile(r"(\w+)=(?:\"(.*)\"|'(.*)'|(.*))")
-_SHORT: Final = re.compile(r"\bi[3-6]86\b|\bi86pc\b")
+_X86_32: Final = re.compile(r"\bi[3-6]86\b|\bi86pc\b")
 
 
-def platform(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def platform(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse the output of uname, the FQDN and the machine ID."""
     uname, full, machine_id = text.split("\1")
     name, node, release, machine, version, *bits = uname.splitlines()
     fqdn = full.strip() or node
-    found: dict[str, Any] = {
+    facts: dict[str, Any] = {
         "system": name,
         "nodename": node,
         "hostname": node.split(".")[0],
@@ -82,15 +82,15 @@ def platform(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
         "kernel": release,
         "kernel_version": version,
         "machine": machine,
-        "architecture": "i386" if _SHORT.search(machine) else machine,
+        "architecture": "i386" if _X86_32.search(machine) else machine,
     }
     if bits and bits[0].isdecimal():
-        found["userspace_bits"] = bits[0]
+        facts["userspace_bits"] = bits[0]
         narrow = machine == "x86_64" and bits[0] == "32"
-        found["userspace_architecture"] = "i386" if narrow else found["architecture"]
+        facts["userspace_architecture"] = "i386" if narrow else facts["architecture"]
     if machine_id.strip():
-        found["machine_id"] = machine_id.strip()
-    return found
+        facts["machine_id"] = machine_id.strip()
+    return facts
 
 
 _LSB: Final = {
@@ -99,17 +99,17 @@ _LSB: Final = {
 }
 
 
-def distribution(text: str, before: Mapping[str, Any]) -> dict[str, Any]:
+def distribution(text: str, earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse os-release(5), and /etc/debian_version for Debian's minor version."""
     release, _, debian = text.partition("\1")
     release_info = _settings(release)
     if not release_info:
-        system = before.get("system", "Linux")
+        system = earlier_facts.get("system", "Linux")
         return {"distribution": system, "os_family": system}
     ident = release_info.get("ID", "")
     version = release_info.get("VERSION_ID", "NA") or "NA"
     inside = re.search(r"\((.*)\)", release_info.get("VERSION", ""))
-    found = {
+    facts = {
         "distribution": _NAMES.get(ident, release_info.get("NAME", ident)),
         "distribution_release": release_info.get("VERSION_CODENAME")
         or (inside[1] if inside else "NA"),
@@ -117,41 +117,41 @@ def distribution(text: str, before: Mapping[str, Any]) -> dict[str, Any]:
     exact = debian.strip()
     if ident in {"debian", "raspbian"} and re.fullmatch(r"\d+(\.\d+)*", exact):
         version = exact
-        found["distribution_minor_version"] = exact.partition(".")[2]
+        facts["distribution_minor_version"] = exact.partition(".")[2]
     ids = (ident, *release_info.get("ID_LIKE", "").split())
-    family = _OWN_FAMILY.get(ident) or next((_FAMILIES[k] for k in ids if k in _FAMILIES), None)
-    return found | {
+    family = _FAMILY_BY_ID.get(ident) or next((_FAMILIES[k] for k in ids if k in _FAMILIES), None)
+    return facts | {
         "distribution_version": version,
         "distribution_major_version": version.split(".")[0],
-        "os_family": family or found["distribution"],
+        "os_family": family or facts["distribution"],
     }
 
 
-def lsb(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def lsb(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse /etc/lsb-release or the output of lsb_release."""
-    found = {}
+    facts = {}
     for line in text.splitlines():
         name, _, value = line.partition("=" if line.startswith("DISTRIB_") else ":")
         if key := _LSB.get(name.removeprefix("DISTRIB_").title()):
-            found[key] = value.strip().strip("'\"\\")
-    if "release" in found:
-        found["major_release"] = found["release"].split(".")[0]
-    return {"lsb": found}
+            facts[key] = value.strip().strip("'\"\\")
+    if "release" in facts:
+        facts["major_release"] = facts["release"].split(".")[0]
+    return {"lsb": facts}
 
 
 def _settings(text: str) -> dict[str, str]:
     """Parse shell-style ``NAME=value`` lines without evaluating them."""
-    found = {}
+    settings = {}
     for line in text.splitlines():
         if match := _SETTING.fullmatch(line.strip()):
-            found[match[1]] = next(part for part in match.groups()[1:] if part is not None)
-    return found
+            settings[match[1]] = next(part for part in match.groups()[1:] if part is not None)
+    return settings
 
 
-def user(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def user(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse the IDs and the passwd entry of the user that the task runs as."""
     effective, group, real, real_group, name, *line = text.splitlines()
-    found: dict[str, Any] = {
+    facts: dict[str, Any] = {
         "effective_user_id": int(effective),
         "effective_group_id": int(group),
         "real_user_id": int(real),
@@ -162,11 +162,11 @@ def user(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
     }
     if line and line[0].count(":") >= 6:  # passwd(5)
         _, _, _, gid, gecos, home, shell = line[0].split(":")[:7]
-        found |= {"user_gid": int(gid), "user_gecos": gecos, "user_dir": home, "user_shell": shell}
-    return found
+        facts |= {"user_gid": int(gid), "user_gecos": gecos, "user_dir": home, "user_shell": shell}
+    return facts
 
 
-def date_time(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def date_time(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse the host's date and time. As in Ansible, all values are strings."""
     year, month, day, hour, minute, second, weekday, number, week, epoch, offset, zone, *nanos = (
         text.split()
@@ -199,7 +199,7 @@ def date_time(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-_FIRST_PROCESSES: Final = {
+_INIT_NAMES: Final = {
     "procd": "openwrt_init",
     "runit-init": "runit",
     "svscan": "svc",
@@ -207,23 +207,23 @@ _FIRST_PROCESSES: Final = {
 }
 
 
-def service_mgr(text: str, before: Mapping[str, Any]) -> dict[str, Any]:
+def service_mgr(text: str, earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Detect the service manager from the name of PID 1, or else from the installed tools."""
-    first, *seen = text.splitlines() or [""]
-    if first and first != "init" and not first.endswith("sh"):
-        return {"service_mgr": _FIRST_PROCESSES.get(first, first)}
-    if before.get("distribution") == "OpenWrt":
+    init, *installed = text.splitlines() or [""]
+    if init and init != "init" and not init.endswith("sh"):
+        return {"service_mgr": _INIT_NAMES.get(init, init)}
+    if earlier_facts.get("distribution") == "OpenWrt":
         return {"service_mgr": "openwrt_init"}
     order = ("systemd", "upstart", "openrc", "offline", "sysvinit", "dinit")
-    found = next((name for name in order if name in seen), "service")
-    return {"service_mgr": "systemd" if found == "offline" else found}
+    manager = next((name for name in order if name in installed), "service")
+    return {"service_mgr": "systemd" if manager == "offline" else manager}
 
 
-def pkg_mgr(text: str, before: Mapping[str, Any]) -> dict[str, Any]:
+def pkg_mgr(text: str, earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Detect the package manager, preferring the distribution's own if there are several."""
     lines = text.splitlines()
     installed = [PACKAGE_MANAGERS[line] for line in lines if line in PACKAGE_MANAGERS]
-    family = before.get("os_family")
+    family = earlier_facts.get("os_family")
     if family == "Debian":
         return {"pkg_mgr": "apt"}
     if family == "RedHat" and "dnf" in installed:
@@ -231,11 +231,11 @@ def pkg_mgr(text: str, before: Mapping[str, Any]) -> dict[str, Any]:
     return {"pkg_mgr": installed[-1] if installed else "unknown"}
 
 
-def python(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def python(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse the path and version of the host's Python, if it has one."""
-    path, release_info = text.splitlines()[:2]
+    path, version_line = text.splitlines()[:2]
     major, minor, micro = re.fullmatch(
-        r"Python (\d+)\.(\d+)\.(\d+)\S*", release_info.strip()
+        r"Python (\d+)\.(\d+)\.(\d+)\S*", version_line.strip()
     ).groups()  # type: ignore[union-attr]
     numbers = [int(major), int(minor), int(micro)]
     rest = {"releaselevel": "final", "serial": 0}
@@ -247,94 +247,94 @@ def python(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def selinux(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def selinux(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse the status and mode of SELinux."""
     enforcing, *config = text.splitlines() or [""]
     if enforcing not in {"0", "1"}:
         return {"selinux": {"status": "disabled"}}
-    release_info = _settings("\n".join(config))
-    found = {"status": "enabled", "mode": "enforcing" if enforcing == "1" else "permissive"}
+    settings = _settings("\n".join(config))
+    facts = {"status": "enabled", "mode": "enforcing" if enforcing == "1" else "permissive"}
     for fact_name, name in (("config_mode", "SELINUX"), ("type", "SELINUXTYPE")):
-        if name in release_info:
-            found[fact_name] = release_info[name]
-    return {"selinux": found}
+        if name in settings:
+            facts[fact_name] = settings[name]
+    return {"selinux": facts}
 
 
-def apparmor(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def apparmor(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse whether AppArmor is enabled."""
     return {"apparmor": {"status": text.strip() or "disabled"}}
 
 
-def fips(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def fips(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse whether the kernel is in FIPS mode."""
     return {"fips": text.strip() == "1"}
 
 
-def cmdline(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def cmdline(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse the kernel command line. A parameter without a value is true.
 
     For a repeated parameter, ``proc_cmdline`` has all values and ``cmdline`` has the last.
     """
-    found: dict[str, list[str | bool]] = {}
+    parameters: dict[str, list[str | bool]] = {}
     for word in text.split():
         name, is_set, value = word.partition("=")
-        found.setdefault(name, []).append(value if is_set else True)
+        parameters.setdefault(name, []).append(value if is_set else True)
     return {
-        "cmdline": {name: values[-1] for name, values in found.items()},
+        "cmdline": {name: values[-1] for name, values in parameters.items()},
         "proc_cmdline": {
-            name: values if len(values) > 1 else values[0] for name, values in found.items()
+            name: values if len(values) > 1 else values[0] for name, values in parameters.items()
         },
     }
 
 
-def dns(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def dns(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse resolv.conf(5)."""
-    found: dict[str, Any] = {}
+    facts: dict[str, Any] = {}
     for line in text.splitlines():
         key, *values = line.split() or ["#"]
         if key == "nameserver" and values:
-            found.setdefault("nameservers", []).append(values[0])
+            facts.setdefault("nameservers", []).append(values[0])
         elif key == "domain" and values:
-            found["domain"] = values[0]
+            facts["domain"] = values[0]
         elif key == "search":
-            found["search"] = values
+            facts["search"] = values
         elif key == "options":
             pairs = (value.partition(":") for value in values)
-            found["options"] = {name: number or True for name, _, number in pairs}
-    return {"dns": found}
+            facts["options"] = {name: number or True for name, _, number in pairs}
+    return {"dns": facts}
 
 
-def loadavg(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def loadavg(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse the 1, 5 and 15 minute load averages."""
-    one, five, fifteen = map(float, text.split()[:3])
-    return {"loadavg": {"1m": one, "5m": five, "15m": fifteen}}
+    load1, load5, load15 = map(float, text.split()[:3])
+    return {"loadavg": {"1m": load1, "5m": load5, "15m": load15}}
 
 
-def systemd(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def systemd(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse the version and features of systemd, if it is installed."""
     first, *features = text.splitlines()
     return {"systemd": {"version": int(first.split()[1]), "features": " ".join(features)}}
 
 
-def ssh_pub_keys(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def ssh_pub_keys(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse the host's SSH public keys into facts per key type."""
-    found: dict[str, Any] = {}
+    facts: dict[str, Any] = {}
     for line in text.splitlines():
         kind, key = line.split()[:2]
         short = "ecdsa" if kind.startswith("ecdsa") else kind.removeprefix("ssh-")
         short = "dsa" if short == "dss" else short
-        found[f"ssh_host_key_{short}_public"] = key
-        found[f"ssh_host_key_{short}_public_keytype"] = kind
-    return found
+        facts[f"ssh_host_key_{short}_public"] = key
+        facts[f"ssh_host_key_{short}_public_keytype"] = kind
+    return facts
 
 
-def env(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def env(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse the environment of the user that the task runs as."""
     pairs = (entry.partition("=") for entry in text.split("\0") if "=" in entry)
     return {"env": {name: value for name, _, value in pairs if not name.startswith("RAFTFLEET_")}}
 
 
-def local(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
+def local(text: str, _earlier_facts: Mapping[str, Any]) -> dict[str, Any]:
     """Parse each local fact file as JSON or INI. If both fail, its value is an error message.
 
     An executable fact file that failed or timed out is omitted.
@@ -342,9 +342,7 @@ def local(text: str, _before: Mapping[str, Any]) -> dict[str, Any]:
     parts = text.split("\1")[1:]
     files = zip(parts[0::3], parts[1::3], parts[2::3], strict=True)
     return {
-        "local": {
-            name: _read(name, release_info) for name, release_info, status in files if status == "0"
-        }
+        "local": {name: _read(name, content) for name, content, status in files if status == "0"}
     }
 
 

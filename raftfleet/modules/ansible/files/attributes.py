@@ -13,7 +13,7 @@ from raftfleet.errors import TaskError
 from raftfleet.modules.on_host import word
 from raftfleet.record import Record
 
-from .remote_file import look
+from .remote_file import stat_path
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -21,9 +21,16 @@ if TYPE_CHECKING:
 
     from raftfleet.modules.on_host import OnHost
 
-    from .remote_file import Remote
+    from .remote_file import RemoteFile
 
-__all__ = ["Attributes", "apply_attributes", "apply_to_many", "as_octal", "resolve_mode", "word_of"]
+__all__ = [
+    "Attributes",
+    "apply_attributes",
+    "apply_to_many",
+    "as_octal",
+    "quote_name",
+    "resolve_mode",
+]
 
 
 _CLAUSE: Final = re.compile(r"(?P<who>[ugoa]*)(?P<changes>(?:[-+=](?:[rwxXst]*|[ugo]))+)")
@@ -51,36 +58,36 @@ def resolve_mode(wanted: str | int, current: int, *, directory: bool = False) ->
         return int(wanted, 8) & 0o7777
     mode = current & 0o7777
     for clause in wanted.split(","):
-        found = _CLAUSE.fullmatch(clause.strip())
-        if found is None:
+        match = _CLAUSE.fullmatch(clause.strip())
+        if match is None:
             raise TaskError(
                 f"{wanted!r} is not a file mode", hint='write "0644" in quotes, or u=rw,go=r'
             )
-        for change in _CHANGE.finditer(found["changes"]):
-            mode = _change(mode, found["who"], change["how"], change["what"], directory=directory)
+        for change in _CHANGE.finditer(match["changes"]):
+            mode = _change(mode, match["who"], change["how"], change["what"], directory=directory)
     return mode
 
 
-def _change(mode: int, who: str, how: str, what: str, *, directory: bool) -> int:
+def _change(mode: int, classes: str, operator: str, letters: str, *, directory: bool) -> int:
     """Apply one symbolic change to each user class in turn, so later classes see earlier results."""
-    for one in "ugo" if not who or "a" in who else who:
-        bits = _bits(mode, one, what, directory=directory, masked=not who)
-        if how == "=":
-            mode &= ~((0o7 << _SHIFT[one]) | _SPECIAL[one][1])
-        mode = mode & ~bits if how == "-" else mode | bits
+    for user_class in "ugo" if not classes or "a" in classes else classes:
+        bits = _bits(mode, user_class, letters, directory=directory, masked=not classes)
+        if operator == "=":
+            mode &= ~((0o7 << _SHIFT[user_class]) | _SPECIAL[user_class][1])
+        mode = mode & ~bits if operator == "-" else mode | bits
     return mode
 
 
-def _bits(mode: int, one: str, what: str, *, directory: bool, masked: bool) -> int:
+def _bits(mode: int, user_class: str, letters: str, *, directory: bool, masked: bool) -> int:
     """Return the bits that permission letters such as `rwX` stand for in one user class."""
-    if what in _SHIFT:
-        return ((mode >> _SHIFT[what]) & 0o7) << _SHIFT[one]
-    bits = sum(_BITS[letter] for letter in set(what) & _BITS.keys())
-    if "X" in what and (directory or mode & 0o111):
+    if letters in _SHIFT:
+        return ((mode >> _SHIFT[letters]) & 0o7) << _SHIFT[user_class]
+    bits = sum(_BITS[letter] for letter in set(letters) & _BITS.keys())
+    if "X" in letters and (directory or mode & 0o111):
         bits |= 1
-    letter, special = _SPECIAL[one]
-    shifted = bits << _SHIFT[one]
-    return (shifted & ~_UMASK if masked else shifted) | (special if letter in what else 0)
+    letter, special = _SPECIAL[user_class]
+    shifted = bits << _SHIFT[user_class]
+    return (shifted & ~_UMASK if masked else shifted) | (special if letter in letters else 0)
 
 
 class Attributes(Record, frozen=True):
@@ -101,28 +108,30 @@ class Attributes(Record, frozen=True):
             return self
         return replace(self, mode=as_octal(stat.S_IMODE(source.stat().st_mode)))
 
-    def as_of(self, existing: Remote) -> Attributes:
+    def as_of(self, existing: RemoteFile) -> Attributes:
         """Return a copy in which mode "preserve" is replaced by the mode of a file on the host."""
         return replace(self, mode=as_octal(existing.mode)) if self.mode == "preserve" else self
 
-    def mode_for(self, now: Remote) -> int:
+    def mode_for(self, current: RemoteFile) -> int:
         """Return the permission bits that an existing file should end up with."""
         if self.mode is None:
-            return now.mode & 0o7777
-        return resolve_mode(self.mode, now.mode, directory=now.is_directory)
+            return current.mode & 0o7777
+        return resolve_mode(self.mode, current.mode, directory=current.is_directory)
 
-    def lines(self, now: Remote) -> list[str]:
+    def lines(self, current: RemoteFile) -> list[str]:
         """Return the shell commands that set the attributes that differ from the file's."""
         lines = []
-        itself = "-h " if now.is_link else ""
-        if self.owner is not None and self.owner not in {now.owner, str(now.uid)}:
-            lines.append(f"chown {itself}-- {word_of(self.owner)} {word(now.path)}")
-        if self.group is not None and self.group not in {now.group, str(now.gid)}:
-            lines.append(f"chgrp {itself}-- {word_of(self.group)} {word(now.path)}")
-        wanted = self.mode_for(now)
+        no_dereference = "-h " if current.is_link else ""
+        if self.owner is not None and self.owner not in {current.owner, str(current.uid)}:
+            lines.append(f"chown {no_dereference}-- {quote_name(self.owner)} {word(current.path)}")
+        if self.group is not None and self.group not in {current.group, str(current.gid)}:
+            lines.append(f"chgrp {no_dereference}-- {quote_name(self.group)} {word(current.path)}")
+        wanted = self.mode_for(current)
         # chown clears set-id bits, so the mode is set again whenever the owner changed.
-        if not now.is_link and (wanted != now.mode & 0o7777 or (lines and self.mode is not None)):
-            lines.append(f"chmod {_exactly(wanted)} -- {word(now.path)}")
+        if not current.is_link and (
+            wanted != current.mode & 0o7777 or (lines and self.mode is not None)
+        ):
+            lines.append(f"chmod {_exactly(wanted)} -- {word(current.path)}")
         return lines
 
     def recursive(self, path: str) -> list[str]:
@@ -133,9 +142,7 @@ class Attributes(Record, frozen=True):
         """Return the chown, chgrp and chmod commands, without their file operands."""
         owners = (("chown", self.owner), ("chgrp", self.group))
         commands = [
-            f"{program} {options} -- {word_of(name)}"
-            for program, name in owners
-            if name is not None
+            f"{tool} {options} -- {quote_name(name)}" for tool, name in owners if name is not None
         ]
         if self.mode is not None:
             commands.append(f"{chmod} {quote(_chmod_mode(self.mode))}")
@@ -153,34 +160,36 @@ def _exactly(mode: int) -> str:
     return f"{mode:05o}"
 
 
-def word_of(name: str) -> str:
+def quote_name(name: str) -> str:
     """Quote a user or group name for the shell. Raise `TaskError` if the name is invalid."""
     if not name or not all(letter.isalnum() or letter in "_.-$@+\\" for letter in name):
-        raise TaskError(f"{name!r} is not the name of a user or group")
+        raise TaskError(f"{name!r} is not a valid user or group name")
     return f"'{name}'"
 
 
-def apply_attributes(host: OnHost, now: Remote, wanted: Attributes) -> tuple[bool, Remote]:
+def apply_attributes(
+    host: OnHost, current: RemoteFile, wanted: Attributes
+) -> tuple[bool, RemoteFile]:
     """Set a file's mode and ownership. Return whether they changed, and the file's metadata.
 
     In check mode nothing is changed, and the current metadata is returned.
     """
-    lines = wanted.lines(now)
+    lines = wanted.lines(current)
     if not lines:
-        return False, now
+        return False, current
     if not host.context.check_mode:
-        host.ask("export LC_ALL=C; " + " && ".join(lines), f"set mode or owner of {now.path}")
-        now = look(host, now.path) or now
-    return True, now
+        host.ask("export LC_ALL=C; " + " && ".join(lines), f"set mode or owner of {current.path}")
+        current = stat_path(host, current.path) or current
+    return True, current
 
 
-def apply_to_many(host: OnHost, folder: str, names: Iterable[str], wanted: Attributes) -> bool:
+def apply_to_many(host: OnHost, directory: str, names: Iterable[str], wanted: Attributes) -> bool:
     """Set the mode and ownership of several paths in a directory. Return whether any changed."""
     listed = "".join(f"./{name}\0" for name in names).encode("utf-8", "surrogateescape")
     output = b""
     for command in wanted.commands("-hc", f"sh -c {quote(_CHMOD_BUT_LINKS)} sh"):
-        line = f"export LC_ALL=C; cd -- {word(folder)} && xargs -0 {command}"
-        output += host.ask(line, f"set mode or owner in {folder}", stdin=listed)
+        line = f"export LC_ALL=C; cd -- {word(directory)} && xargs -0 {command}"
+        output += host.ask(line, f"set mode or owner in {directory}", stdin=listed)
     return bool(output.strip())
 
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from raftfleet.modules.on_host import OnHost
 
-__all__ = ["SAFEGUARDS", "BackupAndValidate", "scratch"]
+__all__ = ["SAFEGUARDS", "BackupAndValidate", "remote_temp_directory"]
 
 SAFEGUARDS: Final = {"backup": Argument("bool", default=False), "validate": Argument()}
 _PLACE: Final = "%s"
@@ -40,7 +40,7 @@ class BackupAndValidate(Record, frozen=True):
         validate = arguments.get("validate")
         if validate is not None and _PLACE not in validate:
             raise TaskError(
-                f"validate has no {_PLACE}: {validate!r}",
+                f"validate must contain {_PLACE}: {validate!r}",
                 hint="%s stands for the path of the new file: validate: visudo -cf %s",
             )
         return cls(bool(arguments.get("backup")), validate)
@@ -51,19 +51,19 @@ class BackupAndValidate(Record, frozen=True):
             return ""
         stamp = f"{secrets.token_hex(3)}.$(date +%Y-%m-%d@%H:%M:%S)~"
         line = f'b={word(path)}.{stamp}; cp -p -- {word(path)} "$b" && printf %s "$b"'
-        output = host.ask(line, f"keep a copy of {path}").decode("utf-8", "surrogateescape")
+        output = host.ask(line, f"back up {path}").decode("utf-8", "surrogateescape")
         return output if path.startswith("/") else output.removeprefix("./")
 
-    def test(self, host: OnHost, name: str, draft: Callable[[str], None]) -> None:
+    def test(self, host: OnHost, name: str, write_draft: Callable[[str], None]) -> None:
         """Run the `validate` command on the new content, and raise `TaskError` if it fails.
 
         ``write_draft`` writes the new content to the temporary path that it is given.
         """
         if self.validate is None:
             return
-        with scratch(host) as folder:
-            path = f"{folder}/{posixpath.basename(name)}"
-            draft(path)
+        with remote_temp_directory(host) as directory:
+            path = f"{directory}/{posixpath.basename(name)}"
+            write_draft(path)
             words = [part.replace(_PLACE, path) for part in _split(self.validate)]
             outcome = host.run(f"exec {shlex.join(words)}")
             if outcome.ok:
@@ -83,13 +83,13 @@ def _split(command: str) -> list[str]:
 
 
 @contextlib.contextmanager
-def scratch(host: OnHost) -> Iterator[str]:
+def remote_temp_directory(host: OnHost) -> Iterator[str]:
     """Yield a temporary directory on the host, and remove it with its contents afterwards."""
-    made = host.ask("mktemp -d", "make a temporary directory").decode().strip()
+    directory = host.ask("mktemp -d", "create a temporary directory").decode().strip()
     try:
-        yield made
+        yield directory
     finally:
         with contextlib.suppress(
             RaftfleetError
         ):  # a cleanup error must not hide the original error
-            host.run(f"rm -rf -- {word(made)}")
+            host.run(f"rm -rf -- {word(directory)}")

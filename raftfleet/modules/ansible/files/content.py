@@ -14,11 +14,11 @@ from raftfleet.record import Record
 if TYPE_CHECKING:
     from raftfleet.modules.on_host import OnHost
 
-    from .remote_file import Remote
+    from .remote_file import RemoteFile
 
 __all__ = ["Content", "HostFile", "difference", "digest", "refuse_encrypted", "small"]
 
-_MOST_SHOWN: Final = 256 * 1024
+_MAX_DIFF_BYTES: Final = 256 * 1024
 _SMALL: Final = 64 * 1024
 _VAULT: Final = b"$ANSIBLE_VAULT;"
 
@@ -41,8 +41,8 @@ def digest(content: Content) -> tuple[str, int]:
     if isinstance(content, bytes):
         return hashlib.sha1(content, usedforsecurity=False).hexdigest(), len(content)
     try:
-        found = content.stat()
-        return _file_digest(content, found.st_mtime_ns, found.st_ino), found.st_size
+        info = content.stat()
+        return _file_digest(content, info.st_mtime_ns, info.st_ino), info.st_size
     except OSError as error:
         raise TaskError(f"cannot read {content}: {error.strerror}") from error
 
@@ -77,22 +77,22 @@ def small(content: Content, size: int) -> bytes | None:
     return content if isinstance(content, bytes) else content.read_bytes()
 
 
-def difference(host: OnHost, now: Remote | None, content: Content) -> tuple[str, str]:
+def difference(host: OnHost, current: RemoteFile | None, content: Content) -> tuple[str, str]:
     """Return the old and the new text of a file for `--diff`."""
     size = digest(content)[1]
-    if size > _MOST_SHOWN or (now is not None and now.size > _MOST_SHOWN):
+    if size > _MAX_DIFF_BYTES or (current is not None and current.size > _MAX_DIFF_BYTES):
         return "", "(too large to be shown)\n"
-    before = _there(host, now.path) if now is not None and now.size else b""
+    before = _read_remote(host, current.path) if current is not None and current.size else b""
     return _text(before), _text(_bytes(host, content))
 
 
-def _there(host: OnHost, path: str) -> bytes:
+def _read_remote(host: OnHost, path: str) -> bytes:
     return host.ask(f"cat -- {word(path)}", f"read {path}")
 
 
 def _bytes(host: OnHost, content: Content) -> bytes:
     if isinstance(content, HostFile):
-        return _there(host, content.path)
+        return _read_remote(host, content.path)
     return content if isinstance(content, bytes) else content.read_bytes()
 
 

@@ -14,22 +14,22 @@ from . import attributes
 from .attributes import Attributes, apply_attributes
 from .backup_and_validate import BackupAndValidate
 from .content import HostFile
-from .folders import make_folders
+from .directories import make_directories
 from .links import make_link
-from .remote_file import look
+from .remote_file import stat_path
 from .search import EVERYTHING, checksums, find_files
-from .selinux import refuse_context_of_many
+from .selinux import reject_recursive_context
 from .write_file import write_file
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
     from pathlib import Path
 
-    from .remote_file import Remote
+    from .remote_file import RemoteFile
 
-__all__ = ["Tree", "copy_tree", "tree_here", "tree_there"]
+__all__ = ["Tree", "copy_tree", "local_tree", "remote_tree"]
 
-_NEW_FOLDER: Final = "0755"
+_DIRECTORY_MODE: Final = "0755"
 
 
 class Tree(Record, frozen=True):
@@ -44,17 +44,17 @@ class Tree(Record, frozen=True):
     files: Mapping[str, Path | HostFile]
     links: Mapping[str, str]
     modes: Mapping[str, int]
-    of_host: bool = False
+    on_host: bool = False
 
 
-def tree_here(source: Path, *, follow: bool) -> Tree:
+def local_tree(source: Path, *, follow: bool) -> Tree:
     """Scan a directory on the controller. With ``follow``, symlinks are dereferenced.
 
     A symlink to one of its own parent directories is skipped, because it would form a loop.
     """
-    found = list(_below(source, follow=follow, above=(source.resolve(),)))
-    links = [path for path in found if path.is_symlink() and (not follow or not path.exists())]
-    inside = sorted(set(found).difference(links))
+    paths = list(_walk(source, follow=follow, ancestors=(source.resolve(),)))
+    links = [path for path in paths if path.is_symlink() and (not follow or not path.exists())]
+    inside = sorted(set(paths).difference(links))
     return Tree(
         source.name,
         tuple(str(path.relative_to(source)) for path in inside if path.is_dir()),
@@ -64,50 +64,50 @@ def tree_here(source: Path, *, follow: bool) -> Tree:
     )
 
 
-def _below(folder: Path, *, follow: bool, above: tuple[Path, ...]) -> Iterator[Path]:
-    for path in folder.iterdir():
+def _walk(directory: Path, *, follow: bool, ancestors: tuple[Path, ...]) -> Iterator[Path]:
+    for path in directory.iterdir():
         enter = path.is_dir() and (follow or not path.is_symlink())
-        where = path.resolve() if enter else path
-        if where in above:
+        resolved = path.resolve() if enter else path
+        if resolved in ancestors:
             continue
         yield path
         if enter:
-            yield from _below(path, follow=follow, above=(*above, where))
+            yield from _walk(path, follow=follow, ancestors=(*ancestors, resolved))
 
 
-def tree_there(host: OnHost, top: Remote) -> Tree:
+def remote_tree(host: OnHost, top: RemoteFile) -> Tree:
     """Scan a directory on the host."""
     path = top.path
-    seen = find_files(host, path, EVERYTHING)
-    if seen.skipped:
-        where, why = next(iter(seen.skipped.items()))
-        raise TaskError(f"cannot copy {path}: {where}: {why}")
-    within = f"{path.rstrip('/')}/"
-    found = {one.path.removeprefix(within): one for one in sorted(seen.found, key=_path)}
-    regular = [one for one in found.values() if one.is_file]
+    listing = find_files(host, path, EVERYTHING)
+    if listing.skipped:
+        skipped_path, reason = next(iter(listing.skipped.items()))
+        raise TaskError(f"cannot copy {path}: {skipped_path}: {reason}")
+    prefix = f"{path.rstrip('/')}/"
+    entries = {entry.path.removeprefix(prefix): entry for entry in sorted(listing.files, key=_path)}
+    regular = [entry for entry in entries.values() if entry.is_file]
     sums = checksums(host, regular, "sha1")
-    if unread := next((one for one in regular if one.path not in sums), None):
+    if unread := next((entry for entry in regular if entry.path not in sums), None):
         raise TaskError(f"cannot read {unread.path}")
     return Tree(
         posixpath.basename(path.rstrip("/")),
-        tuple(name for name, one in found.items() if one.is_directory),
+        tuple(name for name, entry in entries.items() if entry.is_directory),
         {
-            name: HostFile(one.path, sums[one.path]["checksum"], one.size)
-            for name, one in found.items()
-            if one.is_file
+            name: HostFile(entry.path, sums[entry.path]["checksum"], entry.size)
+            for name, entry in entries.items()
+            if entry.is_file
         },
-        {name: _target(host, one.path) for name, one in found.items() if one.is_link},
-        {"": top.mode & 0o7777, **{name: one.mode & 0o7777 for name, one in found.items()}},
-        of_host=True,
+        {name: _target(host, entry.path) for name, entry in entries.items() if entry.is_link},
+        {"": top.mode & 0o7777, **{name: entry.mode & 0o7777 for name, entry in entries.items()}},
+        on_host=True,
     )
 
 
-def _path(one: Remote) -> str:
-    return one.path
+def _path(entry: RemoteFile) -> str:
+    return entry.path
 
 
 def _target(host: OnHost, path: str) -> str:
-    return host.ask(f"readlink -n -- {word(path)}", f"look at {path}").decode(
+    return host.ask(f"readlink -n -- {word(path)}", f"read the link {path}").decode(
         "utf-8", "surrogateescape"
     )
 
@@ -118,25 +118,25 @@ def copy_tree(host: OnHost, tree: Tree, arguments: Mapping[str, Any]) -> Result:
     For a source on the controller, `mode` applies to the files. For a source on the host, it
     applies only to the top directory and the contents keep their modes, as in Ansible.
     """
-    refuse_context_of_many(host, arguments)
+    reject_recursive_context(host, arguments)
     root = host.path(arguments["dest"]).rstrip("/") or "/"
     if not arguments["src"].endswith("/"):
         root = f"{root.rstrip('/')}/{tree.name}"
-    if tree.of_host and not arguments["force"] and (now := look(host, root)) is not None:
-        return Result(values={"src": arguments["src"], "dest": root, **now.values()})
+    if tree.on_host and not arguments["force"] and (current := stat_path(host, root)) is not None:
+        return Result(values={"src": arguments["src"], "dest": root, **current.values()})
     changed = False
-    if tree.of_host:
+    if tree.on_host:
         outer = arguments["dest"] if arguments["dest"].endswith("/") else posixpath.dirname(root)
-        changed = _make_folder(host, host.path(outer), arguments, arguments["directory_mode"])
-    changed |= _make_folder(
-        host, root, arguments, tree.modes[""] if tree.of_host else arguments["directory_mode"]
+        changed = _make_directory(host, host.path(outer), arguments, arguments["directory_mode"])
+    changed |= _make_directory(
+        host, root, arguments, tree.modes[""] if tree.on_host else arguments["directory_mode"]
     )
     for name in tree.folders:
-        mode = tree.modes[name] if tree.of_host else arguments["directory_mode"]
-        changed |= _make_folder(host, f"{root}/{name}", arguments, mode)
+        mode = tree.modes[name] if tree.on_host else arguments["directory_mode"]
+        changed |= _make_directory(host, f"{root}/{name}", arguments, mode)
     for name, content in tree.files.items():
         target = f"{root}/{name}"
-        if host.context.check_mode and changed and look(host, target) is None:
+        if host.context.check_mode and changed and stat_path(host, target) is None:
             continue
         result = write_file(
             host,
@@ -146,44 +146,44 @@ def copy_tree(host: OnHost, tree: Tree, arguments: Mapping[str, Any]) -> Result:
             force=arguments["force"],
             follow=arguments["follow"],
             safeguards=BackupAndValidate.of(arguments),
-            usual=tree.modes[name] if tree.of_host else None,
+            default_mode=tree.modes[name] if tree.on_host else None,
         )
         changed |= result.status is Status.CHANGED
-    for name, leads_to in tree.links.items():
+    for name, link_target in tree.links.items():
         target = f"{root}/{name}"
-        changed |= make_link(host, target, look(host, target), leads_to, force=True)[0]
+        changed |= make_link(host, target, stat_path(host, target), link_target, force=True)[0]
     dest = f"{arguments['dest'].rstrip('/')}/"
     values: dict[str, Any] = {"src": arguments["src"], "dest": dest, "files": len(tree.files)}
-    if tree.of_host and (now := look(host, root, follow=True)) is not None:
+    if tree.on_host and (current := stat_path(host, root, follow=True)) is not None:
         mode = arguments["mode"]
-        own, now = apply_attributes(
+        root_changed, current = apply_attributes(
             host,
-            now,
+            current,
             Attributes(attributes.as_octal(tree.modes[""]) if mode == "preserve" else mode),
         )
-        changed |= own
-        values |= {"dest": dest if arguments["src"].endswith("/") else root, **now.values()}
+        changed |= root_changed
+        values |= {"dest": dest if arguments["src"].endswith("/") else root, **current.values()}
     return Result(Status.CHANGED if changed else Status.OK, values=values)
 
 
 def _attributes(arguments: Mapping[str, Any], tree: Tree, name: str) -> Attributes:
     """Return the attributes that a task sets on a file of the tree."""
     wanted = Attributes.of(arguments)
-    if tree.of_host:
+    if tree.on_host:
         return Attributes(None, wanted.owner, wanted.group)
     if wanted.mode != "preserve":
         return wanted
     return Attributes(attributes.as_octal(tree.modes[name]), wanted.owner, wanted.group)
 
 
-def _make_folder(
-    host: OnHost, folder: str, arguments: Mapping[str, Any], mode: str | int | None
+def _make_directory(
+    host: OnHost, directory: str, arguments: Mapping[str, Any], mode: str | int | None
 ) -> bool:
-    now = look(host, folder, follow=True)
-    if now is not None and not now.is_directory:
-        raise TaskError(f"{folder} exists and is not a directory")
-    if now is not None or host.context.check_mode:
-        return now is None
-    mode = _NEW_FOLDER if mode is None else mode
-    make_folders(host, folder, Attributes(mode, arguments["owner"], arguments["group"]))
+    current = stat_path(host, directory, follow=True)
+    if current is not None and not current.is_directory:
+        raise TaskError(f"{directory} exists and is not a directory")
+    if current is not None or host.context.check_mode:
+        return current is None
+    mode = _DIRECTORY_MODE if mode is None else mode
+    make_directories(host, directory, Attributes(mode, arguments["owner"], arguments["group"]))
     return True

@@ -17,7 +17,7 @@ from raftfleet.record import Record
 
 from .attributes import Attributes
 from .backup_and_validate import BackupAndValidate
-from .remote_file import look
+from .remote_file import stat_path
 from .write_file import write_file
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from raftfleet.modules.on_host import OnHost
 
-    from .remote_file import Remote
+    from .remote_file import RemoteFile
 
 __all__ = ["Edited", "Original", "compiled", "deliver_edited", "missing", "read_text"]
 
@@ -38,13 +38,13 @@ class Original(Record, frozen=True):
 
     path: str
     text: str
-    found: Remote | None
+    metadata: RemoteFile | None
     encoding: str = "utf-8"
 
     @property
     def exists(self) -> bool:
         """Whether the file exists."""
-        return self.found is not None
+        return self.metadata is not None
 
 
 class Edited(Record, frozen=True):
@@ -65,23 +65,25 @@ def compiled(expression: str, name: str, flags: re.RegexFlag = re.NOFLAG) -> re.
 def read_text(host: OnHost, path: str, *, encoding: str = "utf-8") -> Original | Result:
     """Fetch a text file from the host. Return a failed result if the path is a directory."""
     path = host.path(path)
-    found = look(host, path, follow=True)
-    if found is None:
+    metadata = stat_path(host, path, follow=True)
+    if metadata is None:
         return Original(path, "", None, encoding)
-    if found.is_directory:
+    if metadata.is_directory:
         return Result(Status.FAILED, f"{path} is a directory", {"rc": _IS_DIRECTORY})
-    with tempfile.TemporaryDirectory(prefix="raftfleet-") as folder:
-        here = Path(folder, "text")
+    with tempfile.TemporaryDirectory(prefix="raftfleet-") as directory:
+        local_path = Path(directory, "text")
         context = host.context
-        host.transport.get(PurePosixPath(path), here, timeout=host.left, become=context.become)
+        host.transport.get(
+            PurePosixPath(path), local_path, timeout=host.left, become=context.become
+        )
         try:
-            text = here.read_bytes().decode(encoding, _unreadable(encoding))
+            text = local_path.read_bytes().decode(encoding, _error_handler(encoding))
         except (LookupError, UnicodeError) as error:
             raise TaskError(f"{path} is not text in {encoding}: {error}") from error
-    return Original(path, text, found, encoding)
+    return Original(path, text, metadata, encoding)
 
 
-def _unreadable(encoding: str) -> str:
+def _error_handler(encoding: str) -> str:
     """Return the codec error handler: UTF-8 preserves invalid bytes, other encodings are strict."""
     return (
         "surrogateescape" if encoding.lower().replace("_", "-") in {"utf-8", "utf8"} else "strict"
@@ -106,14 +108,14 @@ def deliver_edited(
         return Result(Status.OK, values={"msg": edited.msg})
     result = write_file(
         host,
-        edited.text.encode(original.encoding, _unreadable(original.encoding)),
+        edited.text.encode(original.encoding, _error_handler(original.encoding)),
         original.path,
         wanted,
         follow=True,
         safeguards=safeguards,
     )
     msg = edited.msg
-    if original.found is not None and wanted.lines(original.found):
+    if original.metadata is not None and wanted.lines(original.metadata):
         msg = " and ".join(filter(None, [msg, "ownership, perms or SE linux context changed"]))
     values = {key: value for key, value in result.values.items() if key != "checksum"}
     # Register msg even if it is empty, because playbooks test its value.

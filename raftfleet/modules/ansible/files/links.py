@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from raftfleet.errors import TaskError
 from raftfleet.modules.on_host import word
 
-from .remote_file import Remote, look, parent
+from .remote_file import RemoteFile, parent, stat_path
 
 if TYPE_CHECKING:
     from raftfleet.modules.on_host import OnHost
@@ -20,64 +20,66 @@ _FORCE = "force: true replaces it"
 
 
 def make_link(
-    host: OnHost, path: str, now: Remote | None, source: str | None, *, force: bool
-) -> tuple[bool, Remote | None]:
+    host: OnHost, path: str, current: RemoteFile | None, source: str | None, *, force: bool
+) -> tuple[bool, RemoteFile | None]:
     """Make a path a symlink to ``source``. A relative source starts at the link's directory."""
     if source is None:
-        if now is not None and now.is_link:
-            return False, now
+        if current is not None and current.is_link:
+            return False, current
         raise TaskError("state: link needs src")
     source = host.path(source)
-    if now is not None and now.is_link and now.target == source:
-        return False, now
-    if now is not None and not now.is_link:
-        _require_force(path, now, force=force)
+    if current is not None and current.is_link and current.target == source:
+        return False, current
+    if current is not None and not current.is_link:
+        _require_force(path, current, force=force)
     target = posixpath.join(parent(path), source)
-    if not force and look(host, target, follow=True) is None:
+    if not force and stat_path(host, target, follow=True) is None:
         raise TaskError(
-            f"{source} does not exist, so nothing can be linked to it",
-            hint="force: true links anyway",
+            f"the link target {source} does not exist",
+            hint="force: true creates the link anyway",
         )
-    return _replace(host, path, now, f"ln -s -- {quote(source)}")
+    return _replace(host, path, current, f"ln -s -- {quote(source)}")
 
 
 def make_hard_link(
-    host: OnHost, path: str, now: Remote | None, source: str | None, *, force: bool
-) -> tuple[bool, Remote | None]:
+    host: OnHost, path: str, current: RemoteFile | None, source: str | None, *, force: bool
+) -> tuple[bool, RemoteFile | None]:
     """Make a path a hard link to the file ``source``."""
     if source is None:
-        if now is not None and now.state == "hard":
-            return False, now
+        if current is not None and current.state == "hard":
+            return False, current
         raise TaskError("state: hard needs src")
     source = host.path(source)
-    file = look(host, source)
+    file = stat_path(host, source)
     if file is None:
-        raise TaskError(f"{source} does not exist, so nothing can be linked to it")
-    if now is not None and (now.inode, now.device) == (file.inode, file.device):
-        return False, now
-    if now is not None:
-        _require_force(path, now, force=force)
-    return _replace(host, path, now, f"ln -- {word(source)}")
+        raise TaskError(f"the link target {source} does not exist")
+    if current is not None and (current.inode, current.device) == (file.inode, file.device):
+        return False, current
+    if current is not None:
+        _require_force(path, current, force=force)
+    return _replace(host, path, current, f"ln -- {word(source)}")
 
 
-def _require_force(path: str, now: Remote, *, force: bool) -> None:
-    if now.is_directory and not force:
+def _require_force(path: str, current: RemoteFile, *, force: bool) -> None:
+    if current.is_directory and not force:
         hint = "force: true replaces it when it is empty"
         raise TaskError(f"{path} is a directory and is not replaced by a link", hint=hint)
     if not force:
         raise TaskError(f"{path} exists and is not a link", hint=_FORCE)
 
 
-def _replace(host: OnHost, path: str, now: Remote | None, link: str) -> tuple[bool, Remote | None]:
+def _replace(
+    host: OnHost, path: str, current: RemoteFile | None, link: str
+) -> tuple[bool, RemoteFile | None]:
     """Create the link under a temporary name and rename it, so that the change is atomic.
 
     An empty directory at the path is removed first.
     """
     if host.context.check_mode:
-        return True, now
+        return True, current
     part = f"{path}.part"
-    if now is not None and now.is_directory:
+    if current is not None and current.is_directory:
         host.ask(f"rmdir -- {word(path)}", f"replace the directory {path}")
     line = f"rm -f -- {word(part)}; {link} {word(part)} && mv -fT -- {word(part)} {word(path)}"
     host.ask(line, f"link {path}")
-    return True, look(host, path)
+    return True, stat_path(host, path)

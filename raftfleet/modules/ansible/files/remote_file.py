@@ -13,7 +13,16 @@ from raftfleet.record import Record
 if TYPE_CHECKING:
     from raftfleet.modules.on_host import OnHost
 
-__all__ = ["FORMAT", "SUMS", "Remote", "described_by", "look", "look_lines", "parent", "parsed"]
+__all__ = [
+    "FORMAT",
+    "SUMS",
+    "RemoteFile",
+    "parent",
+    "parse_stat_line",
+    "parse_stat_output",
+    "stat_path",
+    "stat_script",
+]
 
 # A slash separates the fields, because no user name contains one. BusyBox supports neither --printf
 # nor fractional seconds.
@@ -22,7 +31,7 @@ _ABSENT: Final = ("No such file or directory", "Not a directory")
 SUMS: Final = ("md5", "sha1", "sha224", "sha256", "sha384", "sha512")
 
 
-class Remote(Record, frozen=True):
+class RemoteFile(Record, frozen=True):
     """The metadata of a file, directory or link on a host.
 
     ``mode`` holds the file type and permissions, as in stat(2). Times are seconds since the epoch
@@ -83,26 +92,26 @@ class Remote(Record, frozen=True):
         }
 
 
-def look(
+def stat_path(
     host: OnHost, path: str, *, follow: bool = False, checksum: str | None = None
-) -> Remote | None:
+) -> RemoteFile | None:
     """Return the metadata of a path in one round trip, or None if the path does not exist.
 
     ``checksum`` is an algorithm from `SUMS`. Raise `TaskError` if the path cannot be inspected, for
     example because access to its directory is denied.
     """
-    line = f"export LC_ALL=C; p={word(path)}; {look_lines(follow=follow, checksum=checksum)}"
+    line = f"export LC_ALL=C; p={word(path)}; {stat_script(follow=follow, checksum=checksum)}"
     outcome = host.run(line)
     if outcome.ok:
-        return parsed(path, outcome.stdout)
+        return parse_stat_output(path, outcome.stdout)
     message = failure_reason(outcome)
     if message.endswith(_ABSENT):
         return None
-    raise TaskError(f"cannot look at {path}: {message}")
+    raise TaskError(f"cannot stat {path}: {message}")
 
 
-def look_lines(*, follow: bool, checksum: str | None) -> str:
-    """Return shell code that prints the metadata of the path in ``$p``, for `parsed`."""
+def stat_script(*, follow: bool, checksum: str | None) -> str:
+    """Return shell code that prints the metadata of the path in ``$p``, for `parse_stat_output`."""
     option, unless_link = ("-L ", "") if follow else ("", ' && [ ! -L "$p" ]')
     lines = f"stat {option}-c '{FORMAT}' -- \"$p\" || exit 1"
     lines += '; [ ! -L "$p" ] || readlink -n -- "$p"; printf "\\0"'
@@ -111,21 +120,21 @@ def look_lines(*, follow: bool, checksum: str | None) -> str:
     return lines
 
 
-def parsed(path: str, message: bytes) -> Remote:
-    """Parse the output of `look_lines`."""
-    described, _, rest = message.decode("utf-8", "surrogateescape").partition("\n")
+def parse_stat_output(path: str, output: bytes) -> RemoteFile:
+    """Parse the output of `stat_script`."""
+    stat_line, _, rest = output.decode("utf-8", "surrogateescape").partition("\n")
     target, _, checksum = rest.partition("\0")
     checksum = checksum.partition(" ")[0].strip()
-    return described_by(path, described, checksum=checksum or None, target=target or None)
+    return parse_stat_line(path, stat_line, checksum=checksum or None, target=target or None)
 
 
-def described_by(
-    path: str, described: str, *, checksum: str | None = None, target: str | None = None
-) -> Remote:
+def parse_stat_line(
+    path: str, stat_line: str, *, checksum: str | None = None, target: str | None = None
+) -> RemoteFile:
     """Parse the output of stat(1) in `FORMAT`."""
-    parts = described.split("/")
+    parts = stat_line.split("/")
     uid, gid, owner, group = int(parts[2]), int(parts[3]), parts[4], parts[5]
-    return Remote(
+    return RemoteFile(
         path=path,
         mode=int(parts[0], 16),
         links=int(parts[1]),

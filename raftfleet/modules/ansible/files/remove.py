@@ -12,7 +12,7 @@ from raftfleet.modules.on_host import failure_reason, word
 if TYPE_CHECKING:
     from raftfleet.modules.on_host import OnHost
 
-    from .remote_file import Remote
+    from .remote_file import RemoteFile
 
 __all__ = ["is_protected", "remove"]
 
@@ -53,7 +53,7 @@ def is_protected(path: str) -> bool:
     return len(parts) == 2 and parts[1] in _BELOW.get(parts[0], frozenset())
 
 
-def remove(host: OnHost, path: str, now: Remote | None) -> bool:
+def remove(host: OnHost, path: str, current: RemoteFile | None) -> bool:
     """Remove a file, link or directory tree, and return whether it existed.
 
     Raise `TaskError` for a system directory, even if it is reached through symlinks or ``..``.
@@ -62,11 +62,11 @@ def remove(host: OnHost, path: str, now: Remote | None) -> bool:
         path.startswith("/") and is_protected(posixpath.normpath(path))
     ):
         raise _refuse(path)
-    if now is None:
+    if current is None:
         return False
-    where = _resolved(host, path)
-    if is_protected(where):
-        raise _refuse(path if where == path else f"{path}, which is {where},")
+    resolved = _resolved(host, path)
+    if is_protected(resolved):
+        raise _refuse(path if resolved == path else f"{path}, which is {resolved},")
     if not host.context.check_mode:
         outcome = host.run(f"export LC_ALL=C; rm -rf -- {word(path)}")
         if not outcome.ok:
@@ -83,9 +83,9 @@ def _refuse(path: str) -> TaskError:
 
 def _resolved(host: OnHost, path: str) -> str:
     """Resolve the symlinks in a path's parent directories, but not in its last component."""
-    folder, name = posixpath.split(path)
-    line = f"CDPATH= cd -P -- {word(folder or '.')} && pwd -P"
-    output = host.ask(line, f"look at {folder or '.'}").decode("utf-8", "surrogateescape")
+    directory, name = posixpath.split(path)
+    line = f"CDPATH= cd -P -- {word(directory or '.')} && pwd -P"
+    output = host.ask(line, f"resolve {directory or '.'}").decode("utf-8", "surrogateescape")
     # The meaning of two leading slashes is implementation-defined, so some shells keep them.
     inside = output.removesuffix("\n").strip("/")
     return posixpath.join("/", inside, name)

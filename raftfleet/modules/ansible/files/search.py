@@ -24,7 +24,7 @@ from raftfleet.record import Record
 
 from . import attributes
 from .edit_text import compiled
-from .remote_file import FORMAT, Remote, described_by
+from .remote_file import FORMAT, RemoteFile, parse_stat_line
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -35,7 +35,7 @@ __all__ = ["EVERYTHING", "Contents", "Filter", "FoundFiles", "checksums", "find_
 
 
 _ERROR_LINE: Final = re.compile(r"find: ['`\"]?(?P<path>.+?)['\"]?: (?P<why>[^:]+)")
-_SUMS_AT_ONCE: Final = 500
+_CHECKSUM_BATCH: Final = 500
 
 
 class FoundFiles(Record, frozen=True):
@@ -44,17 +44,17 @@ class FoundFiles(Record, frozen=True):
     ``now`` is the time on the host. ``skipped`` maps each unreadable path to the reason.
     """
 
-    found: Sequence[Remote] = ()
+    files: Sequence[RemoteFile] = ()
     examined: int = 0
     now: float = 0.0
     skipped: Mapping[str, str] = field(default_factory=dict)
 
 
-def find_files(host: OnHost, path: str, wanted: Filter) -> FoundFiles:
+def find_files(host: OnHost, path: str, criteria: Filter) -> FoundFiles:
     """Return the metadata of the files below a directory that pass the find(1) tests."""
     mark = secrets.token_hex(8)
-    levels = "" if wanted.levels is None else f" -maxdepth {wanted.levels}"
-    option = "-L " if wanted.follow else ""
+    levels = "" if criteria.levels is None else f" -maxdepth {criteria.levels}"
+    option = "-L " if criteria.follow else ""
     count = f"-exec sh -c 'echo \"{mark}=$#\"' sh {{}} +"
     describe = f"-exec stat -c '{mark}:{FORMAT}/%n' -- {{}} +"
     # A trailing slash makes find follow a symlink to a directory.
@@ -62,7 +62,7 @@ def find_files(host: OnHost, path: str, wanted: Filter) -> FoundFiles:
     line = (
         f"export LC_ALL=C; [ -d {word(path)} ] || {{ echo 'is not a directory' >&2; exit 9; }}; "
         f'echo "{mark}@$(date +%s)"; '
-        f"find {option}{top} -mindepth 1{levels} {count} {wanted.tests()} {describe}"
+        f"find {option}{top} -mindepth 1{levels} {count} {criteria.tests()} {describe}"
     )
     outcome = host.run(line)
     if getattr(outcome, "status", None) == 9:
@@ -73,12 +73,12 @@ def find_files(host: OnHost, path: str, wanted: Filter) -> FoundFiles:
             hint="limit the search with patterns, depth or hidden",
         )
     if mark.encode() not in outcome.stdout:
-        raise TaskError(f"cannot look through {path}: {failure_reason(outcome)}")
+        raise TaskError(f"cannot search {path}: {failure_reason(outcome)}")
     return _read(outcome.stdout.decode("utf-8", "surrogateescape"), mark, outcome.err, path)
 
 
-def _read(output: str, mark: str, complaints: str, path: str) -> FoundFiles:
-    found: list[Remote] = []
+def _read(output: str, mark: str, stderr: str, path: str) -> FoundFiles:
+    files: list[RemoteFile] = []
     examined, now = 0, 0.0
     for record in output.split(mark)[1:]:
         kind, text = record[0], record[1:].removesuffix("\n")
@@ -87,29 +87,31 @@ def _read(output: str, mark: str, complaints: str, path: str) -> FoundFiles:
         elif kind == "@":
             now = float(text)
         else:
-            described, name = text.split("/", 12)[:12], text.split("/", 12)[12]
+            stat_fields, name = text.split("/", 12)[:12], text.split("/", 12)[12]
             name = posixpath.normpath(name if path.startswith("/") else name.removeprefix("./"))
-            found.append(described_by(name, "/".join(described)))
+            files.append(parse_stat_line(name, "/".join(stat_fields)))
     skipped = {}
-    for line in complaints.splitlines():
+    for line in stderr.splitlines():
         if problem := _ERROR_LINE.fullmatch(line):
             skipped[posixpath.normpath(problem["path"])] = problem["why"]
-    return FoundFiles(found, examined, now, skipped)
+    return FoundFiles(files, examined, now, skipped)
 
 
-def checksums(host: OnHost, files: Sequence[Remote], algorithm: str) -> dict[str, dict[str, str]]:
+def checksums(
+    host: OnHost, files: Sequence[RemoteFile], algorithm: str
+) -> dict[str, dict[str, str]]:
     """Return the checksums of the given files by path, skipping all but regular files."""
-    regular = [one.path for one in files if one.is_file]
+    regular = [file.path for file in files if file.is_file]
     sums: dict[str, dict[str, str]] = {}
-    for start in range(0, len(regular), _SUMS_AT_ONCE):
-        some = regular[start : start + _SUMS_AT_ONCE]
-        script = "".join(f"{algorithm}sum <{word(one)} || echo -\n" for one in some)
+    for start in range(0, len(regular), _CHECKSUM_BATCH):
+        batch = regular[start : start + _CHECKSUM_BATCH]
+        script = "".join(f"{algorithm}sum <{word(path)} || echo -\n" for path in batch)
         outcome = host.run(
             "exec sh -s 2>/dev/null", stdin=script.encode("utf-8", "surrogateescape")
         )
-        for one, line in zip(some, outcome.out.splitlines(), strict=False):
+        for path, line in zip(batch, outcome.out.splitlines(), strict=False):
             if line != "-":
-                sums[one] = {"checksum": line.split(" ", 1)[0]}
+                sums[path] = {"checksum": line.split(" ", 1)[0]}
     return sums
 
 
@@ -144,7 +146,7 @@ class Filter(Record, frozen=True, kw_only=True):
     def of(cls, arguments: Mapping[str, Any]) -> Filter:
         """Build the filter from a task's arguments. Raise `TaskError` if one is invalid."""
         regex = arguments["use_regex"]
-        globs = [] if regex else [str(one) for one in arguments["patterns"]]
+        globs = [] if regex else [str(pattern) for pattern in arguments["patterns"]]
         limit, depth = arguments["limit"], arguments["depth"]
         if limit is not None and limit <= 0:
             raise TaskError("limit must be a number above 0")
@@ -169,33 +171,33 @@ class Filter(Record, frozen=True, kw_only=True):
         if self.file_type in _TYPES and not self.follow:
             tests.append(f"-type {_TYPES[self.file_type]}")
         # In BusyBox a wildcard does not match a leading dot.
-        if self.globs and not self.hidden and not any("\\" in one for one in self.globs):
-            names = " -o ".join(f"-name {quote(one)}" for one in self.globs)
+        if self.globs and not self.hidden and not any("\\" in glob for glob in self.globs):
+            names = " -o ".join(f"-name {quote(glob)}" for glob in self.globs)
             tests.append(f"\\( {names} \\)")
         return " ".join(tests)
 
-    def accepts(self, one: Remote, now: float) -> bool:
+    def accepts(self, file: RemoteFile, now: float) -> bool:
         """Return whether a file meets the criteria."""
-        name = posixpath.basename(one.path)
-        if self.patterns and not any(wanted.match(name) for wanted in self.patterns):
+        name = posixpath.basename(file.path)
+        if self.patterns and not any(pattern.match(name) for pattern in self.patterns):
             return False
-        if any(unwanted.match(name) for unwanted in self.excludes):
+        if any(pattern.match(name) for pattern in self.excludes):
             return False
         if not self.hidden and name.startswith("."):
             return False
-        if not _IS[self.file_type](one.mode) or not self._has_mode(one):
+        if not _IS[self.file_type](file.mode) or not self._has_mode(file):
             return False
-        times = {"mtime": one.modified, "atime": one.accessed, "ctime": one.changed}
+        times = {"mtime": file.modified, "atime": file.accessed, "ctime": file.changed}
         if not _reaches(now - times[self.age_stamp], self.age):
             return False
-        return not one.is_file or _reaches(one.size, self.size)
+        return not file.is_file or _reaches(file.size, self.size)
 
-    def _has_mode(self, one: Remote) -> bool:
+    def _has_mode(self, file: RemoteFile) -> bool:
         if self.mode is None:
             return True
         wanted = attributes.resolve_mode(self.mode, 0)
-        has = one.mode & 0o7777
-        return has == wanted if self.exact_mode else bool(has & wanted)
+        actual = file.mode & 0o7777
+        return actual == wanted if self.exact_mode else bool(actual & wanted)
 
 
 EVERYTHING: Final = Filter(
@@ -216,30 +218,32 @@ EVERYTHING: Final = Filter(
 
 def _patterns(given: Iterable[Any], name: str, *, regex: bool) -> tuple[re.Pattern[str], ...]:
     words = map(str, given)
-    return tuple(compiled(one if regex else fnmatch.translate(one), name) for one in words)
+    return tuple(
+        compiled(pattern if regex else fnmatch.translate(pattern), name) for pattern in words
+    )
 
 
 def _amount(name: str, text: str | None, units: Mapping[str, int]) -> int | None:
     if text is None:
         return None
-    found = re.fullmatch(r"(-?\d+)([a-z]?)", text.lower())
-    if found is None or found[2] not in units:
+    match = re.fullmatch(r"(-?\d+)([a-z]?)", text.lower())
+    if match is None or match[2] not in units:
         known = ", ".join(filter(None, units))
         raise TaskError(f"{name} {text!r} is not a number followed by one of {known}")
-    return int(found[1]) * units[found[2]]
+    return int(match[1]) * units[match[2]]
 
 
-def _reaches(value: float, wanted: int | None) -> bool:
+def _reaches(value: float, threshold: int | None) -> bool:
     """Return whether a value is at least the threshold. A negative threshold means "at most"."""
-    if wanted is None:
+    if threshold is None:
         return True
-    return value >= wanted if wanted >= 0 else value <= -wanted
+    return value >= threshold if threshold >= 0 else value <= -threshold
 
 
 class Contents(Record, frozen=True):
     """The `contains` criterion of `find`. Without a pattern, every file matches."""
 
-    wanted: re.Pattern[str] | None
+    pattern: re.Pattern[str] | None
     whole: bool
     encoding: str
 
@@ -248,28 +252,28 @@ class Contents(Record, frozen=True):
         """Build the criterion from a task's arguments."""
         expression = arguments["contains"]
         applies = expression is not None and arguments["file_type"] == "file"
-        wanted = compiled(expression, "contains") if applies else None
-        return cls(wanted, arguments["read_whole_file"], arguments["encoding"])
+        pattern = compiled(expression, "contains") if applies else None
+        return cls(pattern, arguments["read_whole_file"], arguments["encoding"])
 
-    def match(self, host: OnHost, one: Remote) -> bool:
+    def match(self, host: OnHost, file: RemoteFile) -> bool:
         """Fetch a file and return whether its content matches. An unreadable file never does."""
-        if self.wanted is None:
+        if self.pattern is None:
             return True
-        with tempfile.TemporaryDirectory(prefix="raftfleet-") as folder:
-            here = Path(folder, "content")
-            become, where = host.context.become, PurePosixPath(one.path)
+        with tempfile.TemporaryDirectory(prefix="raftfleet-") as directory:
+            local_path = Path(directory, "content")
+            become, remote_path = host.context.become, PurePosixPath(file.path)
             try:
-                host.transport.get(where, here, timeout=host.left, become=become)
+                host.transport.get(remote_path, local_path, timeout=host.left, become=become)
             except TaskError:
                 return False
             try:
-                return self._in(here)
+                return self._in(local_path)
             except LookupError as error:
                 raise TaskError(f"encoding: {error}") from error
 
-    def _in(self, here: Path) -> bool:
-        assert self.wanted is not None  # noqa: S101 - checked above
-        with here.open(encoding=self.encoding, errors="surrogateescape") as file:
+    def _in(self, local_path: Path) -> bool:
+        assert self.pattern is not None  # noqa: S101 - checked above
+        with local_path.open(encoding=self.encoding, errors="surrogateescape") as file:
             if self.whole:
-                return self.wanted.search(file.read()) is not None
-            return any(self.wanted.match(line) for line in file)
+                return self.pattern.search(file.read()) is not None
+            return any(self.pattern.match(line) for line in file)

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     Run = Callable[[Any, Mapping[str, Any], ModuleContext], Result]
 
-__all__ = ["refuse_context_of_many", "sets_context"]
+__all__ = ["reject_recursive_context", "sets_context"]
 
 _BY_POLICY: Final = "_default"  # keep the value that the policy assigns
 _OPTIONS: Final = dict(zip(SELINUX, "urtl", strict=True))
@@ -41,12 +41,12 @@ def _given(arguments: Mapping[str, Any]) -> dict[str, str]:
     return {name: part for name, part in parts.items() if part and part != _BY_POLICY}
 
 
-def refuse_context_of_many(host: OnHost, arguments: Mapping[str, Any]) -> None:
+def reject_recursive_context(host: OnHost, arguments: Mapping[str, Any]) -> None:
     """Raise `TaskError` if a task that writes many files sets a context on an SELinux host."""
     if (wanted := _given(arguments)) and host.run(_ENABLED).ok:
         raise TaskError(
-            f"{' and '.join(wanted)}: only a single file can be given an SELinux context here",
-            hint="leave it out, and set it afterwards: file: {path: ..., recurse: true, setype: ...}",
+            f"{' and '.join(wanted)}: this module can set the SELinux context of a single file only",
+            hint="remove it, and set the context in a later task: file: {path: ..., recurse: true, setype: ...}",
         )
 
 
@@ -69,14 +69,14 @@ def sets_context(run: Run) -> Run:
 
 def _set(host: OnHost, path: str, wanted: Mapping[str, str], arguments: Mapping[str, Any]) -> bool:
     """Set the SELinux context if it differs, and return whether it did."""
-    everything_below = arguments.get("recurse")
+    recurse = arguments.get("recurse")
     options = " ".join(f"-{_OPTIONS[name]} {quote(part)}" for name, part in wanted.items())
-    how = "-hR" if everything_below else "-h"
-    change = "" if host.context.check_mode else f'chcon {how} {options} -- "$p" || exit\n'
+    flags = "-hR" if recurse else "-h"
+    change = "" if host.context.check_mode else f'chcon {flags} {options} -- "$p" || exit\n'
     script = _SCRIPT.format(
         enabled=_ENABLED,
         path=word(path),
-        depth="" if everything_below else "-maxdepth 0",
+        depth="" if recurse else "-maxdepth 0",
         same=" && ".join(
             f'[ "${_OPTIONS[name]}" = {quote(part)} ]' for name, part in wanted.items()
         ),

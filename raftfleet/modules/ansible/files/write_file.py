@@ -16,11 +16,11 @@ from raftfleet.playbook.module import Result, Status
 from raftfleet.transport.files import remedy
 
 from . import attributes
-from .attributes import Attributes, apply_attributes, word_of
+from .attributes import Attributes, apply_attributes, quote_name
 from .backup_and_validate import BackupAndValidate
 from .content import Content, HostFile, difference, digest, small
-from .folders import make_folders
-from .remote_file import FORMAT, Remote, look, look_lines, parent, parsed
+from .directories import make_directories
+from .remote_file import FORMAT, RemoteFile, parent, parse_stat_output, stat_path, stat_script
 
 if TYPE_CHECKING:
     from raftfleet.modules.on_host import OnHost
@@ -44,7 +44,7 @@ def write_file(
     directory_mode: str | int | None = None,
     safeguards: BackupAndValidate = NO_SAFEGUARDS,
     checksum: str | None = None,
-    usual: int | None = None,
+    default_mode: int | None = None,
 ) -> Result:
     """Ensure that a file on the host has the given content, mode and ownership.
 
@@ -61,45 +61,49 @@ def write_file(
     sha1, size = digest(content)
     _require(checksum, sha1)
     path = host.path(dest)
-    data = small(content, size) if _at_once(host, path, safeguards) else None
+    data = small(content, size) if _can_write_unchecked(host, path, safeguards) else None
     if data is not None:
-        arrived, now = _replace_file(host, data, path, wanted, _mode(wanted, None, usual))
-        if arrived and now is not None:
+        written, current = _replace_file(
+            host, data, path, wanted, _mode(wanted, None, default_mode)
+        )
+        if written and current is not None:
             diff = difference(host, None, content) if host.context.diff else None
             values = {"dest": path, "checksum": sha1} | _apply_attributes(
-                host, now, wanted
+                host, current, wanted
             ).values()
             return Result(Status.CHANGED, values=values, diff=diff)
     else:
-        now = look(host, path, follow=True, checksum="sha1")
-    folder = Attributes(directory_mode, wanted.owner, wanted.group)
-    target, now = _target(host, path, now, name, folder)
-    is_link = now is not None and now.target is not None
+        current = stat_path(host, path, follow=True, checksum="sha1")
+    directory_attributes = Attributes(directory_mode, wanted.owner, wanted.group)
+    target, current = _target(host, path, current, name, directory_attributes)
+    is_link = current is not None and current.target is not None
     # The path does not resolve, yet nothing was written, so it is a dangling symlink.
-    leads_nowhere = now is None and data is not None and target == path
-    if follow and (is_link or leads_nowhere):
+    is_dangling = current is None and data is not None and target == path
+    if follow and (is_link or is_dangling):
         target = _resolve_links(host, target)
     values = {"dest": target, "checksum": sha1}
-    if now is not None and not now.is_file:
+    if current is not None and not current.is_file:
         raise TaskError(f"{target} exists and is not a file")
-    if now is not None and not force:
-        return Result(Status.OK, values=values | now.values())
-    same = now is not None and now.checksum == sha1 and now.size == size
-    if now is not None and same and not (is_link and follow is False):
-        changed, after = apply_attributes(host, now, wanted)
+    if current is not None and not force:
+        return Result(Status.OK, values=values | current.values())
+    same = current is not None and current.checksum == sha1 and current.size == size
+    if current is not None and same and not (is_link and follow is False):
+        changed, after = apply_attributes(host, current, wanted)
         return Result(
             Status.CHANGED if changed else Status.OK,
             values=values | {"path": target} | after.values(),
         )
-    diff = difference(host, now, content) if host.context.diff else None
+    diff = difference(host, current, content) if host.context.diff else None
     if not host.context.check_mode:
         safeguards.test(host, target, lambda draft: install_file(host, content, draft, 0o600))
-        if now is not None and (kept := safeguards.keep(host, target)):
-            values["backup_file"] = kept
-        before = None if is_link and not follow else now
-        now = _put_content(host, content, target, wanted, before, _mode(wanted, before, usual))
+        if current is not None and (backup_path := safeguards.keep(host, target)):
+            values["backup_file"] = backup_path
+        before = None if is_link and not follow else current
+        current = _put_content(
+            host, content, target, wanted, before, _mode(wanted, before, default_mode)
+        )
     return Result(
-        Status.CHANGED, values=values | (now.values() if now is not None else {}), diff=diff
+        Status.CHANGED, values=values | (current.values() if current is not None else {}), diff=diff
     )
 
 
@@ -108,12 +112,12 @@ def _require(checksum: str | None, sha1: str) -> None:
         raise TaskError(f"the checksum of the source is {sha1}, not {checksum}")
 
 
-def _at_once(host: OnHost, path: str, safeguards: BackupAndValidate) -> bool:
+def _can_write_unchecked(host: OnHost, path: str, safeguards: BackupAndValidate) -> bool:
     """Return whether a new file can be written without inspecting the path first."""
-    look_first = (
+    inspect_first = (
         host.context.check_mode or host.fenced is not None or safeguards.validate is not None
     )
-    return not look_first and not path.endswith("/")
+    return not inspect_first and not path.endswith("/")
 
 
 def _resolve_links(host: OnHost, path: str) -> str:
@@ -122,78 +126,89 @@ def _resolve_links(host: OnHost, path: str) -> str:
 
 
 def _target(
-    host: OnHost, path: str, now: Remote | None, name: str | None, folder: Attributes
-) -> tuple[str, Remote | None]:
+    host: OnHost,
+    path: str,
+    current: RemoteFile | None,
+    name: str | None,
+    directory_attributes: Attributes,
+) -> tuple[str, RemoteFile | None]:
     """Return the path of the file to write, and its current metadata."""
-    if path.endswith("/") or (now is not None and now.is_directory):
+    if path.endswith("/") or (current is not None and current.is_directory):
         if name is None:
-            raise TaskError(f"{path} is a directory", hint="name the file: dest: /path/to/file")
-        if now is None and not host.context.check_mode:
-            make_folders(host, path, folder)
+            raise TaskError(
+                f"{path} is a directory", hint="include the file name: dest: /path/to/file"
+            )
+        if current is None and not host.context.check_mode:
+            make_directories(host, path, directory_attributes)
         target = f"{path.rstrip('/')}/{name}"
-        return target, look(host, target, follow=True, checksum="sha1")
-    if now is None and not _may_be_in(host, parent(path)):
-        raise no_folder(path)
-    return path, now
+        return target, stat_path(host, target, follow=True, checksum="sha1")
+    if current is None and not _directory_exists(host, parent(path)):
+        raise missing_directory(path)
+    return path, current
 
 
-def _may_be_in(host: OnHost, folder: str) -> bool:
+def _directory_exists(host: OnHost, directory: str) -> bool:
     """Return whether a directory exists.
 
     In check mode a missing directory is accepted, because an earlier task might create it.
     """
-    missing = f" || [ ! -e {word(folder)} ]" if host.context.check_mode else ""
-    return host.run(f"[ -d {word(folder)} ]{missing}").ok
+    missing = f" || [ ! -e {word(directory)} ]" if host.context.check_mode else ""
+    return host.run(f"[ -d {word(directory)} ]{missing}").ok
 
 
 def _put_content(
-    host: OnHost, content: Content, target: str, wanted: Attributes, now: Remote | None, mode: int
-) -> Remote:
+    host: OnHost,
+    content: Content,
+    target: str,
+    wanted: Attributes,
+    current: RemoteFile | None,
+    mode: int,
+) -> RemoteFile:
     """Write the content and return the new metadata. By default the old ownership is kept."""
     data = small(content, digest(content)[1]) if host.fenced is None else None
     if data is not None:
-        after = _replace_file(host, data, target, wanted, mode, before=now, over=True)[1]
+        after = _replace_file(host, data, target, wanted, mode, before=current, overwrite=True)[1]
     else:
         install_file(host, content, target, mode)
-        after = look(host, target, follow=True)
+        after = stat_path(host, target, follow=True)
     if after is None:
         raise TaskError(f"{target} was removed right after it was written")
-    if now is not None and data is None:
+    if current is not None and data is None:
         wanted = Attributes(
             wanted.mode,
-            wanted.owner if wanted.owner is not None else str(now.uid),
-            wanted.group if wanted.group is not None else str(now.gid),
+            wanted.owner if wanted.owner is not None else str(current.uid),
+            wanted.group if wanted.group is not None else str(current.gid),
         )
     return _apply_attributes(host, after, wanted)
 
 
-def _apply_attributes(host: OnHost, after: Remote, wanted: Attributes) -> Remote:
+def _apply_attributes(host: OnHost, after: RemoteFile, wanted: Attributes) -> RemoteFile:
     """Set the ownership of a newly written file, and restore the mode bits that chown clears."""
     return apply_attributes(
         host, after, Attributes(attributes.as_octal(after.mode), wanted.owner, wanted.group)
     )[1]
 
 
-def _mode(wanted: Attributes, now: Remote | None, usual: int | None) -> int:
-    current = now.mode if now is not None else _NEW_FILE
-    if usual is not None and wanted.mode is None:
-        return usual
+def _mode(wanted: Attributes, current: RemoteFile | None, default_mode: int | None) -> int:
+    old_mode = current.mode if current is not None else _NEW_FILE
+    if default_mode is not None and wanted.mode is None:
+        return default_mode
     return (
-        attributes.resolve_mode(wanted.mode, current)
+        attributes.resolve_mode(wanted.mode, old_mode)
         if wanted.mode is not None
-        else current & 0o7777
+        else old_mode & 0o7777
     )
 
 
-_NO_FOLDER: Final = 74
-_NOTHING: Final = 75
+_NO_DIRECTORY: Final = 74
+_DANGLING_LINK: Final = 75
 _ARRIVED: Final = b"arrived\n"
 _DENIED: Final = "Permission denied"
 _REGULAR: Final = 0o666
 
 # A temporary file that has not changed for ten minutes was left by an interrupted run.
 _MOVE_INTO_PLACE: Final = f"""
-[ -d {{folder}} ] || {{{{ stat -L -- {{folder}} >/dev/null; exit {_NO_FOLDER}; }}}}
+[ -d {{folder}} ] || {{{{ stat -L -- {{folder}} >/dev/null; exit {_NO_DIRECTORY}; }}}}
 q=$p.part.{{token}}
 drop() {{{{ rm -f -- "$q"; exit 1; }}}}
 seen() {{{{ s=$(stat -c '{FORMAT}' -- "$q") || drop; set -f; IFS=/; set -- $s; unset IFS; set +f; u=$3 g=$4 z=$7 o=$5 h=$6; }}}}
@@ -201,7 +216,7 @@ trap drop HUP INT TERM PIPE
 umask {{umask:03o}}
 cat >"$q" || drop
 seen
-[ "$z" = {{size}} ] || {{{{ echo "what arrived is not what was sent" >&2; drop; }}}}
+[ "$z" = {{size}} ] || {{{{ echo "the received file has the wrong size" >&2; drop; }}}}
 {{apply_attributes}}
 sync -- "$q" 2>/dev/null  # or a power failure would leave an empty file
 mv -fT -- "$q" "$p" || drop
@@ -217,9 +232,9 @@ def _replace_file(
     wanted: Attributes,
     mode: int,
     *,
-    before: Remote | None = None,
-    over: bool = False,
-) -> tuple[bool, Remote | None]:
+    before: RemoteFile | None = None,
+    overwrite: bool = False,
+) -> tuple[bool, RemoteFile | None]:
     """Write a small file with one command. Return whether it was written, and its metadata.
 
     Unless ``overwrite`` is set, an existing file is left unchanged and its metadata is returned,
@@ -229,9 +244,9 @@ def _replace_file(
     privileges allow it. Raise `TaskError` if the directory is missing or the write fails.
     """
     line = f"export LC_ALL=C; p={word(path)}"
-    if not over:
-        describe = look_lines(follow=True, checksum="sha1")
-        describe = describe.replace("|| exit 1", f"2>/dev/null || exit {_NOTHING}", 1)
+    if not overwrite:
+        describe = stat_script(follow=True, checksum="sha1")
+        describe = describe.replace("|| exit 1", f"2>/dev/null || exit {_DANGLING_LINK}", 1)
         line += f'; if [ -e "$p" ] || [ -L "$p" ]; then {describe}; exit; fi'
     line += _MOVE_INTO_PLACE.format(
         folder=word(parent(path)),
@@ -240,50 +255,52 @@ def _replace_file(
         size=len(content),
         apply_attributes=_attribute_commands(wanted, mode, before),
     )
-    cuts = host.cuts
+    retries = host.retries
     outcome = host.run(line, stdin=content)
     if outcome.ok and outcome.stdout.startswith(_ARRIVED):
-        return True, parsed(path, outcome.stdout.removeprefix(_ARRIVED))
+        return True, parse_stat_output(path, outcome.stdout.removeprefix(_ARRIVED))
     if outcome.ok:
-        found = parsed(path, outcome.stdout)
+        existing = parse_stat_output(path, outcome.stdout)
         # If the connection broke during the first attempt, the file may be the one just sent.
-        return host.cuts > cuts and found.checksum == digest(content)[0], found
-    if getattr(outcome, "status", None) == _NOTHING:
+        return host.retries > retries and existing.checksum == digest(content)[0], existing
+    if getattr(outcome, "status", None) == _DANGLING_LINK:
         return False, None
     message = failure_reason(outcome)
-    if getattr(outcome, "status", None) == _NO_FOLDER and _DENIED not in message:
-        raise no_folder(path)
+    if getattr(outcome, "status", None) == _NO_DIRECTORY and _DENIED not in message:
+        raise missing_directory(path)
     raise TaskError(f"cannot write {path}: {message}", hint=remedy(message))
 
 
-def no_folder(path: str) -> TaskError:
+def missing_directory(path: str) -> TaskError:
     """Return the error for a destination whose parent directory does not exist."""
-    folder = parent(path)
+    directory = parent(path)
     return TaskError(
-        f"the directory {folder} does not exist",
-        hint=f"create it first: file: {{path: {folder}, state: directory}}",
+        f"the directory {directory} does not exist",
+        hint=f"create it first: file: {{path: {directory}, state: directory}}",
     )
 
 
-def _attribute_commands(wanted: Attributes, mode: int, before: Remote | None) -> str:
+def _attribute_commands(wanted: Attributes, mode: int, before: RemoteFile | None) -> str:
     """Return shell code that sets the ownership of the temporary file, and then its mode."""
     uid, gid = (before.uid, before.gid) if before is not None else (None, None)
-    lines = [_owning("chown", "$o", "$u", wanted.owner, uid)]
-    lines.append(_owning("chgrp", "$h", "$g", wanted.group, gid))
+    lines = [_ownership_command("chown", "$o", "$u", wanted.owner, uid)]
+    lines.append(_ownership_command("chgrp", "$h", "$g", wanted.group, gid))
     # The directory's default ACL can change the mode, and chown clears the set-id bits.
     as_octal = f"{0o100000 | mode:x}"
     lines.append(f'case $c$s in {as_octal}/*) ;; *) chmod {mode:04o} -- "$q" || drop; seen ;; esac')
     return "c=; " + "\n".join(lines)
 
 
-def _owning(tool: str, name: str, number: str, wanted: str | None, kept: int | None) -> str:
+def _ownership_command(
+    tool: str, name: str, number: str, wanted: str | None, old_id: int | None
+) -> str:
     """Return shell code that sets the requested owner or group, or tries to keep the old one."""
     if wanted is not None:
-        who = word_of(wanted)
-        either = f'[ "{name}" = {who} ] || [ "{number}" = {who} ]'
-        return f'{either} || {{ {tool} -- {who} "$q" || drop; c=1; }}'
-    if kept is not None:
-        return f'[ "{number}" = {kept} ] || {{ {tool} -- {kept} "$q" 2>/dev/null; c=1; }}'
+        quoted = quote_name(wanted)
+        already_set = f'[ "{name}" = {quoted} ] || [ "{number}" = {quoted} ]'
+        return f'{already_set} || {{ {tool} -- {quoted} "$q" || drop; c=1; }}'
+    if old_id is not None:
+        return f'[ "{number}" = {old_id} ] || {{ {tool} -- {old_id} "$q" 2>/dev/null; c=1; }}'
     return ""
 
 
@@ -303,7 +320,7 @@ def install_file(host: OnHost, content: Content, target: str, mode: int) -> None
         return
     arriving = f"{target}.arriving"
     _send(host, content, arriving, mode)
-    host.ask(f"mv -f -- {word(arriving)} {word(target)}", f"put {target} in its place")
+    host.ask(f"mv -f -- {word(arriving)} {word(target)}", f"move {target} into place")
 
 
 def _send(host: OnHost, content: bytes | Path, target: str, mode: int) -> None:

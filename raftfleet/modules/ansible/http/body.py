@@ -25,18 +25,18 @@ _FORM: Final = "application/x-www-form-urlencoded"  # urllib's default content t
 def body_of(arguments: Mapping[str, Any], host: OnHost) -> tuple[dict[str, str], bytes | None]:
     """Return the Content-Type header, unless the task sets its own, and the encoded body."""
     if arguments["src"] is not None:
-        kind, encoded = _FORM, _file(arguments, host)
-        return _typed(kind, arguments), encoded
+        content_type, encoded = _FORM, _file(arguments, host)
+        return _typed(content_type, arguments), encoded
     body = arguments["body"]
     if body is None and arguments["body_format"] != "form-multipart":
         return {}, None
-    kind, encoded = _FORMATS[arguments["body_format"]](body, host.context.find)
-    return _typed(kind, arguments), encoded
+    content_type, encoded = _FORMATS[arguments["body_format"]](body, host.context.find)
+    return _typed(content_type, arguments), encoded
 
 
-def _typed(kind: str, arguments: Mapping[str, Any]) -> dict[str, str]:
-    own = {str(name).lower() for name in arguments["headers"]}
-    return {} if "content-type" in own else {"Content-Type": kind}
+def _typed(content_type: str, arguments: Mapping[str, Any]) -> dict[str, str]:
+    header_names = {str(name).lower() for name in arguments["headers"]}
+    return {} if "content-type" in header_names else {"Content-Type": content_type}
 
 
 def _file(arguments: Mapping[str, Any], host: OnHost) -> bytes:
@@ -49,8 +49,8 @@ def _file(arguments: Mapping[str, Any], host: OnHost) -> bytes:
     path = host.path(arguments["src"])
     outcome = host.run(f"export LC_ALL=C; cat -- {word(path)}")
     if not outcome.ok or outcome.truncated:
-        why = "it is too large" if outcome.truncated else failure_reason(outcome)
-        raise TaskError(f"cannot read {path}: {why}")
+        reason = "it is too large" if outcome.truncated else failure_reason(outcome)
+        raise TaskError(f"cannot read {path}: {reason}")
     return outcome.stdout
 
 
@@ -67,9 +67,9 @@ def _json(body: Any, _find: Callable[[str, str], Path]) -> tuple[str, bytes]:
 
 def _form(body: Any, _find: Callable[[str, str], Path]) -> tuple[str, bytes]:
     """URL-encode a mapping or a list of pairs. A list value repeats its field name."""
-    kind = _FORM
+    content_type = _FORM
     if isinstance(body, str):
-        return kind, body.encode()
+        return content_type, body.encode()
     pairs = list(body.items()) if isinstance(body, dict) else body
     if not isinstance(pairs, list) or not all(
         isinstance(pair, (list, tuple)) and len(pair) == 2 for pair in pairs
@@ -78,8 +78,8 @@ def _form(body: Any, _find: Callable[[str, str], Path]) -> tuple[str, bytes]:
     flat: list[tuple[str, str]] = []
     for name, value in pairs:
         values = value if isinstance(value, list) else [value]
-        flat += [(str(name), str(one)) for one in values if one is not None]
-    return kind, urllib.parse.urlencode(flat).encode()
+        flat += [(str(name), str(item)) for item in values if item is not None]
+    return content_type, urllib.parse.urlencode(flat).encode()
 
 
 def _multipart(body: Any, find: Callable[[str, str], Path]) -> tuple[str, bytes]:
@@ -100,15 +100,15 @@ def _multipart(body: Any, find: Callable[[str, str], Path]) -> tuple[str, bytes]
         if content is None and filename is None:
             raise TaskError(f"the part {name!r} of the body needs filename or content")
         data = find("files", str(filename)).read_bytes() if content is None else str(content)
-        shown = PurePosixPath(str(filename)).name if filename is not None else None
-        made = RequestField(name=str(name), data=data, filename=shown)
-        guessed = mimetypes.guess_type(shown)[0] if shown else "text/plain"
-        made.make_multipart(
+        base_name = PurePosixPath(str(filename)).name if filename is not None else None
+        form_field = RequestField(name=str(name), data=data, filename=base_name)
+        guessed = mimetypes.guess_type(base_name)[0] if base_name else "text/plain"
+        form_field.make_multipart(
             content_type=part.get("mime_type") or guessed or "application/octet-stream"
         )
-        fields.append(made)
-    encoded, kind = encode_multipart_formdata(fields)
-    return kind, encoded
+        fields.append(form_field)
+    encoded, content_type = encode_multipart_formdata(fields)
+    return content_type, encoded
 
 
 _FORMATS = {

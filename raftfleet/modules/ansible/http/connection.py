@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 __all__ = ["Proxies", "authorization", "pass_through", "tls_of"]
 
 
-_LONGEST_HEAD: Final = 64 * 1024
+_MAX_HEADER_BYTES: Final = 64 * 1024
 
 
 class Proxies(Record, frozen=True):
@@ -34,30 +34,30 @@ class Proxies(Record, frozen=True):
 
     def for_server(self, scheme: str, server: tuple[str, int]) -> urllib.parse.SplitResult | None:
         """Return the proxy to use for a server, or None for a direct connection."""
-        named = {key.lower(): value for key, value in self.environment.items()}
+        variables = {key.lower(): value for key, value in self.environment.items()}
         host, port = server
-        unproxied = {"no": named.get("no_proxy", "")}
+        unproxied = {"no": variables.get("no_proxy", "")}
         if urllib.request.proxy_bypass_environment(f"{host}:{port}", unproxied):  # type: ignore[attr-defined]
             return None
-        found = named.get(f"{scheme}_proxy") or named.get("all_proxy")
-        if not found:
+        url = variables.get(f"{scheme}_proxy") or variables.get("all_proxy")
+        if not url:
             return None
-        return urllib.parse.urlsplit(found if "//" in found else f"http://{found}")
+        return urllib.parse.urlsplit(url if "//" in url else f"http://{url}")
 
 
 def pass_through(
     tunnel: Tunnel, authority: str, headers: Mapping[str, str], seconds: float
 ) -> None:
     """Open a tunnel to the server through a proxy, with an HTTP CONNECT request."""
-    more = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
-    head = f"CONNECT {authority} HTTP/1.1\r\nHost: {authority}\r\n{more}\r\n"
+    header_lines = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
+    head = f"CONNECT {authority} HTTP/1.1\r\nHost: {authority}\r\n{header_lines}\r\n"
     tunnel.sendall(head.encode("latin-1"), timeout=seconds)
     response = b""
     while b"\r\n\r\n" not in response:
-        piece = tunnel.recv(1, timeout=seconds)  # read no further than the header: TLS data follows
-        if not piece or len(response) > _LONGEST_HEAD:
+        chunk = tunnel.recv(1, timeout=seconds)  # read no further than the header: TLS data follows
+        if not chunk or len(response) > _MAX_HEADER_BYTES:
             raise ConnectionError("the proxy closed the connection")
-        response += piece
+        response += chunk
     status = response.split(b"\r\n", 1)[0].decode("latin-1")
     if status.split(" ")[1:2] != ["200"]:
         raise ConnectionError(f"the proxy does not connect to {authority}: {status}")
@@ -75,31 +75,31 @@ def _basic(parts: urllib.parse.SplitResult) -> str:
     return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
 
 
-def tls_of(host: OnHost, given: Mapping[str, Any]) -> ssl.SSLContext:
+def tls_of(host: OnHost, arguments: Mapping[str, Any]) -> ssl.SSLContext:
     """Build the TLS context for a task. Certificate and key files are read from the host."""
-    with tempfile.TemporaryDirectory(prefix="raftfleet-") as folder:
+    with tempfile.TemporaryDirectory(prefix="raftfleet-") as directory:
         files = {
-            name: _fetched(host, given[name], Path(folder, name))
+            name: _fetched(host, arguments[name], Path(directory, name))
             for name in ("ca_path", "client_cert", "client_key")
-            if given[name]
+            if arguments[name]
         }
         try:
             context = ssl.create_default_context(cafile=files.get("ca_path"))
-            if given["ciphers"]:
-                context.set_ciphers(":".join(map(str, given["ciphers"])))
+            if arguments["ciphers"]:
+                context.set_ciphers(":".join(map(str, arguments["ciphers"])))
             if "client_cert" in files:
                 context.load_cert_chain(files["client_cert"], files.get("client_key"))
         except (OSError, ssl.SSLError) as error:
             raise TaskError(
                 f"the certificates, the key or the ciphers cannot be used: {error}"
             ) from error
-    if not given["validate_certs"]:
+    if not arguments["validate_certs"]:
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
     return context
 
 
-def _fetched(host: OnHost, path: str, here: Path) -> Path:
-    where, become = PurePosixPath(host.path(path)), host.context.become
-    host.transport.get(where, here, timeout=host.left, become=become)
-    return here
+def _fetched(host: OnHost, path: str, local_path: Path) -> Path:
+    remote_path, become = PurePosixPath(host.path(path)), host.context.become
+    host.transport.get(remote_path, local_path, timeout=host.left, become=become)
+    return local_path

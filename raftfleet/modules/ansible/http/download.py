@@ -14,39 +14,39 @@ from raftfleet.errors import TaskError
 from raftfleet.modules.ansible.files.remote_file import SUMS
 
 from .client import HttpClient
-from .request import NoAnswerError, bare_url, content_of
+from .request import NoResponseError, bare_url, content_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
 
-    from raftfleet.modules.ansible.files.remote_file import Remote
+    from raftfleet.modules.ansible.files.remote_file import RemoteFile
 
-    from .request import Answer
+    from .request import HttpResponse
 
 __all__ = ["file_name", "require_checksum", "since", "wanted_checksum"]
 
 
 _OK: Final = 200
-_LONGEST_LIST: Final = 4 * 1024 * 1024
+_MAX_CHECKSUM_FILE_BYTES: Final = 4 * 1024 * 1024
 _BSD: Final = re.compile(r"\w+ ?\((?P<name>.+)\) ?= (?P<sum>\w+)")
 _GNU: Final = re.compile(r"(?P<sum>\w+)\s+[*]?(?:\./)?(?P<name>.+)")
 
 
-def require_checksum(here: Path, algorithm: str, digest: str) -> None:
+def require_checksum(local_path: Path, algorithm: str, digest: str) -> None:
     """Raise `TaskError` if a digest is given and the downloaded file does not match it."""
     if not digest:
         return
-    with here.open("rb") as file:
-        found = hashlib.file_digest(file, algorithm).hexdigest()
-    if found != digest:
+    with local_path.open("rb") as file:
+        actual = hashlib.file_digest(file, algorithm).hexdigest()
+    if actual != digest:
         raise TaskError(
-            f"The checksum of the download did not match {algorithm}:{digest}; it was {found}",
+            f"The checksum of the download did not match {algorithm}:{digest}; it was {actual}",
             hint="nothing on the host was changed",
         )
 
 
-def wanted_checksum(web: HttpClient, arguments: Mapping[str, Any]) -> tuple[str, str]:
+def wanted_checksum(client: HttpClient, arguments: Mapping[str, Any]) -> tuple[str, str]:
     """Return the algorithm and digest from `checksum`, or two empty strings if it is not set."""
     given = arguments["checksum"].strip()
     if not given:
@@ -55,45 +55,46 @@ def wanted_checksum(web: HttpClient, arguments: Mapping[str, Any]) -> tuple[str,
     algorithm = algorithm.strip().lower()
     if not colon or algorithm not in SUMS:
         raise TaskError(
-            f"checksum needs ALGORITHM:DIGEST, not {given!r}", hint=f"known: {', '.join(SUMS)}"
+            f"checksum needs ALGORITHM:DIGEST, not {given!r}",
+            hint=f"supported algorithms: {', '.join(SUMS)}",
         )
     if "://" in digest:
-        digest = _listed(web, digest.strip(), _url_file_name(arguments["url"]))
+        digest = _digest_from_file(client, digest.strip(), _url_file_name(arguments["url"]))
     digest = re.sub(r"\W+", "", digest).lower()
     if not re.fullmatch(r"[0-9a-f]+", digest):
-        raise TaskError(f"{digest!r} is not a digest in hexadecimal digits")
+        raise TaskError(f"{digest!r} is not a hexadecimal digest")
     return algorithm, digest
 
 
-def _listed(web: HttpClient, url: str, name: str) -> str:
+def _digest_from_file(client: HttpClient, url: str, name: str) -> str:
     """Download a checksum file and return the digest that it lists for a file name."""
-    asking = HttpClient(web.host, {**web.arguments, "url": url})
+    checksum_client = HttpClient(client.host, {**client.arguments, "url": url})
     try:
-        with asking.ask("GET", {}) as answer:
-            if answer.status != _OK:
-                raise TaskError(f"{bare_url(url)} cannot be downloaded: status {answer.status}")
-            text = content_of(answer, decompress=True, most=_LONGEST_LIST).decode(
+        with checksum_client.request("GET", {}) as response:
+            if response.status != _OK:
+                raise TaskError(f"{bare_url(url)} cannot be downloaded: status {response.status}")
+            text = content_of(response, decompress=True, max_bytes=_MAX_CHECKSUM_FILE_BYTES).decode(
                 "utf-8", "replace"
             )
-    except NoAnswerError as error:
+    except NoResponseError as error:
         raise TaskError(f"{bare_url(url)} cannot be downloaded: {error}") from error
     lines = text.splitlines()
     if len(lines) == 1 and len(lines[0].split()) == 1:
         return lines[0]
     for line in lines:
-        found = _BSD.fullmatch(line) or _GNU.fullmatch(line)
-        if found and found["name"].rpartition("/")[2] == name:
-            return found["sum"]
+        match = _BSD.fullmatch(line) or _GNU.fullmatch(line)
+        if match and match["name"].rpartition("/")[2] == name:
+            return match["sum"]
     raise TaskError(f"{bare_url(url)} has no digest of {name!r}")
 
 
-def file_name(answer: Answer) -> str:
+def file_name(response: HttpResponse) -> str:
     """Return the file name from Content-Disposition, or else the last segment of the URL."""
     head = email.message.Message()
-    head["Content-Disposition"] = answer.headers.get("Content-Disposition", "")
+    head["Content-Disposition"] = response.headers.get("Content-Disposition", "")
     given = head.get_param("filename", header="content-disposition")
     name = posixpath.basename(given) if isinstance(given, str) else ""
-    return name if name not in {"", ".", ".."} else _url_file_name(answer.url)
+    return name if name not in {"", ".", ".."} else _url_file_name(response.url)
 
 
 def _url_file_name(url: str) -> str:
@@ -102,7 +103,7 @@ def _url_file_name(url: str) -> str:
     return name if name not in {"", ".", ".."} else "index.html"
 
 
-def since(existing: Remote | None) -> dict[str, str]:
+def since(existing: RemoteFile | None) -> dict[str, str]:
     """Return an If-Modified-Since header with a file's modification time, if the file exists."""
     if existing is None or not existing.is_file:
         return {}

@@ -35,8 +35,8 @@ if TYPE_CHECKING:
     from .connection import Proxies
 
 __all__ = [
-    "Answer",
-    "NoAnswerError",
+    "HttpResponse",
+    "NoResponseError",
     "Request",
     "bare_url",
     "content_of",
@@ -49,7 +49,7 @@ _PORTS: Final = {"http": 80, "https": 443}
 _BLOCK: Final = 256 * 1024
 
 
-class NoAnswerError(Exception):
+class NoResponseError(Exception):
     """An HTTP request received no complete response. The message gives the reason."""
 
 
@@ -76,12 +76,12 @@ class Request(Record, frozen=True, kw_only=True):
             if parts.scheme in _PORTS and parts.hostname:
                 return parts.hostname, parts.port or _PORTS[parts.scheme]
         raise TaskError(
-            f"{bare_url(self.url)!r} is not a URL that can be requested",
-            hint="it starts with http:// or https:// and names a host",
+            f"{bare_url(self.url)!r} is not a valid HTTP URL",
+            hint="the URL must start with http:// or https:// and include a host",
         )
 
 
-class Answer(Record):
+class HttpResponse(Record):
     """An HTTP response whose body has not been read yet."""
 
     url: str
@@ -92,19 +92,19 @@ class Answer(Record):
     _socket: DeadlineSocket
     _seconds: float
 
-    def pieces(self) -> Iterator[bytes]:
-        """Yield the body in chunks. Raise `NoAnswerError` if it is incomplete."""
+    def chunks(self) -> Iterator[bytes]:
+        """Yield the body in chunks. Raise `NoResponseError` if it is incomplete."""
         with _translate_errors():
             while True:
                 self._socket.until = time.monotonic() + self._seconds
                 # read1 would not detect that a body is shorter than its Content-Length.
-                piece = self.response.read(_BLOCK)
-                if not piece:
+                chunk = self.response.read(_BLOCK)
+                if not chunk:
                     break
-                yield piece
+                yield chunk
             if self.response.length:
-                raise NoAnswerError(
-                    f"the connection ended before the whole answer arrived, {self.response.length} bytes are missing"
+                raise NoResponseError(
+                    f"the connection closed before the response was complete: {self.response.length} bytes are missing"
                 )
 
     def info(self) -> Message:
@@ -113,10 +113,10 @@ class Answer(Record):
 
 
 @contextlib.contextmanager
-def send_request(host: OnHost, request: Request, proxies: Proxies) -> Iterator[Answer]:
+def send_request(host: OnHost, request: Request, proxies: Proxies) -> Iterator[HttpResponse]:
     """Send a request from the host, yield the response, and then close the connection.
 
-    Raise `NoAnswerError` if no response is received, `TaskError` if the host's sshd does not allow
+    Raise `NoResponseError` if no response is received, `TaskError` if the host's sshd does not allow
     forwarding, and `raftfleet.errors.UnreachableError` if the host is unreachable.
     """
     seconds = min(request.seconds, host.left)
@@ -135,7 +135,7 @@ def send_request(host: OnHost, request: Request, proxies: Proxies) -> Iterator[A
         )
         sock.until = time.monotonic() + seconds
         response = connection.getresponse()
-        yield Answer(
+        yield HttpResponse(
             request.url, response.status, response.reason, response.msg, response, sock, seconds
         )
 
@@ -145,8 +145,8 @@ def _connected(
 ) -> Tunnel:
     """Connect from the host, through the proxy if there is one, and with TLS for https."""
     name, port = request.server
-    where = (proxy.hostname or "", proxy.port or _PORTS["http"]) if proxy else (name, port)
-    tunnel = host.transport.tunnel(*where, timeout=seconds)
+    endpoint = (proxy.hostname or "", proxy.port or _PORTS["http"]) if proxy else (name, port)
+    tunnel = host.transport.tunnel(*endpoint, timeout=seconds)
     if request.parts.scheme != "https":
         return tunnel
     try:
@@ -177,59 +177,62 @@ def bare_url(url: str) -> str:
 
 @contextlib.contextmanager
 def _translate_errors() -> Iterator[None]:
-    """Turn errors of the connection into a `NoAnswerError` with a short reason."""
+    """Turn errors of the connection into a `NoResponseError` with a short reason."""
     try:
         yield
     except ForwardingError as error:
         raise TaskError(
-            f"{error.message}: requests go through the connection to the host",
-            hint="allow it in its sshd_config, or use command: curl -fsS URL",
+            f"{error.message}: HTTP requests are tunnelled through the SSH connection to the host",
+            hint="set AllowTcpForwarding yes in the host's sshd_config, or use command: curl -fsS URL",
         ) from error
     except CertificateError as error:
-        raise NoAnswerError(error.message) from error
+        raise NoResponseError(error.message) from error
     except TimeoutError as error:
-        raise NoAnswerError("timed out") from error
+        raise NoResponseError("timed out") from error
     except http.client.RemoteDisconnected as error:
-        raise NoAnswerError("the connection was closed without an answer") from error
+        raise NoResponseError("the connection was closed without a response") from error
     except ConnectionRefusedError as error:
-        raise NoAnswerError("connection refused") from error
+        raise NoResponseError("connection refused") from error
     except (OSError, http.client.HTTPException) as error:
         message = getattr(error, "strerror", None) or str(error) or type(error).__name__
-        raise NoAnswerError(message) from error
+        raise NoResponseError(message) from error
 
 
-def content_of(answer: Answer, *, decompress: bool, most: int) -> bytes:
-    """Return the whole body. Raise `TaskError` if it is larger than ``most`` bytes."""
-    pieces, size = [], 0
-    for piece in answer.pieces():
-        size += len(piece)
-        if size > most:
+def content_of(response: HttpResponse, *, decompress: bool, max_bytes: int) -> bytes:
+    """Return the whole body. Raise `TaskError` if it is larger than ``max_bytes`` bytes."""
+    chunks, size = [], 0
+    for chunk in response.chunks():
+        size += len(chunk)
+        if size > max_bytes:
             raise TaskError(
-                f"the answer is larger than {most} bytes", hint="use get_url, or uri with dest"
+                f"the response is larger than {max_bytes} bytes",
+                hint="use get_url, or uri with dest",
             )
-        pieces.append(piece)
-    content = b"".join(pieces)
-    if decompress and answer.headers.get("Content-Encoding", "").lower() == "gzip":
+        chunks.append(chunk)
+    content = b"".join(chunks)
+    if decompress and response.headers.get("Content-Encoding", "").lower() == "gzip":
         try:
             return gzip.decompress(content)
         except (OSError, EOFError, zlib.error) as error:
-            raise NoAnswerError(f"the answer is not gzip data: {error}") from error
+            raise NoResponseError(f"the response is not valid gzip data: {error}") from error
     return content
 
 
-def values_of(answer: Answer, cookies: Mapping[str, str]) -> dict[str, Any]:
+def values_of(response: HttpResponse, cookies: Mapping[str, str]) -> dict[str, Any]:
     """Return a response's result values: status, url, msg, cookies and one value per header."""
     values: dict[str, Any] = {}
-    for name in answer.headers:
-        values[name.lower().replace("-", "_")] = ", ".join(answer.headers.get_all(name) or [])
+    for name in response.headers:
+        values[name.lower().replace("-", "_")] = ", ".join(response.headers.get_all(name) or [])
     if "location" in values:
-        values["location"] = urllib.parse.urljoin(answer.url, values["location"])
+        values["location"] = urllib.parse.urljoin(response.url, values["location"])
     length = values.get("content_length", "unknown")
-    good = answer.status < 300
+    success = response.status < 300
     values |= {
-        "status": answer.status,
-        "url": answer.url,
-        "msg": f"OK ({length} bytes)" if good else f"HTTP Error {answer.status}: {answer.reason}",
+        "status": response.status,
+        "url": response.url,
+        "msg": f"OK ({length} bytes)"
+        if success
+        else f"HTTP Error {response.status}: {response.reason}",
         "cookies": dict(cookies),
         "cookies_string": "; ".join(f"{name}={value}" for name, value in cookies.items()),
     }

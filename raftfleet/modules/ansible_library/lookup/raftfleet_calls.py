@@ -27,10 +27,10 @@ class LookupModule(LookupBase):  # type: ignore[misc]
                 expression, given = json.loads(line)
                 templar = self._templar.copy_with_new_env(available_variables={"given": given})
                 try:
-                    answer = [True, templar.template(trust_as_template(expression))]
-                    written = json.dumps(answer, default=str)
+                    response = [True, templar.template(trust_as_template(expression))]
+                    encoded = json.dumps(response, default=str)
                 except Exception as error:  # noqa: BLE001 - any plugin error is reported to the user
-                    written = json.dumps([False, str(error)])
-                calls.write(f"{written}\n")
+                    encoded = json.dumps([False, str(error)])
+                calls.write(f"{encoded}\n")
                 calls.flush()
         return []

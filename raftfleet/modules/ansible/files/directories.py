@@ -8,28 +8,28 @@ from raftfleet.errors import TaskError
 from raftfleet.modules.on_host import word
 
 from .attributes import Attributes, apply_attributes
-from .remote_file import look
+from .remote_file import stat_path
 
 if TYPE_CHECKING:
     from raftfleet.modules.on_host import OnHost
 
-    from .remote_file import Remote
+    from .remote_file import RemoteFile
 
-__all__ = ["make_folders"]
+__all__ = ["make_directories"]
 
 
-def make_folders(host: OnHost, path: str, wanted: Attributes) -> Remote:
+def make_directories(host: OnHost, path: str, wanted: Attributes) -> RemoteFile:
     """Create a directory and its missing parents, applying the attributes to each new one."""
-    made = None
-    for folder in _missing(host, path.rstrip("/") or "/"):
-        host.ask(f"mkdir -- {word(folder)} || [ -d {word(folder)} ]", f"create {folder}")
-        made = look(host, folder)
-        if made is None:
-            raise TaskError(f"{folder} was removed right after it was created")
-        made = apply_attributes(host, made, wanted)[1]
-    if made is None:
+    created = None
+    for directory in _missing(host, path.rstrip("/") or "/"):
+        host.ask(f"mkdir -- {word(directory)} || [ -d {word(directory)} ]", f"create {directory}")
+        created = stat_path(host, directory)
+        if created is None:
+            raise TaskError(f"{directory} was removed right after it was created")
+        created = apply_attributes(host, created, wanted)[1]
+    if created is None:
         raise TaskError(f"{path} exists and is not a directory")
-    return made
+    return created
 
 
 def _missing(host: OnHost, path: str) -> list[str]:
@@ -38,5 +38,5 @@ def _missing(host: OnHost, path: str) -> list[str]:
         f'p={word(path)}; while [ ! -e "$p" ] && [ ! -L "$p" ]; do printf "%s\\0" "$p"; '
         "case $p in */*) p=${p%/*} ;; *) break ;; esac; p=${p:-/}; done"
     )
-    output = host.ask(line, f"look at {path}").decode("utf-8", "surrogateescape")
-    return [folder for folder in reversed(output.split("\0")) if folder]
+    output = host.ask(line, f"inspect {path}").decode("utf-8", "surrogateescape")
+    return [directory for directory in reversed(output.split("\0")) if directory]
