@@ -1,1 +1,1 @@
-"""The long-running exporter: watches a cluster, answers Prometheus, runs drills on a schedule."""
+"""The `serve` daemon: monitors a cluster, exports Prometheus metrics and runs scheduled drills."""

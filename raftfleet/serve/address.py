@@ -1,4 +1,4 @@
-"""The address of `--listen`: loopback, or any other with TLS and credentials."""
+"""Parses and opens the `--listen` address. Non-loopback addresses need TLS and credentials."""
 
 from __future__ import annotations
 
@@ -15,21 +15,25 @@ if TYPE_CHECKING:
 __all__ = ["PORT", "Address", "check_closed", "listen"]
 
 PORT = 17400
-"""Outside Linux's ephemeral ports (32768-60999), and none of the 9100-9999 that exporters share."""
+"""The default port.
+
+It is outside Linux's ephemeral range (32768-60999) and the range that Prometheus exporters use
+(9100-9999).
+"""
 
 _HIGHEST_PORT = 0xFFFF
 _BACKLOG = 128
 
 
 class Address(Record, frozen=True):
-    """A literal address and a port; port 0 is any that is free."""
+    """An IP address and a port to listen on. Port 0 selects any free port."""
 
     host: str
     port: int
 
     @classmethod
     def of(cls, text: str) -> Address:
-        """Read `HOST:PORT`, `[V6]:PORT`, `:PORT` (every address) or `HOST`."""
+        """Parse `HOST:PORT`, `[IPV6]:PORT`, `:PORT` (all addresses) or `HOST`."""
         host, port = _split(text)
         if port is None or not 0 <= port <= _HIGHEST_PORT:
             raise UsageError(
@@ -49,7 +53,7 @@ class Address(Record, frozen=True):
 
     @property
     def is_loopback(self) -> bool:
-        """Whether only this machine can reach it."""
+        """Whether the address is reachable only from this machine."""
         return ipaddress.ip_address(self.host).is_loopback
 
     def __str__(self) -> str:
@@ -57,7 +61,7 @@ class Address(Record, frozen=True):
 
 
 def _split(text: str) -> tuple[str, int | None]:
-    """Return host and port of a text; None for a port that is no number."""
+    """Split an address into host and port. The port is None if it is not a number."""
     if text.startswith("["):
         host, _, rest = text[1:].partition("]")
         rest = rest.removeprefix(":") if rest.startswith(":") or not rest else "?"
@@ -71,7 +75,7 @@ def _split(text: str) -> tuple[str, int | None]:
 
 
 def check_closed(address: Address, web: WebConfig) -> None:
-    """Refuse an address that other machines reach without TLS and credentials."""
+    """Raise `UsageError` for a non-loopback address unless TLS and credentials are configured."""
     if address.is_loopback or web.is_closed:
         return
     lacks = "credentials" if web.tls else "TLS and credentials"
@@ -83,7 +87,7 @@ def check_closed(address: Address, web: WebConfig) -> None:
 
 
 def listen(address: Address) -> socket.socket:
-    """Return a listening socket; `UsageError` when the port is taken or the address is not ours."""
+    """Return a listening socket. Raise `UsageError` if the address cannot be bound."""
     family = socket.AF_INET6 if ":" in address.host else socket.AF_INET
     both = family == socket.AF_INET6 and address.host == "::"
     try:

@@ -1,4 +1,4 @@
-"""A cache for pages: one thread computes a value, and all others that need it wait and share it."""
+"""A short-lived cache that lets concurrent requests share one computed value."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ T = TypeVar("T")
 
 
 class SharedCache(Generic[T]):
-    """Keeps a value for ``seconds``; one thread at a time computes it, others wait for it.
+    """Caches values for ``seconds``. One thread computes a value while the others wait for it.
 
-    Keys must come from a small set: they are never removed.
+    Keys are never evicted, so they must come from a small set.
     """
 
     def __init__(self, seconds: float, clock: Clock) -> None:
@@ -29,7 +29,10 @@ class SharedCache(Generic[T]):
         self._values: dict[Hashable, tuple[float, T]] = {}
 
     def get(self, key: Hashable, compute: Callable[[], T], *, timeout: float) -> T:
-        """Return the value, computed if need be; `TimeoutError` when another thread takes too long."""
+        """Return the cached value, or compute it if it is missing or has expired.
+
+        Raise `TimeoutError` if another thread is still computing it after ``timeout`` seconds.
+        """
         with self._lock:
             lock = self._locks.setdefault(key, threading.Lock())
         if not lock.acquire(timeout=timeout):

@@ -1,12 +1,14 @@
-"""The main loop of `serve`: runs scheduled drills, reloads on SIGHUP, ends on SIGTERM.
+"""The main loop of `serve`: runs scheduled drills, reloads on SIGHUP and exits on SIGTERM.
 
-Drills run on the main thread, where signals arrive, so a drill handles a signal itself: it restarts
-what it stopped and ends as interrupted. One drill runs at a time. Another schedule that comes due
-meanwhile is queued, the same one is skipped. A drill is also skipped while the cluster is unsteady,
-locked by another controller or has an unreachable host, and when it was due while this process did
-not run. Skipped drills are counted and logged, and not run later.
+Drills run one at a time on the main thread, which receives the signals. A running drill therefore
+handles a signal itself: it restarts the nodes that it stopped and ends as interrupted.
 
-A reload happens between two drills. When it fails everything stays as it was.
+If a schedule comes due during a drill, it is queued, unless it is the schedule that is running. A
+drill is skipped if the cluster is not healthy and converged, if another controller holds the
+cluster lock, if a host is unreachable, or if the drill was due while this process was not running.
+Skipped drills are counted and logged, and are not run later.
+
+A reload happens between drills. If it fails, the previous configuration stays in effect.
 """
 
 from __future__ import annotations
@@ -41,17 +43,20 @@ __all__ = ["ENDING", "Daemon", "DrillResult", "Runner"]
 _log = logging.getLogger(__name__)
 
 ENDING = (signal.SIGINT, signal.SIGTERM)
-"""The signals that end the daemon."""
+"""The signals that stop the daemon."""
 
 _ACTIVE = "raftfleet_drill_active"
 _SEEN = "raftfleet_raft_role"
 _LONGEST_WAIT = 1.0
-"""Seconds between looks at the wall clock, which may have been set. It is short because a signal that
-comes just before the main thread begins to wait does not wake it."""
+"""The maximum sleep of the main loop, in seconds.
+
+It is short because the wall clock can be adjusted, and because a signal that arrives just before
+the main thread starts to wait does not wake it.
+"""
 
 
 class DrillResult(Record, frozen=True):
-    """The result of a scheduled run: exit code, name of the run folder, message for the log."""
+    """The result of a scheduled run: its exit code, run directory name and log message."""
 
     code: ExitCode
     run: str = ""
@@ -59,7 +64,7 @@ class DrillResult(Record, frozen=True):
 
     @property
     def result(self) -> str:
-        """The name of the result in metrics."""
+        """The value of the `result` label in metrics and logs."""
         return {
             ExitCode.PASSED: "pass",
             ExitCode.DRILL_FAILED: "fail",
@@ -69,22 +74,22 @@ class DrillResult(Record, frozen=True):
 
 
 class Runner(Protocol):
-    """Runs the drills of a schedule, on the thread that calls it."""
+    """Runs the drills of a schedule on the calling thread."""
 
     def __call__(self, schedule: Schedule, daemon: Daemon) -> DrillResult:
-        """Call `Daemon.show` with the recorder, run the drills, judge them and return the result.
+        """Pass the run's recorder to `Daemon.show`, run the drills and return their result.
 
-        The runner handles signals while it runs: for one that came before, `Daemon.stopping` is
-        true, and for one that comes meanwhile the runner calls `Daemon.stop`.
+        The runner handles signals while it runs. It must check `Daemon.stopping` for a signal that
+        arrived earlier, and call `Daemon.stop` if a signal arrives during the run.
         """
         ...
 
 
 class Daemon:
-    """Runs scheduled drills until a signal ends it; call `run` on the main thread.
+    """Runs scheduled drills until a signal stops it. Call `run` on the main thread.
 
-    ``reload`` reads all files again and returns the new schedules and a watch of the new inventory.
-    When it raises anything the old ones stay.
+    ``reload`` rereads all files and returns the new schedules and a `Watch` for the new inventory.
+    If it raises an exception, the old schedules and watch stay in use.
     """
 
     def __init__(
@@ -110,7 +115,7 @@ class Daemon:
         self._use(schedules, watch, clock.wall())
 
     def _use(self, schedules: Sequence[Schedule], watch: Watch, wall: float) -> None:
-        """Use these schedules from ``wall`` on, and this watch."""
+        """Switch to a watch and to new schedules, whose due times start after ``wall``."""
         self._scheduled = {one.name: one for one in schedules}
         self._watch = watch
         self._queue = deque(name for name in self._queue if name in self._scheduled)
@@ -120,13 +125,13 @@ class Daemon:
             jitter={one.name: one.jitter for one in schedules},
         )
 
-    # --- what metrics show -------------------------------------------------------------------
+    # --- metrics ------------------------------------------------------------
 
     def figures(self) -> Figures:
-        """Return the figures of the cluster as it is now, and mark earlier drills as ended.
+        """Return the cluster's live metrics, with earlier drills marked as inactive.
 
-        Once the running drill has polled the nodes itself, only its figures are used: it polls more
-        often than the watch.
+        Once a running drill has polled the nodes, its metrics replace those of the background
+        watch, because the drill polls more often.
         """
         figures = Figures()
         if self._ended_drills:
@@ -139,25 +144,25 @@ class Daemon:
         return figures
 
     def show(self, recorder: Recorder) -> None:
-        """Take live figures from this recorder until the running drill is over."""
+        """Export live metrics from a drill's recorder until the drill ends."""
         self._live = Live(recorder, self._clock)
 
-    # --- until a signal comes ----------------------------------------------------------------
+    # --- main loop and signals ------------------------------------------------------------
 
     @property
     def stopping(self) -> bool:
-        """Whether `run` is to end."""
+        """Whether the daemon has been asked to stop."""
         return self._stopping
 
     def stop(self) -> None:
-        """End `run` once the running drill, if any, is over; any thread may call this."""
+        """Make `run` return after the current drill, if any. This is safe from any thread."""
         self._stopping = True
         self._wake()
 
     def run(self) -> ExitCode:
-        """Run drills when they are due, until a signal comes; return the exit code.
+        """Run drills as they come due until a signal arrives, and return the exit code.
 
-        It is 130 when a drill was interrupted, and 0 when the signal came between drills.
+        The exit code is 130 if the signal interrupted a drill, and 0 if it arrived between drills.
         """
         before = {number: signal.signal(number, self._on_stop_signal) for number in ENDING}
         before[signal.SIGHUP] = signal.signal(signal.SIGHUP, self._on_hangup)
@@ -179,7 +184,8 @@ class Daemon:
     def _on_stop_signal(self, number: int, frame: Any) -> None:
         del frame
         self._stopping = True
-        # The main thread may hold any lock right now, so another thread logs and wakes it.
+        # The interrupted main thread could be holding any lock, so log and wake it from another
+        # thread.
         threading.Thread(target=self._log_and_stop, args=(number,), daemon=True).start()
 
     def _log_and_stop(self, number: int) -> None:
@@ -196,11 +202,11 @@ class Daemon:
             self._wakeup.notify_all()
 
     def _try_reload(self, wall: float) -> None:
-        """Read all files again; keep the old state when any of them is wrong."""
+        """Reload all files. If any is invalid, keep the current configuration."""
         self._reload_wanted = False
         try:
             schedules, watch = self._reload()
-        except Exception as error:  # noqa: BLE001 - neither a typing error nor a defect ends it
+        except Exception as error:  # noqa: BLE001 - neither a typo nor a bug may stop the daemon
             why = str(error) if isinstance(error, RaftfleetError) else f"defect: {error!r}"
             self._self_metrics.reloaded(None)
             _log.error("reload failed, everything stays as it was", extra={"error": why})
@@ -217,7 +223,7 @@ class Daemon:
     # --- due drills --------------------------------------------------------------------------
 
     def _queue_due(self, wall: float) -> None:
-        """Queue what is due; skip what is too late."""
+        """Queue the schedules that are due, and skip those that are overdue."""
         for due in self.timetable.take(wall):
             if due.missed:
                 self._skip(due.name, "late", f"it was due {due.late:.0f} s ago")
@@ -225,7 +231,7 @@ class Daemon:
                 self._queue.append(due.name)
 
     def _queue_due_during(self, running: str, since: float) -> None:
-        """Queue what came due while a drill ran, but not that same drill again."""
+        """Queue the schedules that came due during a drill, except the one that just ran."""
         for due in self.timetable.take(self._clock.wall()):
             if due.name == running:
                 self._skip(due.name, "overlap", "it was still running")
@@ -239,7 +245,7 @@ class Daemon:
         _log.warning("schedule skipped", extra={"schedule": name, "reason": reason, "why": why})
 
     def _run_next(self, name: str) -> ExitCode | None:
-        """Run the drills of a schedule, unless something stands in the way."""
+        """Run the drills of a schedule, or skip them if the cluster is not ready for a drill."""
         reason, why = self._obstacle()
         if reason:
             self._skip(name, reason, why)
@@ -250,7 +256,7 @@ class Daemon:
         return code
 
     def _obstacle(self) -> tuple[str, str]:
-        """Return why no drill may begin now, as reason and details; two empty texts when one may."""
+        """Return the reason and details for skipping a drill, or two empty strings if it can start."""
         trouble = self._watch.unsteady()
         if trouble is not None:
             return "unsteady", trouble
@@ -271,7 +277,7 @@ class Daemon:
             result = self._runner(schedule, self)
         except RaftfleetError as error:
             result = DrillResult(error.exit_code, message=str(error))
-        except Exception as error:  # noqa: BLE001 - a defect costs one run, not the daemon
+        except Exception as error:  # noqa: BLE001 - a bug fails one run, not the daemon
             result = DrillResult(ExitCode.DEFECT, message=f"defect in raftfleet: {error!r}")
         finally:
             live, self._live = self._live, None

@@ -1,4 +1,4 @@
-"""The log of the daemon, on standard error: a line of `key=value` for each event, as Prometheus logs."""
+"""The daemon's log: one `key=value` line per event on stderr, in Prometheus's logfmt style."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ __all__ = ["ClusterLog", "log_to"]
 
 _log = logging.getLogger(__name__)
 _USUAL = vars(logging.makeLogRecord({})).keys()
-"""What every record has."""
+"""The standard attributes of a log record. All others come from ``extra``."""
 _PLAIN = re.compile(r"[^\s\"=\\]+")
 _UNPRINTABLE = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029]")
 
 
 class KeyValues(logging.Formatter):
-    """Writes a record as a line, with what was given as ``extra``."""
+    """Formats a log record and its ``extra`` fields as one logfmt line."""
 
     def format(self, record: logging.LogRecord) -> str:
-        """Return the line."""
+        """Return the record as a line of `key=value` pairs."""
         stamp = datetime.fromtimestamp(record.created, UTC).isoformat(timespec="milliseconds")
         values = {
             "ts": stamp.replace("+00:00", "Z"),
@@ -37,7 +37,7 @@ class KeyValues(logging.Formatter):
 
 
 def log_to(file: TextIO) -> logging.Handler:
-    """Write the log of this package to a file; one that was closed is ignored."""
+    """Send this package's log to a stream. Write errors, as on a closed stream, are ignored."""
     logging.raiseExceptions = False
     handler = logging.StreamHandler(file)
     handler.setFormatter(KeyValues())
@@ -49,7 +49,7 @@ def log_to(file: TextIO) -> logging.Handler:
 
 
 def _quoted(text: str) -> str:
-    """Return a value without line ends and control characters, in quotes where needed."""
+    """Escape control characters in a log value, and quote it if necessary."""
     if _PLAIN.fullmatch(text):
         return _UNPRINTABLE.sub(_escaped, text)
     text = text.replace("\\", "\\\\").replace('"', '\\"')
@@ -61,7 +61,7 @@ def _escaped(found: re.Match[str]) -> str:
 
 
 class ClusterLog:
-    """Logs changes in the watched cluster; a listener for `Recorder.subscribe`."""
+    """A listener for `Recorder.subscribe` that logs node outages and leader changes."""
 
     def __init__(self, recorder: Recorder) -> None:
         self._recorder = recorder
@@ -69,7 +69,7 @@ class ClusterLog:
         self._leaders: dict[str, tuple[str, int]] = {}
 
     def __call__(self, event: ev.Event) -> None:
-        """Log an event, if it is news."""
+        """Log an event if it changes the known state of a node or a leader."""
         match event:
             case ev.StatusMissed():
                 if event.node not in self._silent:

@@ -1,4 +1,4 @@
-"""The pages that `serve` exposes: `/metrics`, `/probe`, `/-/healthy`, `/-/ready`."""
+"""The HTTP endpoints of `serve`: `/metrics`, `/probe`, `/-/healthy` and `/-/ready`."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ PAGES = ("/", "/metrics", "/probe", "/-/healthy", "/-/ready")
 
 _TIMEOUT = 10.0
 _OFFSET = 0.5
-"""Seconds before Prometheus's own deadline by which a probe is answered, as blackbox_exporter's."""
+"""Seconds subtracted from Prometheus's scrape timeout for a probe, as in blackbox_exporter."""
 _METRICS_SECONDS = 0.2
 _PROBE_SECONDS = 1.0
 _LONGEST_WORD = 200
@@ -48,11 +48,11 @@ raftfleet serve
 
 
 class Pages:
-    """Answers requests; any number at once.
+    """Routes HTTP requests to the endpoints. It can handle requests concurrently.
 
-    ``targets`` returns the target of a probe for the name of a group (`UsageError` when the group is
-    no cluster), ``groups`` are the known names; these and ``users`` may be replaced at any time.
-    ``healthy`` and ``ready`` return what is wrong, None when nothing is.
+    ``groups`` lists the inventory groups. ``targets`` returns the probe target for one of them, or
+    raises `UsageError` if the group is not a cluster. A reload can replace both, and ``users``, at
+    any time. ``healthy`` and ``ready`` return a description of the problem, or None.
     """
 
     def __init__(
@@ -83,7 +83,7 @@ class Pages:
         self._last_trouble: dict[str, str | None] = {}
 
     def __call__(self, request: Request) -> Reply:
-        """Answer one request."""
+        """Handle one request, and count its response in the metrics."""
         path, _, query = request.target.partition("?")
         page = path if path in PAGES else "other"
         reply = self._answer(request, page, path, query)
@@ -101,7 +101,7 @@ class Pages:
             return text(503, "too many ask for this at once; try again")
         except RaftfleetError as error:
             return text(500, str(error))
-        except Exception as error:  # noqa: BLE001 - a defect costs one answer, not the daemon
+        except Exception as error:  # noqa: BLE001 - a bug fails one request, not the daemon
             _log.error("defect in raftfleet", extra={"page": page, "error": repr(error)})
             return text(500, f"defect in raftfleet: {type(error).__name__}")
 
@@ -161,7 +161,7 @@ class Pages:
         return ", ".join(self.groups)
 
     def _log_change(self, name: str, found: ProbeResult) -> None:
-        """Log the result of a probe when it differs from the last one."""
+        """Log the result of a probe if it differs from the previous result."""
         if self._last_trouble.get(name, None) == found.trouble:
             return
         self._last_trouble[name] = found.trouble
@@ -176,7 +176,7 @@ def _health(trouble: str | None) -> Reply:
 
 
 def _probe_timeout(header: str | None) -> float | None:
-    """Return the seconds a probe may take, None for a header that is no number."""
+    """Return a probe's timeout in seconds, or None if the scrape timeout header is invalid."""
     if header is None:
         return _TIMEOUT
     try:
@@ -200,7 +200,7 @@ def _encode_probe(request: Request, found: ProbeResult) -> Reply:
 
     encoder, kind = choose_encoder(request.headers.get("accept", ""))
     registry = make_registry(lambda: found.figures)
-    # The names are blackbox_exporter's, so that its users' alerts fit.
+    # These are blackbox_exporter's metric names, so that existing alerts work.
     success = Gauge("probe_success", "Whether the probe succeeded.", registry=registry)
     success.set(found.trouble is None)
     duration = Gauge("probe_duration_seconds", "How long the probe took.", registry=registry)

@@ -1,8 +1,8 @@
-"""`/probe`: look at a cluster once, when somebody requests it.
+"""The `/probe` endpoint: checks the health of a cluster on demand.
 
-A target is an inventory group: a cluster, or some of a cluster's nodes. All nodes of the cluster are
-asked for their own view at the same time. The nodes of the target must answer, agree on leaders and
-terms, and have applied all entries.
+A target is an inventory group that contains all or some of a cluster's nodes. Every node of the
+cluster is queried in parallel. The probe succeeds if the target's nodes respond, agree on the
+leaders and terms, and have applied all entries.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ _IDENTIFY_TIMEOUT = 1.0
 
 
 class Target(Record, frozen=True):
-    """A cluster with access to its nodes' APIs, and the nodes that the probe is about."""
+    """A cluster to probe, with API access to its nodes. ``wanted`` names the nodes to check."""
 
     cluster: str
     system: System
@@ -61,7 +61,7 @@ class Target(Record, frozen=True):
 
 
 class ProbeResult(Record, frozen=True):
-    """The result of a probe: ``trouble`` says why it failed, None when it succeeded."""
+    """The result of a probe. ``trouble`` is the reason for a failure, or None on success."""
 
     trouble: str | None
     seconds: float
@@ -69,10 +69,10 @@ class ProbeResult(Record, frozen=True):
 
 
 def probe(target: Target, clock: Clock, *, timeout: float) -> ProbeResult:
-    """Ask every node, all at the same time, within ``timeout`` seconds.
+    """Query all nodes in parallel and evaluate the target, within ``timeout`` seconds.
 
-    A node that lags is asked again: entries need a moment to reach every node, and one look cannot
-    tell that from a group that is stuck.
+    If a node lags, the query is repeated. Entries take a moment to replicate, so a single sample
+    cannot distinguish normal lag from a stalled Raft group.
     """
     longest = max(_SHORTEST, timeout - _MARGIN)
     deadline, wakeup = Deadline.after(longest, clock), threading.Condition()
@@ -99,7 +99,7 @@ def probe(target: Target, clock: Clock, *, timeout: float) -> ProbeResult:
 
 
 def _ask_nodes(target: Target, recorder: Recorder, clock: Clock, timeout: float) -> str:
-    """Ask every node once; return the errors of the target's nodes as one text."""
+    """Query every node once, and return the errors of the target's nodes as one string."""
     names = {node.identity.id: node.name for node in target.nodes}
     began = clock.monotonic()
 
@@ -110,7 +110,7 @@ def _ask_nodes(target: Target, recorder: Recorder, clock: Clock, timeout: float)
             return str(error)
         except RaftfleetError as error:
             return error.message
-        except Exception as error:  # noqa: BLE001 - an odd answer of one node must not hide the others
+        except Exception as error:  # noqa: BLE001 - one node's bad response must not hide the rest
             return f"bad answer: {error!r}"
         return {group: with_node_names(status, names) for group, status in seen.items()}
 
@@ -131,7 +131,7 @@ def _ask_nodes(target: Target, recorder: Recorder, clock: Clock, timeout: float)
 
 
 def unconnected_transports(session: Session, connections: Connections) -> dict[str, Transport]:
-    """Return the transports to the hosts of a session's nodes; none is connected yet."""
+    """Return a transport to the host of each of a session's nodes, without connecting."""
     hosts = session.inventory.hosts
     return {
         node.name: connections.unconnected(replace(hosts[node.name], variables=node.variables))
@@ -140,10 +140,10 @@ def unconnected_transports(session: Session, connections: Connections) -> dict[s
 
 
 class Targets:
-    """Finds the target for a group's name; any thread may call.
+    """Resolves inventory group names to probe targets. It is thread-safe.
 
-    A group is the watched cluster or a part of it, where that has all of the group's hosts;
-    otherwise it is a cluster of its own, as ``raft_group`` would name it.
+    If all hosts of a group belong to the monitored cluster, the target is that part of the cluster.
+    Otherwise the group is treated as a separate cluster, as if ``raft_group`` named it.
     """
 
     def __init__(self, session: Session, watch: Watch, connections: Connections) -> None:
@@ -154,7 +154,7 @@ class Targets:
         self._others: dict[str, Target] = {}
 
     def __call__(self, group: str) -> Target:
-        """Return the target of this name; raise `UsageError` when it is no cluster."""
+        """Return the target for an inventory group. Raise `UsageError` if it is not a cluster."""
         wanted = tuple(host.name for host in self._session.inventory.select(group))
         if not wanted:
             raise no_nodes(group)

@@ -1,7 +1,7 @@
-"""Retry connections after pauses that grow, so that weeks of watching do no harm.
+"""Reconnects to hosts with exponential backoff, so that long-term monitoring does no harm.
 
-A host that is down is tried again after seconds. A host that refused our login is tried again after
-minutes, because it may lock the account or block our address.
+A host that is down is retried after seconds. A host that rejected the login is retried after
+minutes, because repeated attempts could lock the account or get the controller blocked.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ _FIRST_AFTER_REFUSAL = 60.0
 _LONGEST_AFTER_REFUSAL = 1800.0
 
 REASONS = ("unreachable", "authentication", "host_key", "certificate", "forwarding")
-"""Why a host cannot be reached, as metrics name it."""
+"""The reasons why a host is unreachable, as values of the `reason` label in metrics."""
 
 _KINDS: dict[type[UnreachableError], str] = {
     AuthenticationError: "authentication",
@@ -46,15 +46,15 @@ _KINDS: dict[type[UnreachableError], str] = {
 
 
 def reason_of(error: UnreachableError) -> str:
-    """Return one of `REASONS`."""
+    """Classify a connection error as one of `REASONS`."""
     return next((word for kind, word in _KINDS.items() if isinstance(error, kind)), "unreachable")
 
 
 class RetryingTransport(WrappedTransport):
-    """A transport that reconnects only after a pause, which doubles with each failure.
+    """A transport that waits before it reconnects, and doubles the wait after each failure.
 
-    During the pause, calls raise the error of the last attempt. `error` is that error, None while
-    there is a connection. Any thread may call; one at a time connects.
+    During the wait, calls raise the error of the last attempt. `error` holds that error, or None
+    while connected. The transport is thread-safe, and only one thread connects at a time.
     """
 
     def __init__(self, inner: Transport, clock: Clock) -> None:
@@ -67,11 +67,11 @@ class RetryingTransport(WrappedTransport):
 
     @property
     def pause(self) -> float:
-        """Seconds until the next attempt is allowed."""
+        """The seconds until the next connection attempt is allowed."""
         return 0.0 if self.error is None else max(0.0, self._next_attempt - self._clock.monotonic())
 
     def connect(self, *, timeout: float) -> None:
-        """Open the connection; during a pause, raise the last error at once."""
+        """Open the connection. During the backoff, raise the last error immediately."""
         with self._connected(timeout):
             return
 

@@ -1,4 +1,4 @@
-"""Metrics of the daemon itself: requests, hosts, schedules."""
+"""The daemon's own metrics: HTTP requests, host reachability, schedules and reloads."""
 
 from __future__ import annotations
 
@@ -27,10 +27,10 @@ SKIPS = ("unsteady", "locked", "unreachable", "late", "overlap")
 
 
 class SelfMetrics:
-    """Counters that any thread may increase; `figures` is a source for a collector.
+    """Thread-safe counters and gauges about the daemon. `figures` exports them.
 
-    ``due`` returns when each schedule is due next. All counters begin at 0, so that the first skip
-    of a schedule, or the first page that failed, shows as an increase.
+    ``due`` returns the next due time of each schedule. All counters are exported from 0, so that
+    Prometheus sees the first skipped drill or failed request as an increase.
     """
 
     def __init__(self, clock: Clock, due: Callable[[], dict[str, float]]) -> None:
@@ -48,28 +48,28 @@ class SelfMetrics:
         self.watch: Watch | None = None
 
     def answered(self, page: str, status: int) -> None:
-        """Count a request."""
+        """Count an HTTP request by endpoint and status code."""
         with self._lock:
             self._answers[page, str(status)] += 1
 
     def ran(self, schedule: str, result: str) -> None:
-        """Count a run."""
+        """Count a completed run of a schedule by result."""
         with self._lock:
             self._runs[schedule, result] += 1
 
     def skipped(self, schedule: str, reason: str) -> None:
-        """Count a skipped run."""
+        """Count a skipped run of a schedule by reason."""
         with self._lock:
             self._skips[schedule, reason] += 1
 
     def reloaded(self, wall: float | None) -> None:
-        """Note when all files were reloaded; None when that failed."""
+        """Record a reload. ``wall`` is its time, or None if it failed."""
         with self._lock:
             self._reload_succeeded = wall is not None
             self._last_reload = self._last_reload if wall is None else wall
 
     def figures(self) -> Figures:
-        """Return all metrics as they are now."""
+        """Return the current values of all these metrics."""
         with self._lock:
             return Figures.of([*self._counted(), *self._schedules(), *self._watched()])
 

@@ -1,4 +1,4 @@
-"""`config/serve.yml`: how often nodes are polled, and which drills run when."""
+"""Parses `config/serve.yml`, which sets the poll interval and the drill schedules."""
 
 from __future__ import annotations
 
@@ -35,10 +35,11 @@ _SHORTEST_EVERY = 1.0
 
 
 class Schedule(Record, frozen=True):
-    """Drills that run in order, as one run, whenever they are due.
+    """A list of drills that run in order, as a single run, each time the schedule is due.
 
-    ``name`` is the label in metrics, ``jitter`` the seconds by which a start may be delayed at
-    random, ``variables`` win over the inventory's, ``mark`` is the place of its `drill:`.
+    ``name`` is the `schedule` label in metrics. ``jitter`` is the maximum random delay in seconds.
+    ``variables`` override those of the inventory. ``mark`` is the position of `drill:` in the file,
+    for error messages.
     """
 
     name: str
@@ -51,14 +52,14 @@ class Schedule(Record, frozen=True):
 
 
 class Settings(Record, frozen=True):
-    """``poll_interval`` is seconds between two polls of a node."""
+    """The contents of `serve.yml`. ``poll_interval`` is the seconds between polls of a node."""
 
     poll_interval: float = 1.0
     schedules: tuple[Schedule, ...] = ()
 
 
 def read_settings(path: Path) -> Settings:
-    """Read a file of settings; raise `SourceError` at the word that is wrong."""
+    """Parse a settings file. Raise `SourceError` with the position of an invalid value."""
     loaded = load_yaml(path)
     if loaded is None:
         return Settings()
@@ -100,7 +101,7 @@ def _scheduled(item: Any, zone: ZoneInfo, mark: Mark | None) -> Schedule:
 
 
 class _Reader:
-    """Reads one mapping of the file; errors name the place."""
+    """Reads and validates one mapping of the file, and reports errors with their position."""
 
     def __init__(
         self, given: Any, known: Collection[str], what: str, mark: Mark | None = None
@@ -129,7 +130,7 @@ class _Reader:
         return self._mark
 
     def wrong(self, key: str, expected: str, hint: str | None = None) -> SourceError:
-        """Return the error for a key's value."""
+        """Return the error for an invalid value of a key."""
         return SourceError(
             f"{key}: must be {expected}, not {plain(self.given.get(key))!r}",
             self.mark_of(key),
@@ -147,7 +148,7 @@ class _Reader:
         return tuple(str(name) for name in names)
 
     def name(self, drills: tuple[str, ...]) -> str:
-        """Return the name of the schedule, by default that of its drills."""
+        """Return the schedule's name, which defaults to the names of its drills."""
         default = "+".join(drill.rpartition("/")[2].rpartition(".")[0] or drill for drill in drills)
         name = self.given.get("name", default)
         if not isinstance(name, str) or not _NAME.fullmatch(name):
@@ -160,7 +161,7 @@ class _Reader:
         return str(name)
 
     def when(self, zone: ZoneInfo) -> When:
-        """Return when it is due: exactly one of `cron:` and `every:`."""
+        """Return the rule for due times, from exactly one of `cron:` and `every:`."""
         if ("cron" in self.given) == ("every" in self.given):
             raise SourceError(
                 "a schedule needs either cron: or every:",
@@ -182,7 +183,7 @@ class _Reader:
             ) from None
 
     def zone(self, default: ZoneInfo) -> ZoneInfo:
-        """Return the time zone."""
+        """Return the `time_zone`, or the default if it is not set."""
         given = self.given.get("time_zone")
         if given is None:
             return default
@@ -194,7 +195,7 @@ class _Reader:
             raise self.wrong("time_zone", "a time zone", hint) from None
 
     def duration(self, key: str, default: float, least: float) -> float:
-        """Return seconds: a number, or digits with units as Prometheus writes them (`1h30m`)."""
+        """Return a duration in seconds, from a number or a Prometheus duration such as `1h30m`."""
         given = self.given.get(key, default)
         seconds = seconds_in(given)
         if seconds is None or not least <= seconds < math.inf:
@@ -203,7 +204,7 @@ class _Reader:
         return seconds
 
     def count(self, key: str) -> int | None:
-        """Return a whole number of at least 1, None without one."""
+        """Return a positive integer, or None if the key is not set."""
         given = self.given.get(key)
         if given is None:
             return None
@@ -214,7 +215,7 @@ class _Reader:
         return int(given)
 
     def variables(self) -> Mapping[str, Any]:
-        """Return the extra variables."""
+        """Return the extra variables from `vars:`."""
         given = self.given.get("vars") or {}
         if not isinstance(given, dict):
             raise self.wrong("vars", "a mapping of variables")

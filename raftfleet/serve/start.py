@@ -1,4 +1,4 @@
-"""Start `raftfleet serve`: read and check all files, then watch, answer and drill until a signal."""
+"""Starts `raftfleet serve`: validates the configuration, then assembles and runs the daemon."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ _FINDINGS_IN_LOG = 3
 
 
 class ServeOptions(Record, frozen=True, kw_only=True):
-    """The options of serve; ``run`` holds those that every session has."""
+    """The options of `serve`. ``run`` holds the options that all commands share."""
 
     run: RunOptions
     config: Path | None = None
@@ -63,7 +63,7 @@ class ServeOptions(Record, frozen=True, kw_only=True):
 
 
 def check_files(options: ServeOptions) -> Iterator[str]:
-    """Read and check every file, start nothing, and yield lines that say what serve would do."""
+    """Validate all files without starting anything, and yield a summary for `--check`."""
     address = _address(options)
     files = _read_files(options, _read_web_config(options))
     fleet = files.session.fleet
@@ -77,11 +77,11 @@ def check_files(options: ServeOptions) -> Iterator[str]:
 
 
 def serve(options: ServeOptions) -> ExitCode:
-    """Check everything, then watch, answer and drill until a signal comes."""
+    """Validate all files, then monitor, serve HTTP and run drills until a signal arrives."""
     address = _address(options)
     web = _read_web_config(options)
     log_to(sys.stderr)
-    # An ordinary user's session enters the sandbox's network: the port is opened outside, before.
+    # A non-root session enters the sandbox's network namespace, so open the port before that.
     with listen(address) as listener:
         return _Server(options, _read_files(options, web), listener).run()
 
@@ -100,14 +100,14 @@ def _utc(wall: float) -> str:
 
 
 class _Files(Record, frozen=True):
-    """What the files say: schedules, the inventory, who may ask."""
+    """The loaded configuration: schedules, inventory, and TLS and authentication settings."""
 
     settings: Settings
     session: Session
     web: WebConfig
 
     def drills(self) -> tuple[str, ...]:
-        """Return the ids of the drills that are scheduled."""
+        """Return the IDs of the scheduled drills."""
         steps = [
             step
             for schedule in self.settings.schedules
@@ -122,7 +122,7 @@ class _Files(Record, frozen=True):
 
 
 def _read_files(options: ServeOptions, web: WebConfig) -> _Files:
-    """Read and check settings, inventory and scheduled playbooks; no host is touched."""
+    """Load and validate the settings, inventory and scheduled playbooks, without connecting."""
     session = Session(replace(options.run, keep=False))
     settings = _read_settings(options.config)
     if not session.fleet.nodes:
@@ -133,7 +133,7 @@ def _read_files(options: ServeOptions, web: WebConfig) -> _Files:
 
 
 def _read_web_config(options: ServeOptions) -> WebConfig:
-    """Read who may ask; `UsageError` for an address that others reach without TLS and credentials."""
+    """Load `--web-config`, and check that it adequately protects the `--listen` address."""
     web = read_web_config(options.web_config) if options.web_config else WebConfig()
     check_closed(Address.of(options.listen), web)
     return web
@@ -149,7 +149,7 @@ def _read_settings(path: Path | None) -> Settings:
 
 
 def _steps_of(session: Session, schedule: Schedule) -> list[Step]:
-    """Return what a schedule runs; raise `SourceError` at the schedule for what is no drill."""
+    """Return the steps of a schedule. Raise `SourceError` at the schedule if one is invalid."""
     try:
         steps = steps_of(schedule.drills, schedule.rounds, clean=False, given=schedule.variables)
         session.check_variables(schedule.variables, [session.load(step.path) for step in steps])
@@ -164,7 +164,7 @@ def _steps_of(session: Session, schedule: Schedule) -> list[Step]:
 
 
 class _Monitor:
-    """The watch of the cluster, and the targets of probes, as one reading of the inventory has them."""
+    """The cluster watch and the probe targets for one version of the inventory."""
 
     def __init__(self, files: _Files, options: RunOptions) -> None:
         session, fleet = files.session, files.session.fleet
@@ -181,7 +181,7 @@ class _Monitor:
         self._stack = ExitStack()
 
     def start(self) -> None:
-        """Start to watch."""
+        """Start monitoring the cluster."""
         self._stack.callback(self._connections.close)
         self._stack.enter_context(self.watch)
         _log.info(
@@ -189,12 +189,12 @@ class _Monitor:
         )
 
     def stop(self) -> None:
-        """Stop watching and close the connections."""
+        """Stop monitoring and close the connections."""
         self._stack.close()
 
 
 class _Server:
-    """Puts the parts together: monitor, daemon, pages, HTTP server."""
+    """Connects the monitor, the daemon, the endpoints and the HTTP server."""
 
     def __init__(self, options: ServeOptions, files: _Files, listener: socket.socket) -> None:
         self._options = options
@@ -223,7 +223,7 @@ class _Server:
         self._http = self._self_metrics.http = WebServer(listener, self._pages, files.web.tls)
 
     def run(self) -> ExitCode:
-        """Serve until a signal comes."""
+        """Serve until a signal arrives, and return the exit code."""
         host, port, *_ = self._listener.getsockname()
         scheme = "https" if self._files.web.tls else "http"
         try:
@@ -239,7 +239,7 @@ class _Server:
         return code
 
     def _reload(self) -> tuple[Sequence[Schedule], Watch]:
-        """Read every file again; nothing is changed unless all of them are valid."""
+        """Reload all files. Nothing changes unless all of them are valid."""
         web = _read_web_config(self._options)
         files = _read_files(self._options, web)
         before, monitor = self._monitor, _Monitor(files, self._options.run)
@@ -252,19 +252,19 @@ class _Server:
         before.stop()
         return files.settings.schedules, monitor.watch
 
-    # --- figures of past drills ----------------------------------------------------------------
+    # --- metrics of past drills ------------------------------------------------------------
 
     def _read_state(self) -> None:
-        """Use the state file of the watched cluster, and the drills that are scheduled now."""
+        """Open the cluster's metrics state file, and prepare zero counters for scheduled drills."""
         cluster = self._monitor.watch.cluster
         self._state = MetricsState(state_path(PROJECT, cluster.display_name))
         self._zeros = zeros(cluster.display_name, cluster.system.groups, self._files.drills())
 
     def _past_figures(self) -> Figures:
-        """Return the figures of past drills, and zeros for scheduled ones that never ran.
+        """Return the metrics of past drills, with zeros for scheduled drills that never ran.
 
-        When the state file is damaged nothing is returned: counters that fall to 0 and come back
-        would look like new events.
+        If the state file is damaged, return no metrics. Counters that dropped to 0 and then
+        recovered would look like new events to Prometheus.
         """
         try:
             figures = self._state.figures()

@@ -1,8 +1,8 @@
-"""When scheduled drills are due: cron expressions and intervals.
+"""Computes when scheduled drills are due, from cron expressions and intervals.
 
-Due times depend on wall time alone, so nothing has to be saved over a restart: an interval counts
-from the Unix epoch (`every: 6h` is due at 0, 6, 12 and 18 o'clock UTC), a cron expression from its
-time zone. A drill that was due while serve did not run is not run later.
+Due times depend only on the wall clock, so no state has to survive a restart. Intervals count from
+the Unix epoch, so `every: 6h` is due at 00:00, 06:00, 12:00 and 18:00 UTC. Cron expressions use
+their time zone. A drill that was due while `serve` was not running is not run later.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 __all__ = ["LATE", "Cron", "Due", "Every", "Timetable", "When"]
 
 LATE = 60.0
-"""Seconds after which a drill counts as missed: one that is planned for 3 o'clock must not run at 5."""
+"""The delay in seconds after which a drill is skipped: one due at 03:00 must not run at 05:00."""
 
 
 _ALIASES = {
@@ -38,36 +38,36 @@ _ALIASES = {
 
 
 class When(Protocol):
-    """A rule that gives due times."""
+    """A rule that determines when a schedule is due."""
 
     def after(self, wall: float) -> float:
-        """Return the first due time later than this (Unix time)."""
+        """Return the first due time after ``wall``. Both are Unix timestamps."""
         ...
 
 
 class Every(Record, frozen=True):
-    """Due every so many seconds."""
+    """A schedule that is due at a fixed interval, counted from the Unix epoch."""
 
     seconds: float
 
     def after(self, wall: float) -> float:
-        """Return the next whole multiple."""
+        """Return the next multiple of the interval after ``wall``."""
         return (math.floor(wall / self.seconds) + 1) * self.seconds
 
 
 class Cron(Record, frozen=True):
-    """The five fields of cron, or a word such as `@daily`, in a time zone.
+    """A five-field cron expression, or an alias such as `@daily`, in a time zone.
 
-    Where clocks are put forward, a time within the missing hour is due right after it; where they
-    are put back, a repeated time is due once, as in Debian's cron. Raises `ValueError` for an
-    invalid expression, or one that is never due.
+    Daylight saving time is handled as in Debian's cron. A time in the skipped hour is due right
+    after that hour, and a time in the repeated hour is due once. Raises `ValueError` if the
+    expression is invalid or never matches.
     """
 
     expression: str
     zone: ZoneInfo
 
     def __post_init__(self) -> None:
-        """Refuse an expression that is never due."""
+        """Reject an expression that is invalid or never matches."""
         if len(self._fields.split()) != 5:
             raise ValueError("five fields: minute, hour, day of month, month, day of week")
         try:
@@ -78,7 +78,7 @@ class Cron(Record, frozen=True):
             raise ValueError("it is never due") from None
 
     def after(self, wall: float) -> float:
-        """Return the next minute that matches."""
+        """Return the first matching minute after ``wall``."""
         return next(CronSim(self._fields, datetime.fromtimestamp(wall, self.zone))).timestamp()
 
     @property
@@ -87,19 +87,19 @@ class Cron(Record, frozen=True):
 
 
 class Due(Record, frozen=True):
-    """A schedule that is due; ``late`` is since how many seconds."""
+    """A schedule that is due. ``late`` is the number of seconds since its due time."""
 
     name: str
     late: float
 
     @property
     def missed(self) -> bool:
-        """Whether it is too late to run it."""
+        """Whether the schedule is too far overdue to run."""
         return self.late > LATE
 
 
 class Timetable:
-    """The next due time of each rule, by name; ``jitter`` holds the seconds that may be added."""
+    """Tracks the next due time of each schedule. ``jitter`` holds their maximum random delays."""
 
     def __init__(
         self, rules: dict[str, When], wall: float, *, jitter: dict[str, float] | None = None
@@ -113,17 +113,17 @@ class Timetable:
 
     @property
     def due(self) -> dict[str, float]:
-        """When each is due next (Unix time), its jitter included."""
+        """The next due time of each schedule as a Unix timestamp, including jitter."""
         return dict(self._due)
 
     def left(self, wall: float) -> float:
-        """Return the seconds until the next one is due; infinite when there is none."""
+        """Return the seconds until the next schedule is due, or infinity if there are none."""
         return max(0.0, min(self._due.values(), default=math.inf) - wall)
 
     def take(self, wall: float) -> Sequence[Due]:
-        """Return what is due by now, the earliest first, and plan the next time of each.
+        """Return the schedules that are due, earliest first, and compute their next due times.
 
-        When the wall clock was set back, times are planned again.
+        Due times are also recomputed if the wall clock was set back.
         """
         taken = []
         for name, at in sorted(self._due.items(), key=lambda item: item[1]):

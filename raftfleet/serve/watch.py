@@ -1,8 +1,9 @@
-"""Watch one cluster for as long as the daemon runs, whatever happens to its nodes and hosts.
+"""Monitors one cluster for the lifetime of the daemon, through node and host failures.
 
-This uses the same observer as drills, at a longer period. The journal is in memory and keeps only
-the newest events: Prometheus keeps the rest, and drills have run folders. Nothing is changed here:
-the cluster lock is read and never taken, and hosts refuse changes without it.
+It uses the same observer as a drill, with a longer poll interval. The journal is kept in memory and
+holds only recent events, because Prometheus stores the history and drills have their own run
+directories. Monitoring is read-only: it reads the cluster lock but never takes it, and hosts reject
+changes from a controller that does not hold the lock.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ __all__ = ["Watch"]
 _log = logging.getLogger(__name__)
 
 KEPT = 1000
-"""Events of a watch that stay in memory."""
+"""The number of recent events that a watch keeps in memory."""
 
 _TIMEOUT = 2.0
 _HOST_CHECK_SECONDS = 15.0
@@ -46,12 +47,12 @@ _JOIN = 15.0
 
 
 class Watch:
-    """Watches the nodes of one inventory group from `__enter__` to `__exit__`.
+    """A context manager that monitors the nodes of one inventory group.
 
-    ``period`` is seconds between two polls of a node, ``root`` overrides where hosts keep their
-    records. While `paused` is set hosts are not asked about processes: a running drill does that.
-    `trouble` holds the nodes whose hosts cannot be reached, with one of `retry.REASONS` (or
-    ``failed``) and the error.
+    ``period`` is the poll interval in seconds. ``root`` overrides raftfleet's state directory on
+    the hosts. While `paused` is set, node processes are not checked, because the running drill
+    checks them. `trouble` maps each node whose host check failed to a reason (one of
+    `retry.REASONS`, or ``failed``) and the error message.
     """
 
     def __init__(
@@ -90,44 +91,44 @@ class Watch:
 
     @property
     def system(self) -> System:
-        """The adapter of the product."""
+        """The adapter for the monitored product."""
         return self.cluster.system
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The nodes' names."""
+        """The names of the monitored nodes."""
         return self.cluster.names
 
     @property
     def cluster_state(self) -> ClusterState:
-        """The current picture of the cluster."""
+        """The most recently observed state of the cluster."""
         return self.recorder.cluster_state
 
     @property
     def ready(self) -> bool:
-        """Whether every host was checked once; by then every node had time to answer."""
+        """Whether every host has been checked once, which also gives all nodes time to respond."""
         return self._hosts_checked
 
     @property
     def age(self) -> float:
-        """Seconds since the observer last recorded anything; it records something every second."""
+        """The seconds since the observer's last event. A working observer records one every second."""
         return max(0.0, self._clock.monotonic() - self.cluster_state.t)
 
     @property
     def alive(self) -> bool:
-        """Whether the watch is still working."""
+        """Whether the host checks and the observer are still running."""
         return self._thread.is_alive() and self.age < _OLDEST
 
-    # --- whether a drill may begin -------------------------------------------------------------
+    # --- preconditions for a drill ------------------------------------------------------------
 
     def unsteady(self) -> str | None:
-        """Return why the cluster is not in a steady state, None when it is."""
+        """Return why the cluster is not healthy and converged, or None if it is."""
         return disagreement(self.cluster_state, nodes=self.names, now=self._clock.monotonic())
 
     def locked(self) -> str | None:
-        """Return who holds the cluster lock, None when nobody does.
+        """Return a description of the cluster lock's holder, or None if the lock is free.
 
-        Raises `UnreachableError` for a host that does not answer, or did not at the last check.
+        Raise `UnreachableError` if a host is unreachable now or was at its last check.
         """
         for _, message in list(self.trouble.values()):
             raise UnreachableError(message)
@@ -154,16 +155,16 @@ class Watch:
             self._ending = True
             self._wakeup.notify_all()
         for transport in self._transports.values():
-            transport.close()  # ends commands that are running
+            transport.close()  # aborts running commands
         self._thread.join(_JOIN)
-        # Errors of pollers were logged when they happened.
+        # Poller errors were already logged when they occurred.
         with suppress(RaftfleetError, RuntimeError):
             self._stack.close()
         for transport in self._transports.values():
             transport.close()
 
     def _check_hosts(self) -> None:
-        """Check every host periodically: this also notices when one is back."""
+        """Check every host periodically, which also detects when a host has recovered."""
         while not self._ending:
             if not self.paused.is_set():
                 with ThreadPoolExecutor(min(_FORKS, len(self.names)), "hosts") as pool:
@@ -172,7 +173,7 @@ class Watch:
             self._sleep(_HOST_CHECK_SECONDS)
 
     def _sleep(self, seconds: float) -> None:
-        """Wait so many seconds, or until the watch ends."""
+        """Sleep for a number of seconds, or until the watch is stopped."""
         deadline = Deadline.after(seconds, self._clock)
         with self._wakeup:
             while not (self._ending or deadline.passed):

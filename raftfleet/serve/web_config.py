@@ -1,7 +1,8 @@
-"""`--web-config`: TLS and passwords, in the format of the Prometheus exporter toolkit.
+"""Parses `--web-config`, which has the format of the Prometheus exporter toolkit.
 
-That is `tls_server_config` with certificate, key and the CA of clients, and `basic_auth_users` with
-bcrypt hashes. Keys that are not supported are refused by name: ignoring one could leave a hole.
+The supported keys are `tls_server_config` (certificate, key and client CA) and `basic_auth_users`
+(bcrypt hashes). Any other key is an error, because ignoring it could leave the server less
+protected than the user intended.
 """
 
 from __future__ import annotations
@@ -41,13 +42,16 @@ _TLS_KEYS = ("cert_file", "key_file", "client_ca_file", "client_auth_type", "min
 _VERSIONS = {"TLS12": ssl.TLSVersion.TLSv1_2, "TLS13": ssl.TLSVersion.TLSv1_3}
 _CLIENTS = ("NoClientCert", "RequireAndVerifyClientCert")
 _UNKNOWN_USER = b"$2b$10$L4qDhvfctqpBMqeW1.joUO9wRB033.osdErkg5mu9dM9DTyIl.Yl."
-"""A hash to compare with for an unknown user, so that the time taken does not give that away."""
+"""A dummy hash for unknown users, so that response times do not reveal which users exist."""
 _MOST_CACHED = 128
 _BCRYPT = re.compile(r"\$2[aby]\$(0[4-9]|1\d|2\d|3[01])\$[./A-Za-z0-9]{53}")
 
 
 class Users:
-    """Names and bcrypt hashes. Results are cached, because checking a hash takes a tenth of a second."""
+    """The users allowed by HTTP Basic authentication, with their bcrypt hashes.
+
+    Results are cached, because verifying a hash takes about 0.1 s.
+    """
 
     def __init__(self, hashes: Mapping[str, bytes]) -> None:
         self._hashes = dict(hashes)
@@ -59,7 +63,7 @@ class Users:
         return bool(self._hashes)
 
     def allow(self, header: str) -> bool:
-        """Whether an Authorization header names one of them with the right password."""
+        """Return whether an Authorization header has a valid user name and password."""
         kind, _, word = header.strip().partition(" ")
         if kind.lower() != "basic":
             return False
@@ -77,7 +81,7 @@ class Users:
             if key in self._checked:
                 self._checked.move_to_end(key)
                 return self._checked[key]
-            # One at a time: guessing passwords must not use more than one core.
+            # Verify under the lock, so that password guessing cannot use more than one core.
             right = self._compare(name, password)
             self._checked[key] = right
             while len(self._checked) > _MOST_CACHED:
@@ -85,7 +89,7 @@ class Users:
             return right
 
     def _compare(self, name: bytes, password: bytes) -> bool:
-        import bcrypt  # noqa: PLC0415 - only where passwords are asked for
+        import bcrypt  # noqa: PLC0415 - needed only if passwords are configured
 
         known = self._hashes.get(name.decode("utf-8", "replace"))
         same = bcrypt.checkpw(password[:72], known or _UNKNOWN_USER)
@@ -93,9 +97,9 @@ class Users:
 
 
 class WebConfig(Record, frozen=True):
-    """``tls`` is what connections are wrapped in, None for plain HTTP.
+    """The TLS and authentication settings of the HTTP server.
 
-    ``certifies``: clients must show a certificate.
+    ``tls`` is None for plain HTTP. ``certifies`` is true if clients must present a certificate.
     """
 
     tls: ssl.SSLContext | None = None
@@ -104,14 +108,14 @@ class WebConfig(Record, frozen=True):
 
     @property
     def is_closed(self) -> bool:
-        """Whether TLS and credentials are required."""
+        """Whether clients need both TLS and credentials (a password or a certificate)."""
         return self.tls is not None and (self.certifies or bool(self.users))
 
 
 def read_web_config(path: Path) -> WebConfig:
-    """Read a web configuration file; raise `SourceError` at the word that is wrong.
+    """Parse a web configuration file. Paths in it are relative to its directory.
 
-    Paths in it are relative to its folder.
+    Raise `SourceError` with the position of an invalid value.
     """
     loaded = load_yaml(path)
     if loaded is None:
@@ -218,7 +222,7 @@ def _users(whole: MarkedDict) -> dict[str, bytes]:
         )
     hashes = {}
     for name, hashed in given.items():
-        # The value may be a password in the clear: nothing of the line is shown.
+        # The value could be a plaintext password, so the error must not quote the line.
         mark = given.value_mark(name)
         if not isinstance(hashed, str) or not _BCRYPT.fullmatch(hashed):
             raise SourceError(

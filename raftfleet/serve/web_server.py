@@ -1,9 +1,9 @@
-"""The HTTP server of `serve`: cheroot, with limits so that no client can block the others.
+"""The HTTP server of `serve`: cheroot, with limits so that no client can block other clients.
 
-A connection has one deadline for its whole request, from the TLS handshake to the last byte, and one
-for the whole answer. The number of connections is limited; when all are in use, a new one replaces
-the one that has been silent for longest. A connection serves one request: that costs a handshake
-every few seconds, and no connection can sit idle.
+Each connection has one deadline for its entire request, including the TLS handshake, and another
+for the entire response. The number of connections is limited. At the limit, a new connection
+replaces the oldest one that has not sent a request yet. Keep-alive is disabled, which costs one
+handshake per scrape but prevents idle connections.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ if TYPE_CHECKING:
 __all__ = ["LARGEST_HEAD", "Handler", "Reply", "Request", "WebServer", "text"]
 
 LARGEST_HEAD = 8 * 1024
-"""Bytes of request line and headers: a scrape has 300, with credentials 500."""
+"""The maximum bytes in a request line and its headers. A scrape needs about 300 to 500."""
 
-_MOST_CONNECTIONS = 64  # more than 20 scrapes at the same time are unusual
+_MOST_CONNECTIONS = 64  # more than 20 concurrent scrapes are unusual
 _READ_SECONDS = 10.0
 _WRITE_SECONDS = 10.0
 _LINGER_SECONDS = 0.5
@@ -41,11 +41,11 @@ _BACKLOG = 128
 _ACCEPTING = "http"  # the thread that accepts connections
 _METHODS = ("GET", "HEAD")
 _TOO_LARGE = (413, 414)
-"""How cheroot refuses headers and request lines over `LARGEST_HEAD`."""
+"""The status codes with which cheroot rejects a request that exceeds `LARGEST_HEAD`."""
 
 
 class Request(Record, frozen=True):
-    """What a client asks for; header names are in lower case."""
+    """An HTTP request. Header names are lowercase."""
 
     method: str
     target: str
@@ -53,7 +53,7 @@ class Request(Record, frozen=True):
 
 
 class Reply(Record, frozen=True):
-    """The answer."""
+    """An HTTP response."""
 
     status: int
     body: bytes
@@ -61,26 +61,26 @@ class Reply(Record, frozen=True):
 
 
 class Handler(Protocol):
-    """Answers requests; called from many threads at once."""
+    """Handles HTTP requests. It is called concurrently from many threads."""
 
     def __call__(self, request: Request) -> Reply:
-        """Answer."""
+        """Return the response to a request."""
         ...
 
 
 def text(status: int, message: str, **headers: str) -> Reply:
-    """Return an answer in plain text."""
+    """Return a plain text response. Underscores in header names become hyphens."""
     named = {name.replace("_", "-"): value for name, value in headers.items()}
     plain = {"Content-Type": "text/plain; charset=utf-8", **named}
     return Reply(status, f"{message}\n".encode(), plain)
 
 
 class WebServer:
-    """Serves one listening socket; a context manager.
+    """A context manager that serves HTTP on a listening socket.
 
-    ``tls`` may be set to another context for the connections to come. `unanswered` counts
-    connections that got no answer: ``crowded`` (replaced by a new one), ``slow`` (a deadline
-    passed) and ``broken``.
+    Assigning to ``tls`` changes the TLS context for new connections. `unanswered` counts the
+    connections that got no response, by reason: ``crowded`` (the connection limit was reached),
+    ``slow`` (a deadline passed) or ``broken`` (the client disconnected or TLS failed).
     """
 
     def __init__(
@@ -110,16 +110,16 @@ class WebServer:
 
     @property
     def open(self) -> int:
-        """How many connections there are."""
+        """The number of open connections."""
         return len(self._open)
 
     @property
     def alive(self) -> bool:
-        """Whether it still takes connections."""
+        """Whether the server is still accepting connections."""
         return self._threads[0].is_alive()
 
     def __enter__(self) -> Self:
-        os.environ.pop("LISTEN_PID", None)  # or cheroot takes descriptor 3 for its socket
+        os.environ.pop("LISTEN_PID", None)  # otherwise cheroot assumes socket activation
         self._server.prepare()
         for thread in self._threads:
             thread.start()
@@ -136,12 +136,15 @@ class WebServer:
             thread.join()
 
     def count(self, reason: str) -> None:
-        """Count a connection that got no answer."""
+        """Count a connection that got no response."""
         with self._changed:
             self.unanswered[reason] += 1
 
     def admit(self, connection: _Connection) -> bool:
-        """Accept a connection, in place of a silent one if need be; False when all are being served."""
+        """Register a new connection. Return False if all slots are busy with requests.
+
+        At the limit, the oldest connection that has not sent a request is dropped to make room.
+        """
         with self._changed:
             if len(self._open) >= self._most:
                 self.unanswered["crowded"] += 1
@@ -155,14 +158,14 @@ class WebServer:
             return True
 
     def heard(self, connection: _Connection) -> None:
-        """Start the deadline of the answer: the request has arrived."""
+        """Record that a request has arrived, and start the deadline for its response."""
         with self._changed:
             connection.heard = True
             connection.deadline = time.monotonic() + self.write_seconds
             self._changed.notify_all()
 
     def closed(self, connection: _Connection) -> None:
-        """Remove a connection that was closed."""
+        """Unregister a closed connection."""
         with self._changed:
             self._open.pop(connection, None)
 
@@ -179,7 +182,7 @@ class WebServer:
 
 
 class _Server(HTTPServer):
-    """cheroot's server, on a socket that is open already."""
+    """A cheroot server that uses an already open socket."""
 
     request_queue_size = _BACKLOG
     max_request_header_size = LARGEST_HEAD
@@ -188,32 +191,32 @@ class _Server(HTTPServer):
         super().__init__(listener.getsockname()[:2], _Gateway)
         self.requests = _Threads()
         self.web = web
-        self.timeout = math.ceil(web.read_seconds + web.write_seconds)  # our deadlines come first
+        self.timeout = math.ceil(web.read_seconds + web.write_seconds)  # our deadlines expire first
         self.ConnectionClass = _Connection
         self._listener = listener
         self._pause = threading.Event()
 
     def clear_stats(self) -> None:
-        """Keep no statistics: cheroot's would keep the server for as long as the process runs."""
+        """Disable cheroot's statistics, which hold a global reference to the server forever."""
         self._start_time = None
         self._run_time = 0
         self.stats = {"Enabled": False}
 
     def bind(self, family: int, type: int, proto: int = 0) -> socket.socket:  # noqa: A002
-        """Use the socket that is open already."""
+        """Use the already open socket instead of binding a new one."""
         del family, type, proto
         self._listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.socket = self._listener
         return self._listener
 
     def stop_now(self) -> None:
-        """Stop, and let the thread that accepts connections notice at once."""
+        """Stop the server, and wake the accepting thread immediately."""
         with suppress(OSError):
             self._listener.shutdown(socket.SHUT_RDWR)
         self.stop()
 
     def process_conn(self, conn: _Connection) -> None:
-        """Hand a connection to a thread, but a new one only once its first bytes are there."""
+        """Pass a connection to a thread. A new connection first waits until data arrives."""
         if conn.admitted:
             super().process_conn(conn)
         elif self.web.admit(conn):
@@ -223,9 +226,10 @@ class _Server(HTTPServer):
             conn.close()
 
     def error_log(self, msg: str = "", level: int = 20, traceback: bool = False) -> None:  # noqa: FBT001, FBT002
-        """Log nothing: clients' errors are counted, and the handler logs its own.
+        """Suppress cheroot's log: client errors are counted, and the handler logs its own errors.
 
-        When no connection can be accepted, as without file descriptors, try again in a moment.
+        If accepting a connection failed, for example because file descriptors ran out, wait briefly
+        before the next attempt.
         """
         del msg, level, traceback
         if threading.current_thread().name == _ACCEPTING:
@@ -233,21 +237,21 @@ class _Server(HTTPServer):
 
 
 class _Threads:
-    """A thread for each connection, in place of cheroot's pool: there are no more than connections."""
+    """Replaces cheroot's thread pool with a thread per connection. Connections are limited."""
 
     min = 0
 
     def start(self) -> None:
-        """Threads start with their connections."""
+        """Do nothing, because each thread is started with its connection."""
 
     def put(self, connection: _Connection) -> None:
-        """Serve a connection."""
+        """Serve a connection on a new thread."""
         thread = threading.Thread(
             target=self._serve, args=(connection,), name="http request", daemon=True
         )
         try:
             thread.start()
-        except RuntimeError:  # no more threads
+        except RuntimeError:  # the thread limit is reached
             connection.close()
 
     def _serve(self, connection: _Connection) -> None:
@@ -257,11 +261,11 @@ class _Threads:
             connection.close()
 
     def stop(self, timeout: float) -> None:
-        """Threads end with their connections."""
+        """Do nothing, because each thread ends with its connection."""
 
 
 class _Connection(HTTPConnection):
-    """One client: its deadline, and whether its request has arrived."""
+    """A client connection, with its deadline and whether its request has arrived."""
 
     def __init__(self, server: _Server, sock: socket.socket, makefile: Any) -> None:
         if server.web.tls is not None:
@@ -275,7 +279,7 @@ class _Connection(HTTPConnection):
         self.dropped = False
 
     def communicate(self) -> bool:
-        """Read a request and answer it; count a client that disconnected, or does not speak TLS."""
+        """Serve one request. Count the connection as broken if no request arrives."""
         with suppress(OSError):
             if isinstance(self.socket, ssl.SSLSocket):
                 self.socket.do_handshake()
@@ -285,13 +289,13 @@ class _Connection(HTTPConnection):
         return False
 
     def drop(self) -> None:
-        """End the connection at once, also while a thread reads or writes."""
+        """Shut the connection down immediately, even while another thread is using it."""
         self.dropped = True
         with suppress(OSError):
             socket.socket.shutdown(self.socket, socket.SHUT_RDWR)
 
     def close(self) -> None:
-        """Close the connection, once the client has read the answer."""
+        """Close the connection after giving the client time to read the response."""
         if self.heard and not self.dropped:
             self._linger()
         with suppress(OSError):
@@ -301,7 +305,7 @@ class _Connection(HTTPConnection):
         self.web.closed(self)
 
     def _linger(self) -> None:
-        """Wait a moment until the client closes: data it still sends would reset the connection."""
+        """Wait briefly for the client to close, because unread data would cause a TCP reset."""
         with suppress(OSError):
             self.socket.settimeout(_LINGER_SECONDS)
             if not isinstance(self.socket, ssl.SSLSocket):
@@ -312,15 +316,15 @@ class _Connection(HTTPConnection):
 
 
 class _HttpRequest(HTTPRequest):
-    """A request, and how it is answered."""
+    """A cheroot request that sends its responses in this server's format."""
 
     method = b""
 
     def __init__(self, server: _Server, conn: _Connection) -> None:
-        super().__init__(server, conn, proxy_mode=True)  # any target will do: pages say 404
+        super().__init__(server, conn, proxy_mode=True)  # accept any target: unknown paths get 404
 
     def read_request_line(self) -> bool:
-        """Read the first line; cheroot does not catch every invalid URI."""
+        """Read the request line, and respond with 400 to invalid URIs that cheroot does not catch."""
         try:
             return bool(super().read_request_line())
         except ValueError:
@@ -328,7 +332,7 @@ class _HttpRequest(HTTPRequest):
             return False
 
     def simple_response(self, status: int | str, msg: str = "") -> None:
-        """Answer what cheroot refuses."""
+        """Send the error response for a request that cheroot rejects."""
         code = int(str(status)[:3])
         if code in _TOO_LARGE:
             self.send(text(431, f"a request may have {LARGEST_HEAD} bytes of headers"))
@@ -336,7 +340,7 @@ class _HttpRequest(HTTPRequest):
             self.send(text(code, msg or str(status)))
 
     def send(self, reply: Reply) -> None:
-        """Send an answer and have the connection closed."""
+        """Send a response and mark the connection for closing."""
         self.server.web.heard(self.conn)
         self.close_connection = True
         self.status = f"{reply.status} {http.HTTPStatus(reply.status).phrase}".encode()  # type: ignore[assignment]  # the stub is wrong
@@ -354,10 +358,10 @@ class _HttpRequest(HTTPRequest):
 
 
 class _Gateway(Gateway):
-    """Hands requests to the handler."""
+    """Passes cheroot's requests to the handler."""
 
     def respond(self) -> None:
-        """Answer one request; refuse other methods than GET and HEAD, and any body."""
+        """Handle one request. Reject methods other than GET and HEAD, and requests with a body."""
         request: _HttpRequest = self.req
         headers = {
             name.decode("latin-1").lower(): value.decode("latin-1")
