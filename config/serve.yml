@@ -1,19 +1,19 @@
-# `raftfleet serve`: how often it looks, and which drills it runs when. As it stands it drills nothing.
+# Settings for `raftfleet serve`: the poll interval and the drill schedules. By default no drills are scheduled.
 #
-# Times are cron's five fields (minute, hour, day of month, month, day of week) or an interval, which counts from
-# midnight UTC for whole parts of a day. A run that was missed is not repeated later.
+# A schedule has either `cron:` (minute, hour, day of month, month, day of week) or an interval in `every:`. An interval
+# that divides a day evenly is aligned to midnight UTC. A missed run is skipped, not run later.
 
-poll_interval: 1s          # between two looks at a node; a drill looks every 20 ms by itself
-time_zone: UTC             # of `cron:`, unless a schedule has its own
+poll_interval: 1s          # how often each node is polled; a running drill polls every 20 ms
+time_zone: UTC             # the time zone of `cron:`, unless a schedule sets its own
 
 drills: []
-#  - drill: b-rejoin                 # a drill by name (raftfleet drill --list), or a playbook of your own
-#    cron: "15 3 * * 1-5"            # at 03:15 on workdays
-#    jitter: 10m                     # delayed at random by up to this time
+#  - drill: b-rejoin                 # a built-in drill (raftfleet drill --list), or the path of a playbook
+#    cron: "15 3 * * 1-5"            # at 03:15 from Monday to Friday
+#    jitter: 10m                     # delay the start by a random time up to this limit
 #
-#  - name: leaders                   # the label `schedule` in metrics; by default the drill's name
-#    drill: [a-remove, b-rejoin]     # one after another, as one run
+#  - name: leaders                   # the `schedule` label in metrics; defaults to the drill's name
+#    drill: [a-remove, b-rejoin]     # run in order, as a single run
 #    every: 6h
 #    time_zone: Europe/Berlin
-#    rounds: 2                       # where a drill has rounds
-#    vars: {victim: leader}          # as -e on the command line
+#    rounds: 2                       # for drills that support several rounds
+#    vars: {victim: leader}          # extra variables, like -e on the command line

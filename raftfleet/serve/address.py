@@ -12,7 +12,7 @@ from raftfleet.record import Record
 if TYPE_CHECKING:
     from .web_config import WebConfig
 
-__all__ = ["PORT", "Address", "check_closed", "listen"]
+__all__ = ["PORT", "Address", "listen", "require_protection"]
 
 PORT = 17400
 """The default port.
@@ -38,7 +38,7 @@ class Address(Record, frozen=True):
         if port is None or not 0 <= port <= _HIGHEST_PORT:
             raise UsageError(
                 f"--listen {text}: must be an address and a port",
-                hint=f"127.0.0.1:{PORT}, [::1]:{PORT}, or :{PORT} for every address",
+                hint=f"for example 127.0.0.1:{PORT}, [::1]:{PORT}, or :{PORT} for all addresses",
             )
         if host == "localhost":
             host = "127.0.0.1"
@@ -46,8 +46,8 @@ class Address(Record, frozen=True):
             ipaddress.ip_address(host)
         except ValueError:
             raise UsageError(
-                f"--listen {text}: {host!r} is no address of this machine",
-                hint="an IP address: a name may mean another one tomorrow",
+                f"--listen {text}: {host!r} is not an IP address",
+                hint="use an IP address of this machine, because a hostname can resolve differently later",
             ) from None
         return cls(host, port)
 
@@ -74,14 +74,14 @@ def _split(text: str) -> tuple[str, int | None]:
     return host or "::", int(rest) if rest.isascii() and rest.isdecimal() else None
 
 
-def check_closed(address: Address, web: WebConfig) -> None:
+def require_protection(address: Address, web: WebConfig) -> None:
     """Raise `UsageError` for a non-loopback address unless TLS and credentials are configured."""
-    if address.is_loopback or web.is_closed:
+    if address.is_loopback or web.is_protected:
         return
-    lacks = "credentials" if web.tls else "TLS and credentials"
+    missing = "credentials" if web.tls else "TLS and credentials"
     raise UsageError(
-        f"--listen {address} can be reached from other machines, and there are no {lacks}",
-        hint="name a --web-config with tls_server_config and basic_auth_users (or "
+        f"--listen {address} is reachable from other machines and requires {missing}",
+        hint="pass a --web-config file with tls_server_config and basic_auth_users (or "
         "RequireAndVerifyClientCert), or listen on 127.0.0.1 behind a proxy or a tunnel",
     )
 
@@ -89,13 +89,14 @@ def check_closed(address: Address, web: WebConfig) -> None:
 def listen(address: Address) -> socket.socket:
     """Return a listening socket. Raise `UsageError` if the address cannot be bound."""
     family = socket.AF_INET6 if ":" in address.host else socket.AF_INET
-    both = family == socket.AF_INET6 and address.host == "::"
+    dual_stack = family == socket.AF_INET6 and address.host == "::"
     try:
         return socket.create_server(
-            (address.host, address.port), family=family, backlog=_BACKLOG, dualstack_ipv6=both
+            (address.host, address.port), family=family, backlog=_BACKLOG, dualstack_ipv6=dual_stack
         )
     except OSError as error:
         raise UsageError(
             f"cannot listen on {address}: {error.strerror}",
-            hint=f"another serve may be running; choose another: --listen 127.0.0.1:{PORT + 1}",
+            hint="check for another running `raftfleet serve`, or choose another port: "
+            f"--listen 127.0.0.1:{PORT + 1}",
         ) from None

@@ -38,9 +38,9 @@ class SharedCache(Generic[T]):
         if not lock.acquire(timeout=timeout):
             raise TimeoutError
         try:
-            kept = self._values.get(key)
-            if kept is not None and self._clock.monotonic() - kept[0] <= self._seconds:
-                return kept[1]
+            cached = self._values.get(key)
+            if cached is not None and self._clock.monotonic() - cached[0] <= self._seconds:
+                return cached[1]
             value = compute()
             self._values[key] = (self._clock.monotonic(), value)
             return value

@@ -38,11 +38,11 @@ if TYPE_CHECKING:
 
     Reload = Callable[[], tuple[Sequence[Schedule], Watch]]
 
-__all__ = ["ENDING", "Daemon", "DrillResult", "Runner"]
+__all__ = ["STOP_SIGNALS", "Daemon", "DrillResult", "Runner"]
 
 _log = logging.getLogger(__name__)
 
-ENDING = (signal.SIGINT, signal.SIGTERM)
+STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM)
 """The signals that stop the daemon."""
 
 _ACTIVE = "raftfleet_drill_active"
@@ -116,13 +116,13 @@ class Daemon:
 
     def _use(self, schedules: Sequence[Schedule], watch: Watch, wall: float) -> None:
         """Switch to a watch and to new schedules, whose due times start after ``wall``."""
-        self._scheduled = {one.name: one for one in schedules}
+        self._scheduled = {schedule.name: schedule for schedule in schedules}
         self._watch = watch
         self._queue = deque(name for name in self._queue if name in self._scheduled)
         self.timetable = Timetable(
-            {one.name: one.when for one in schedules},
+            {schedule.name: schedule.when for schedule in schedules},
             wall,
-            jitter={one.name: one.jitter for one in schedules},
+            jitter={schedule.name: schedule.jitter for schedule in schedules},
         )
 
     # --- metrics ------------------------------------------------------------
@@ -137,10 +137,10 @@ class Daemon:
         if self._ended_drills:
             figures.values[_ACTIVE] = dict.fromkeys(sorted(self._ended_drills), 0.0)
         live = self._live
-        drilled = live.figures() if live is not None else Figures()
-        if _SEEN not in drilled.values:
+        drill_figures = live.figures() if live is not None else Figures()
+        if _SEEN not in drill_figures.values:
             figures.add(self._watch.live.figures())
-        figures.add(drilled)
+        figures.add(drill_figures)
         return figures
 
     def show(self, recorder: Recorder) -> None:
@@ -164,8 +164,10 @@ class Daemon:
 
         The exit code is 130 if the signal interrupted a drill, and 0 if it arrived between drills.
         """
-        before = {number: signal.signal(number, self._on_stop_signal) for number in ENDING}
-        before[signal.SIGHUP] = signal.signal(signal.SIGHUP, self._on_hangup)
+        previous_handlers = {
+            number: signal.signal(number, self._on_stop_signal) for number in STOP_SIGNALS
+        }
+        previous_handlers[signal.SIGHUP] = signal.signal(signal.SIGHUP, self._on_hangup)
         try:
             while not self._stopping:
                 wall = self._clock.wall()
@@ -177,7 +179,7 @@ class Daemon:
                 elif self._run_next(self._queue.popleft()) is ExitCode.INTERRUPTED:
                     return ExitCode.INTERRUPTED
         finally:
-            for number, handler in before.items():
+            for number, handler in previous_handlers.items():
                 signal.signal(number, handler)
         return ExitCode.PASSED
 
@@ -207,9 +209,11 @@ class Daemon:
         try:
             schedules, watch = self._reload()
         except Exception as error:  # noqa: BLE001 - neither a typo nor a bug may stop the daemon
-            why = str(error) if isinstance(error, RaftfleetError) else f"defect: {error!r}"
+            detail = (
+                str(error) if isinstance(error, RaftfleetError) else f"internal error: {error!r}"
+            )
             self._self_metrics.reloaded(None)
-            _log.error("reload failed, everything stays as it was", extra={"error": why})
+            _log.error("reload failed, keeping the previous configuration", extra={"error": detail})
             return
         self._use(schedules, watch, wall)
         self._self_metrics.reloaded(wall)
@@ -234,21 +238,21 @@ class Daemon:
         """Queue the schedules that came due during a drill, except the one that just ran."""
         for due in self.timetable.take(self._clock.wall()):
             if due.name == running:
-                self._skip(due.name, "overlap", "it was still running")
+                self._skip(due.name, "overlap", "its previous run was still in progress")
             elif due.missed and self._clock.wall() - due.late < since:
                 self._skip(due.name, "late", f"it was due {due.late:.0f} s ago")
             elif due.name not in self._queue:
                 self._queue.append(due.name)
 
-    def _skip(self, name: str, reason: str, why: str) -> None:
+    def _skip(self, name: str, reason: str, detail: str) -> None:
         self._self_metrics.skipped(name, reason)
-        _log.warning("schedule skipped", extra={"schedule": name, "reason": reason, "why": why})
+        _log.warning("schedule skipped", extra={"schedule": name, "reason": reason, "why": detail})
 
     def _run_next(self, name: str) -> ExitCode | None:
         """Run the drills of a schedule, or skip them if the cluster is not ready for a drill."""
-        reason, why = self._obstacle()
+        reason, detail = self._obstacle()
         if reason:
-            self._skip(name, reason, why)
+            self._skip(name, reason, detail)
             return None
         since = self._clock.wall()
         code = self._run(self._scheduled[name]).code
@@ -257,9 +261,9 @@ class Daemon:
 
     def _obstacle(self) -> tuple[str, str]:
         """Return the reason and details for skipping a drill, or two empty strings if it can start."""
-        trouble = self._watch.unsteady()
-        if trouble is not None:
-            return "unsteady", trouble
+        problem = self._watch.unsteady()
+        if problem is not None:
+            return "unsteady", problem
         try:
             holder = self._watch.locked()
         except UnreachableError as error:
@@ -278,7 +282,7 @@ class Daemon:
         except RaftfleetError as error:
             result = DrillResult(error.exit_code, message=str(error))
         except Exception as error:  # noqa: BLE001 - a bug fails one run, not the daemon
-            result = DrillResult(ExitCode.DEFECT, message=f"defect in raftfleet: {error!r}")
+            result = DrillResult(ExitCode.DEFECT, message=f"internal error in raftfleet: {error!r}")
         finally:
             live, self._live = self._live, None
             if live is not None:
@@ -286,10 +290,10 @@ class Daemon:
             self._watch.paused.clear()
             self._self_metrics.active = None
         self._self_metrics.ran(schedule.name, result.result)
-        say = _log.info if result.code is ExitCode.PASSED else _log.warning
+        log = _log.info if result.code is ExitCode.PASSED else _log.warning
         seconds = f"{self._clock.monotonic() - began:.1f}"
         fields = {"schedule": schedule.name, "result": result.result, "seconds": seconds}
         fields |= {"run": result.run} if result.run else {}
         fields |= {"why": result.message} if result.message else {}
-        say("drill ended", extra=fields)
+        log("drill ended", extra=fields)
         return result

@@ -56,8 +56,8 @@ def _quoted(text: str) -> str:
     return f'"{_UNPRINTABLE.sub(_escaped, text)}"'
 
 
-def _escaped(found: re.Match[str]) -> str:
-    return {"\n": "\\n", "\t": "\\t"}.get(found[0], f"\\u{ord(found[0]):04x}")
+def _escaped(match: re.Match[str]) -> str:
+    return {"\n": "\\n", "\t": "\\t"}.get(match[0], f"\\u{ord(match[0]):04x}")
 
 
 class ClusterLog:
@@ -65,37 +65,37 @@ class ClusterLog:
 
     def __init__(self, recorder: Recorder) -> None:
         self._recorder = recorder
-        self._silent: set[str] = set()
+        self._unresponsive: set[str] = set()
         self._leaders: dict[str, tuple[str, int]] = {}
 
     def __call__(self, event: ev.Event) -> None:
         """Log an event if it changes the known state of a node or a leader."""
         match event:
             case ev.StatusMissed():
-                if event.node not in self._silent:
-                    self._silent.add(event.node)
+                if event.node not in self._unresponsive:
+                    self._unresponsive.add(event.node)
                     _log.warning(
-                        "node does not answer", extra={"node": event.node, "reason": event.reason}
+                        "node is not responding", extra={"node": event.node, "reason": event.reason}
                     )
             case ev.StatusSeen():
-                if event.node in self._silent:
-                    self._silent.discard(event.node)
-                    _log.info("node answers again", extra={"node": event.node})
-                self._look_at_leaders()
+                if event.node in self._unresponsive:
+                    self._unresponsive.discard(event.node)
+                    _log.info("node is responding again", extra={"node": event.node})
+                self._log_leader_changes()
             case ev.NodeFound(incarnation=None):
-                _log.warning("node does not run", extra={"node": event.node})
+                _log.warning("node is not running", extra={"node": event.node})
             case ev.NodeExited():
-                _log.warning("node has ended", extra={"node": event.node, "status": event.status})
+                _log.warning("node exited", extra={"node": event.node, "status": event.status})
             case _:
                 return
 
-    def _look_at_leaders(self) -> None:
+    def _log_leader_changes(self) -> None:
         cluster_state = self._recorder.cluster_state
         for group in () if cluster_state.leaderless else cluster_state.groups:
             leader = cluster_state.leader(group)
             if leader is not None and self._leaders.get(group) != (leader.node, leader.term):
                 self._leaders[group] = (leader.node, leader.term)
                 _log.info(
-                    "group is led",
+                    "leader observed",
                     extra={"group": group, "leader": leader.node, "term": leader.term},
                 )

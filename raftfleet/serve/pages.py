@@ -36,15 +36,15 @@ _OFFSET = 0.5
 """Seconds subtracted from Prometheus's scrape timeout for a probe, as in blackbox_exporter."""
 _METRICS_SECONDS = 0.2
 _PROBE_SECONDS = 1.0
-_LONGEST_WORD = 200
+_MAX_NAME_LENGTH = 200
 
 _INDEX = """\
 raftfleet serve
 
-/metrics              the watched cluster, past drills, and this process
-/probe?target=GROUP   one look at a cluster, by the name of its inventory group
-/-/healthy            200 while it watches
-/-/ready              200 once every node and host was looked at"""
+/metrics              metrics of the monitored cluster, past drills and this process
+/probe?target=GROUP   checks the nodes of an inventory group on demand
+/-/healthy            200 while the cluster is being monitored
+/-/ready              200 once every node and host has been checked"""
 
 
 class Pages:
@@ -58,7 +58,7 @@ class Pages:
     def __init__(
         self,
         sources: Sequence[Source],
-        count_answer: Callable[[str, int], None],
+        count_response: Callable[[str, int], None],
         users: Users,
         clock: Clock,
         *,
@@ -69,7 +69,7 @@ class Pages:
     ) -> None:
         from prometheus_client import ProcessCollector  # noqa: PLC0415 - slow to import
 
-        self._count_answer = count_answer
+        self._count_response = count_response
         self.users = users
         self._clock = clock
         self.targets = targets
@@ -86,24 +86,22 @@ class Pages:
         """Handle one request, and count its response in the metrics."""
         path, _, query = request.target.partition("?")
         page = path if path in PAGES else "other"
-        reply = self._answer(request, page, path, query)
-        self._count_answer(page, reply.status)
+        reply = self._respond(request, page, path, query)
+        self._count_response(page, reply.status)
         return reply
 
-    def _answer(self, request: Request, page: str, path: str, query: str) -> Reply:
+    def _respond(self, request: Request, page: str, path: str, query: str) -> Reply:
         if self.users and not self.users.allow(request.headers.get("authorization", "")):
-            return text(
-                401, "name and password, please", WWW_Authenticate='Basic realm="raftfleet"'
-            )
+            return text(401, "authentication required", WWW_Authenticate='Basic realm="raftfleet"')
         try:
             return self._page(request, page, path, query)
         except TimeoutError:
-            return text(503, "too many ask for this at once; try again")
+            return text(503, "timed out waiting for a concurrent request; try again")
         except RaftfleetError as error:
             return text(500, str(error))
         except Exception as error:  # noqa: BLE001 - a bug fails one request, not the daemon
-            _log.error("defect in raftfleet", extra={"page": page, "error": repr(error)})
-            return text(500, f"defect in raftfleet: {type(error).__name__}")
+            _log.error("internal error in raftfleet", extra={"page": page, "error": repr(error)})
+            return text(500, f"internal error in raftfleet: {type(error).__name__}")
 
     def _page(self, request: Request, page: str, path: str, query: str) -> Reply:
         if page == "/":
@@ -117,17 +115,19 @@ class Pages:
             return self._metrics_page(accept)
         if page == "/probe":
             return self._probe_page(request, query)
-        close = nearest(path[:_LONGEST_WORD], PAGES)
-        return text(404, f"there is no such page; did you mean {close}?" if close else _INDEX)
+        suggestion = nearest(path[:_MAX_NAME_LENGTH], PAGES)
+        return text(
+            404, f"there is no such page; did you mean {suggestion}?" if suggestion else _INDEX
+        )
 
     # --- /metrics ----------------------------------------------------------------------------
 
     def _metrics_page(self, accept: str) -> Reply:
         from prometheus_client.exposition import choose_encoder  # noqa: PLC0415 - slow to import
 
-        encoder, kind = choose_encoder(accept)
+        encoder, content_type = choose_encoder(accept)
         return self._metrics.get(
-            kind, lambda: _encode(encoder, kind, self._registry), timeout=_TIMEOUT
+            content_type, lambda: _encode(encoder, content_type, self._registry), timeout=_TIMEOUT
         )
 
     # --- /probe ------------------------------------------------------------------------------
@@ -138,41 +138,44 @@ class Pages:
         except ValueError:
             names = []
         if len(names) != 1 or not names[0]:
-            return text(400, f"say which group: /probe?target=GROUP, one of: {self._group_names()}")
+            return text(
+                400,
+                f"specify one inventory group: /probe?target=GROUP, one of: {self._group_names()}",
+            )
         (name,) = names
         timeout = _probe_timeout(request.headers.get("x-prometheus-scrape-timeout-seconds"))
         if timeout is None:
             return text(400, "X-Prometheus-Scrape-Timeout-Seconds must be a number of seconds")
         if name not in self.groups:
-            close = nearest(name[:_LONGEST_WORD], self.groups)
-            more = f"did you mean {close}?" if close else f"groups: {self._group_names()}"
-            return text(404, f"the inventory has no group {name[:_LONGEST_WORD]!r}; {more}")
+            suggestion = nearest(name[:_MAX_NAME_LENGTH], self.groups)
+            hint = f"did you mean {suggestion}?" if suggestion else f"groups: {self._group_names()}"
+            return text(404, f"the inventory has no group {name[:_MAX_NAME_LENGTH]!r}; {hint}")
         try:
             target = self.targets(name)
         except UsageError as error:
             return text(400, str(error))
-        found = self._probes.get(
+        result = self._probes.get(
             name, lambda: probe(target, self._clock, timeout=timeout), timeout=timeout
         )
-        self._log_change(name, found)
-        return _encode_probe(request, found)
+        self._log_change(name, result)
+        return _encode_probe(request, result)
 
     def _group_names(self) -> str:
         return ", ".join(self.groups)
 
-    def _log_change(self, name: str, found: ProbeResult) -> None:
+    def _log_change(self, name: str, result: ProbeResult) -> None:
         """Log the result of a probe if it differs from the previous result."""
-        if self._last_trouble.get(name, None) == found.trouble:
+        if self._last_trouble.get(name, None) == result.trouble:
             return
-        self._last_trouble[name] = found.trouble
-        if found.trouble:
-            _log.warning("probe failed", extra={"target": name, "reason": found.trouble})
+        self._last_trouble[name] = result.trouble
+        if result.trouble:
+            _log.warning("probe failed", extra={"target": name, "reason": result.trouble})
         else:
             _log.info("probe succeeds again", extra={"target": name})
 
 
-def _health(trouble: str | None) -> Reply:
-    return text(503, trouble) if trouble else text(200, "OK")
+def _health(problem: str | None) -> Reply:
+    return text(503, problem) if problem else text(200, "OK")
 
 
 def _probe_timeout(header: str | None) -> float | None:
@@ -189,20 +192,22 @@ def _probe_timeout(header: str | None) -> float | None:
 
 
 def _encode(
-    encoder: Callable[[CollectorRegistry], bytes], kind: str, registry: CollectorRegistry
+    encoder: Callable[[CollectorRegistry], bytes], content_type: str, registry: CollectorRegistry
 ) -> Reply:
-    return Reply(200, encoder(registry), {"Content-Type": kind, "Cache-Control": "no-store"})
+    return Reply(
+        200, encoder(registry), {"Content-Type": content_type, "Cache-Control": "no-store"}
+    )
 
 
-def _encode_probe(request: Request, found: ProbeResult) -> Reply:
+def _encode_probe(request: Request, result: ProbeResult) -> Reply:
     from prometheus_client import Gauge  # noqa: PLC0415 - slow to import
     from prometheus_client.exposition import choose_encoder  # noqa: PLC0415
 
-    encoder, kind = choose_encoder(request.headers.get("accept", ""))
-    registry = make_registry(lambda: found.figures)
+    encoder, content_type = choose_encoder(request.headers.get("accept", ""))
+    registry = make_registry(lambda: result.figures)
     # These are blackbox_exporter's metric names, so that existing alerts work.
     success = Gauge("probe_success", "Whether the probe succeeded.", registry=registry)
-    success.set(found.trouble is None)
+    success.set(result.trouble is None)
     duration = Gauge("probe_duration_seconds", "How long the probe took.", registry=registry)
-    duration.set(found.seconds)
-    return _encode(encoder, kind, registry)
+    duration.set(result.seconds)
+    return _encode(encoder, content_type, registry)

@@ -74,8 +74,8 @@ def probe(target: Target, clock: Clock, *, timeout: float) -> ProbeResult:
     If a node lags, the query is repeated. Entries take a moment to replicate, so a single sample
     cannot distinguish normal lag from a stalled Raft group.
     """
-    longest = max(_SHORTEST, timeout - _MARGIN)
-    deadline, wakeup = Deadline.after(longest, clock), threading.Condition()
+    time_limit = max(_SHORTEST, timeout - _MARGIN)
+    deadline, wakeup = Deadline.after(time_limit, clock), threading.Condition()
     began = clock.monotonic()
     recorder = Recorder(None, clock)
     live = Live(recorder, clock)
@@ -89,45 +89,45 @@ def probe(target: Target, clock: Clock, *, timeout: float) -> ProbeResult:
             simulated=target.simulated,
         )
     )
-    silent = _ask_nodes(target, recorder, clock, longest)
-    while not silent and deadline.left > _PAUSE and lag(recorder.cluster_state, target.wanted):
+    errors = _query_nodes(target, recorder, clock, time_limit)
+    while not errors and deadline.left > _PAUSE and lag(recorder.cluster_state, target.wanted):
         with wakeup:
             clock.wait(wakeup, _PAUSE)
-        silent = _ask_nodes(target, recorder, clock, max(_SHORTEST, deadline.left))
-    trouble = silent or disagreement(recorder.cluster_state, nodes=target.wanted)
+        errors = _query_nodes(target, recorder, clock, max(_SHORTEST, deadline.left))
+    trouble = errors or disagreement(recorder.cluster_state, nodes=target.wanted)
     return ProbeResult(trouble, clock.monotonic() - began, live.figures())
 
 
-def _ask_nodes(target: Target, recorder: Recorder, clock: Clock, timeout: float) -> str:
+def _query_nodes(target: Target, recorder: Recorder, clock: Clock, timeout: float) -> str:
     """Query every node once, and return the errors of the target's nodes as one string."""
     names = {node.identity.id: node.name for node in target.nodes}
     began = clock.monotonic()
 
-    def ask(node: Node) -> Mapping[str, GroupStatus] | str:
+    def query(node: Node) -> Mapping[str, GroupStatus] | str:
         try:
-            seen = target.system.status(target.accesses[node.name], timeout=timeout)
+            statuses = target.system.status(target.accesses[node.name], timeout=timeout)
         except AccessError as error:
             return str(error)
         except RaftfleetError as error:
             return error.message
         except Exception as error:  # noqa: BLE001 - one node's bad response must not hide the rest
-            return f"bad answer: {error!r}"
-        return {group: with_node_names(status, names) for group, status in seen.items()}
+            return f"invalid response: {error!r}"
+        return {group: with_node_names(status, names) for group, status in statuses.items()}
 
     with ThreadPoolExecutor(min(_FORKS, len(target.nodes)), "probe") as pool:
-        answers = dict(
-            zip([n.name for n in target.nodes], pool.map(ask, target.nodes), strict=True)
+        responses = dict(
+            zip([n.name for n in target.nodes], pool.map(query, target.nodes), strict=True)
         )
     now = clock.monotonic()
-    for name, answer in answers.items():
-        if isinstance(answer, str):
-            recorder.record(StatusMissed(node=name, since=began, t=now, reason=answer))
+    for name, response in responses.items():
+        if isinstance(response, str):
+            recorder.record(StatusMissed(node=name, since=began, t=now, reason=response))
         else:
-            recorder.record(StatusSeen(node=name, since=began, t=now, groups=dict(answer)))
-    silent = [
-        f"{name}: {answers[name]}" for name in target.wanted if isinstance(answers[name], str)
+            recorder.record(StatusSeen(node=name, since=began, t=now, groups=dict(response)))
+    errors = [
+        f"{name}: {responses[name]}" for name in target.wanted if isinstance(responses[name], str)
     ]
-    return "; ".join(silent)
+    return "; ".join(errors)
 
 
 def unconnected_transports(session: Session, connections: Connections) -> dict[str, Transport]:
@@ -176,8 +176,8 @@ class Targets:
         transports = unconnected_transports(session, self._connections)
         accesses = {}
         for node in session.fleet.nodes:
-            patient = RetryingTransport(transports[node.name], session.clock)
-            accesses[node.name] = access_to(node, session.fleet.system.ports(node), patient)
+            retrying = RetryingTransport(transports[node.name], session.clock)
+            accesses[node.name] = access_to(node, session.fleet.system.ports(node), retrying)
         system = session.fleet.system
         simulated = simulated_nodes(system, accesses, timeout=_IDENTIFY_TIMEOUT)
         return Target(group, system, session.fleet.nodes, accesses, tuple(accesses), simulated)

@@ -81,7 +81,7 @@ class RetryingTransport(WrappedTransport):
     @contextmanager
     def _connected(self, timeout: float) -> Iterator[None]:
         if not self._lock.acquire(timeout=timeout):
-            raise UnreachableError(f"{self.host}: the connection is still being made")
+            raise UnreachableError(f"{self.host}: a connection attempt is still in progress")
         try:
             if self.error is not None and self._clock.monotonic() < self._next_attempt:
                 raise self.error

@@ -37,7 +37,9 @@ class SelfMetrics:
         self._began = clock.wall()
         self._due = due
         self._lock = threading.Lock()
-        self._answers = Counter({(page, code): 0 for page in (*PAGES, "other") for code in _CODES})
+        self._responses = Counter(
+            {(page, code): 0 for page in (*PAGES, "other") for code in _CODES}
+        )
         self._runs: Counter[tuple[str, str]] = Counter()
         self._skips: Counter[tuple[str, str]] = Counter()
         self._reload_succeeded = True
@@ -50,7 +52,7 @@ class SelfMetrics:
     def answered(self, page: str, status: int) -> None:
         """Count an HTTP request by endpoint and status code."""
         with self._lock:
-            self._answers[page, str(status)] += 1
+            self._responses[page, str(status)] += 1
 
     def ran(self, schedule: str, result: str) -> None:
         """Count a completed run of a schedule by result."""
@@ -79,7 +81,7 @@ class SelfMetrics:
         yield Sample("raftfleet_config_last_reload_successful", (), self._reload_succeeded)
         at = self._last_reload
         yield Sample("raftfleet_config_last_reload_success_timestamp_seconds", (), at)
-        for labels, count in self._answers.items():
+        for labels, count in self._responses.items():
             yield Sample("raftfleet_serve_requests", labels, count)
         if self.http is not None:
             yield Sample("raftfleet_serve_connections", (), self.http.open)

@@ -63,40 +63,40 @@ def read_settings(path: Path) -> Settings:
     loaded = load_yaml(path)
     if loaded is None:
         return Settings()
-    whole = _Reader(loaded, _KEYS, "the settings")
-    zone = whole.zone(ZoneInfo("UTC"))
-    drills = whole.given.get("drills") or []
+    reader = _Reader(loaded, _KEYS, "the settings")
+    zone = reader.zone(ZoneInfo("UTC"))
+    drills = reader.given.get("drills") or []
     if not isinstance(drills, MarkedList | list):
-        raise whole.wrong("drills", "a list, one item for each schedule")
+        raise reader.wrong("drills", "a list, one item for each schedule")
     schedules: list[Schedule] = []
-    for place, item in enumerate(drills):
-        mark = drills.item_mark(place) if isinstance(drills, MarkedList) else None
-        one = _scheduled(item, zone, mark)
-        if any(one.name == other.name for other in schedules):
+    for index, item in enumerate(drills):
+        mark = drills.item_mark(index) if isinstance(drills, MarkedList) else None
+        schedule = _scheduled(item, zone, mark)
+        if any(schedule.name == other.name for other in schedules):
             raise SourceError(
-                f"there are two schedules named {one.name}",
-                one.mark,
-                hint="give each its own `name:`: metrics are told apart by it",
+                f"there are two schedules named {schedule.name}",
+                schedule.mark,
+                hint="give each schedule a unique `name:`, which is its label in metrics",
             )
-        schedules.append(one)
-    return Settings(whole.duration("poll_interval", 1.0, _SHORTEST_POLL), tuple(schedules))
+        schedules.append(schedule)
+    return Settings(reader.duration("poll_interval", 1.0, _SHORTEST_POLL), tuple(schedules))
 
 
 def _scheduled(item: Any, zone: ZoneInfo, mark: Mark | None) -> Schedule:
-    one = _Reader(item, _DRILL_KEYS, "a schedule", mark)
-    drills = one.drills()
-    when = one.when(one.zone(zone))
-    jitter = one.duration("jitter", 0.0, 0.0)
+    reader = _Reader(item, _DRILL_KEYS, "a schedule", mark)
+    drills = reader.drills()
+    when = reader.when(reader.zone(zone))
+    jitter = reader.duration("jitter", 0.0, 0.0)
     if isinstance(when, Every) and jitter >= when.seconds:
-        raise one.wrong("jitter", "less than `every:`")
+        raise reader.wrong("jitter", "less than `every:`")
     return Schedule(
-        name=one.name(drills),
+        name=reader.name(drills),
         drills=drills,
         when=when,
         jitter=jitter,
-        rounds=one.count("rounds"),
-        variables=one.variables(),
-        mark=one.mark_of("drill"),
+        rounds=reader.count("rounds"),
+        variables=reader.variables(),
+        mark=reader.mark_of("drill"),
     )
 
 
@@ -111,16 +111,18 @@ class _Reader:
             raise SourceError(
                 f"{what} must be a mapping, not {given!r}",
                 self._mark,
-                hint=f"its keys: {', '.join(known)}",
+                hint=f"valid keys: {', '.join(known)}",
             )
         self.given: Mapping[Any, Any] = given
         for key in given:
             if key not in known:
-                close = nearest(str(key), known)
+                suggestion = nearest(str(key), known)
                 raise SourceError(
                     f"{key!r} is not a key of {what}",
                     given.key_mark(key) if isinstance(given, MarkedDict) else self._mark,
-                    hint=f"did you mean {close}?" if close else f"its keys: {', '.join(known)}",
+                    hint=f"did you mean {suggestion}?"
+                    if suggestion
+                    else f"valid keys: {', '.join(known)}",
                 )
 
     def mark_of(self, key: str) -> Mark | None:
@@ -156,7 +158,7 @@ class _Reader:
             raise self.wrong(
                 key,
                 "a short name of letters (A to Z), digits and . _ + -",
-                "set `name:`, a label in metrics",
+                "set `name:`, which is the schedule's label in metrics",
             )
         return str(name)
 
@@ -172,7 +174,7 @@ class _Reader:
             return Every(self.duration("every", _SHORTEST_EVERY, _SHORTEST_EVERY))
         given = self.given["cron"]
         if not isinstance(given, str):
-            raise self.wrong("cron", "five fields as a text", "cron: '15 3 * * 1-5'")
+            raise self.wrong("cron", "a string of five fields", "cron: '15 3 * * 1-5'")
         try:
             return Cron(str(given), zone)
         except ValueError as error:
@@ -190,16 +192,20 @@ class _Reader:
         try:
             return ZoneInfo(str(given))
         except (ZoneInfoNotFoundError, ValueError, OSError):
-            close = nearest(str(given), available_timezones())
-            hint = f"did you mean {close}?" if close else "a name such as Europe/Berlin or UTC"
+            suggestion = nearest(str(given), available_timezones())
+            hint = (
+                f"did you mean {suggestion}?"
+                if suggestion
+                else "a name such as Europe/Berlin or UTC"
+            )
             raise self.wrong("time_zone", "a time zone", hint) from None
 
-    def duration(self, key: str, default: float, least: float) -> float:
+    def duration(self, key: str, default: float, minimum: float) -> float:
         """Return a duration in seconds, from a number or a Prometheus duration such as `1h30m`."""
         given = self.given.get(key, default)
         seconds = seconds_in(given)
-        if seconds is None or not least <= seconds < math.inf:
-            more = f" of at least {least:g} s" if least else ""
+        if seconds is None or not minimum <= seconds < math.inf:
+            more = f" of at least {minimum:g} s" if minimum else ""
             raise self.wrong(key, f"a duration{more}", "30s, 15m, 6h, 1d, or a number of seconds")
         return seconds
 

@@ -25,8 +25,8 @@ from raftfleet.session.fleet import no_nodes
 from raftfleet.session.options import PROJECT
 from raftfleet.session.shipped_drills import steps_of
 
-from .address import Address, check_closed, listen
-from .daemon import ENDING, Daemon, DrillResult
+from .address import Address, listen, require_protection
+from .daemon import STOP_SIGNALS, Daemon, DrillResult
 from .log import log_to
 from .pages import Pages
 from .probe import Targets, unconnected_transports
@@ -88,7 +88,7 @@ def serve(options: ServeOptions) -> ExitCode:
 
 def _address(options: ServeOptions) -> Address:
     if options.run.limit:
-        raise UsageError("serve watches the whole cluster, so --limit cannot be used with it")
+        raise UsageError("serve monitors the whole cluster, so --limit cannot be used with it")
     return Address.of(options.listen)
 
 
@@ -135,13 +135,13 @@ def _read_files(options: ServeOptions, web: WebConfig) -> _Files:
 def _read_web_config(options: ServeOptions) -> WebConfig:
     """Load `--web-config`, and check that it adequately protects the `--listen` address."""
     web = read_web_config(options.web_config) if options.web_config else WebConfig()
-    check_closed(Address.of(options.listen), web)
+    require_protection(Address.of(options.listen), web)
     return web
 
 
 def _read_settings(path: Path | None) -> Settings:
     if path is not None and not path.is_file():
-        hint = f"--config names settings as {_DEFAULT_CONFIG}"
+        hint = f"--config expects a settings file in the format of {_DEFAULT_CONFIG}"
         raise UsageError(f"there is no file {path}", hint=hint)
     if path is None and not _DEFAULT_CONFIG.is_file():
         return Settings()
@@ -173,8 +173,11 @@ class _Monitor:
             PROJECT / "known_hosts", recorder, session.clock, options.connection
         )
         self.watch = Watch(
-            *(fleet.group, fleet.system, fleet.nodes),
-            *(unconnected_transports(session, self._connections), session.clock),
+            fleet.group,
+            fleet.system,
+            fleet.nodes,
+            transports=unconnected_transports(session, self._connections),
+            clock=session.clock,
             period=files.settings.poll_interval,
         )
         self.targets = Targets(session, self.watch, self._connections)
@@ -206,18 +209,25 @@ class _Server:
         self._self_metrics = SelfMetrics(self._clock, lambda: self._daemon.timetable.due)
         self._self_metrics.watch = self._monitor.watch
         self._daemon = Daemon(
-            *(files.settings.schedules, self._monitor.watch, self._run_drills),
-            *(self._self_metrics, self._clock),
+            schedules=files.settings.schedules,
+            watch=self._monitor.watch,
+            runner=self._run_drills,
+            self_metrics=self._self_metrics,
+            clock=self._clock,
             reload=self._reload,
         )
         self._pages = Pages(
-            (self._past_figures, self._daemon.figures, self._self_metrics.figures),
-            *(self._self_metrics.answered, files.web.users, self._clock),
+            sources=(self._past_figures, self._daemon.figures, self._self_metrics.figures),
+            count_response=self._self_metrics.answered,
+            users=files.web.users,
+            clock=self._clock,
             targets=self._monitor.targets,
             groups=tuple(files.session.inventory.groups),
-            healthy=lambda: None if self._monitor.watch.alive else "nobody watches the cluster",
+            healthy=lambda: None if self._monitor.watch.alive else "cluster monitoring has stopped",
             ready=lambda: (
-                None if self._monitor.watch.ready else "not every node and host was looked at yet"
+                None
+                if self._monitor.watch.ready
+                else "not all nodes and hosts have been checked yet"
             ),
         )
         self._http = self._self_metrics.http = WebServer(listener, self._pages, files.web.tls)
@@ -242,14 +252,14 @@ class _Server:
         """Reload all files. Nothing changes unless all of them are valid."""
         web = _read_web_config(self._options)
         files = _read_files(self._options, web)
-        before, monitor = self._monitor, _Monitor(files, self._options.run)
+        previous, monitor = self._monitor, _Monitor(files, self._options.run)
         monitor.start()
         self._files, self._monitor = files, monitor
         self._self_metrics.watch, self._http.tls = monitor.watch, web.tls
         self._pages.users, self._pages.targets = web.users, monitor.targets
         self._pages.groups = tuple(files.session.inventory.groups)
         self._read_state()
-        before.stop()
+        previous.stop()
         return files.settings.schedules, monitor.watch
 
     # --- metrics of past drills ------------------------------------------------------------
@@ -270,7 +280,7 @@ class _Server:
             figures = self._state.figures()
         except UsageError as error:
             if self._self_metrics.state_readable:
-                _log.error("figures of past drills cannot be read", extra={"error": error.message})
+                _log.error("cannot read the metrics of past drills", extra={"error": error.message})
             self._self_metrics.state_readable = False
             return Figures()
         self._self_metrics.state_readable = True
@@ -284,7 +294,7 @@ class _Server:
         options = replace(self._options.run, name=schedule.name, keep=True, extra_vars=extra_vars)
         check_free_space(options.runs)  # before a run directory is created
         session = Session(options)
-        session.signals.handled = ENDING  # the daemon handles SIGHUP itself
+        session.signals.handled = STOP_SIGNALS  # the daemon handles SIGHUP itself
         with session:
             daemon.show(session.recorder)
             if daemon.stopping:
@@ -294,19 +304,19 @@ class _Server:
             finally:
                 if session.signals.stop.is_set():
                     daemon.stop()
-        folder = result.folder.name if result.folder else ""
+        directory = result.folder.name if result.folder else ""
         if result.exit_code is ExitCode.PASSED:
-            return DrillResult(result.exit_code, folder)
+            return DrillResult(result.exit_code, directory)
         drills = result.judgement.drills if result.judgement else ()
         findings = [finding.message for drill in drills for finding in drill.findings]
-        return DrillResult(result.exit_code, folder, "; ".join(findings[:_FINDINGS_IN_LOG]))
+        return DrillResult(result.exit_code, directory, "; ".join(findings[:_FINDINGS_IN_LOG]))
 
     def _run_steps(self, session: Session, schedule: Schedule) -> RunResult:
         watched = [node.identity for node in self._files.session.fleet.nodes]
         if [node.identity for node in session.fleet.nodes] != watched:
             raise UsageError(
-                "the inventory has other nodes now than those that are watched",
-                hint="send SIGHUP (systemctl reload): then serve reads it again",
+                "the nodes in the inventory have changed since serve loaded it",
+                hint="send SIGHUP (systemctl reload) to make serve reload the inventory",
             )
         steps = [
             replace(step, extra_vars={**step.extra_vars, **schedule.variables})

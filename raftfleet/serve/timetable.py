@@ -69,7 +69,7 @@ class Cron(Record, frozen=True):
     def __post_init__(self) -> None:
         """Reject an expression that is invalid or never matches."""
         if len(self._fields.split()) != 5:
-            raise ValueError("five fields: minute, hour, day of month, month, day of week")
+            raise ValueError("expected five fields: minute, hour, day of month, month, day of week")
         try:
             self.after(0.0)
         except CronSimError as error:

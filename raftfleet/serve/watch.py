@@ -77,7 +77,12 @@ class Watch:
             name: RetryingTransport(transport, clock) for name, transport in transports.items()
         }
         self.cluster = Cluster(
-            *(group, system, nodes, self._transports, self.recorder, clock),
+            group,
+            system,
+            nodes,
+            self._transports,
+            self.recorder,
+            clock,
             period=period,
             timeout=max(_TIMEOUT, period),
             root=root,
@@ -133,13 +138,19 @@ class Watch:
         for _, message in list(self.trouble.values()):
             raise UnreachableError(message)
         lock = self.cluster.lock
-        seen = lock.look().values() if lock else ()
-        for one in seen:
-            if isinstance(one, LockStatus) and one.held and not one.holder.is_dead(lock.holder):  # type: ignore[union-attr]
-                return one.describe()
-        for one in seen:
-            if isinstance(one, RaftfleetError):
-                raise UnreachableError(one.message, hint=one.hint)
+        if not lock:
+            return None
+        statuses = lock.look().values()
+        for status in statuses:
+            if (
+                isinstance(status, LockStatus)
+                and status.held
+                and not status.holder.is_dead(lock.holder)
+            ):
+                return status.describe()
+        for status in statuses:
+            if isinstance(status, RaftfleetError):
+                raise UnreachableError(status.message, hint=status.hint)
         return None
 
     # --- checking hosts ------------------------------------------------------------------------
@@ -191,11 +202,11 @@ class Watch:
                 _log.info("host is back", extra={"node": name})
 
     def _note_trouble(self, name: str, reason: str, error: RaftfleetError) -> None:
-        before = self.trouble.get(name)
+        previous = self.trouble.get(name)
         self.trouble[name] = (reason, error.message)
-        if before is None or before[0] != reason:
+        if previous is None or previous[0] != reason:
             hint = {"hint": error.hint} if error.hint else {}
             _log.warning(
-                "host cannot be asked",
+                "host check failed",
                 extra={"node": name, "reason": reason, "error": error.message, **hint},
             )

@@ -33,7 +33,7 @@ __all__ = ["LARGEST_HEAD", "Handler", "Reply", "Request", "WebServer", "text"]
 LARGEST_HEAD = 8 * 1024
 """The maximum bytes in a request line and its headers. A scrape needs about 300 to 500."""
 
-_MOST_CONNECTIONS = 64  # more than 20 concurrent scrapes are unusual
+_MAX_CONNECTIONS = 64  # more than 20 concurrent scrapes are unusual
 _READ_SECONDS = 10.0
 _WRITE_SECONDS = 10.0
 _LINGER_SECONDS = 0.5
@@ -89,7 +89,7 @@ class WebServer:
         handler: Handler,
         tls: ssl.SSLContext | None = None,
         *,
-        most: int = _MOST_CONNECTIONS,
+        most: int = _MAX_CONNECTIONS,
         read_seconds: float = _READ_SECONDS,
         write_seconds: float = _WRITE_SECONDS,
     ) -> None:
@@ -148,19 +148,19 @@ class WebServer:
         with self._changed:
             if len(self._open) >= self._most:
                 self.unanswered["crowded"] += 1
-                silent = next((one for one in self._open if not one.heard), None)
-                if silent is None:
+                idle = next((other for other in self._open if not other.has_request), None)
+                if idle is None:
                     return False
-                silent.drop()
-                del self._open[silent]
+                idle.drop()
+                del self._open[idle]
             self._open[connection] = None
             self._changed.notify_all()
             return True
 
-    def heard(self, connection: _Connection) -> None:
+    def request_received(self, connection: _Connection) -> None:
         """Record that a request has arrived, and start the deadline for its response."""
         with self._changed:
-            connection.heard = True
+            connection.has_request = True
             connection.deadline = time.monotonic() + self.write_seconds
             self._changed.notify_all()
 
@@ -173,11 +173,11 @@ class WebServer:
         with self._changed:
             while not self._ending:
                 now = time.monotonic()
-                for connection in [one for one in self._open if one.deadline <= now]:
+                for connection in [other for other in self._open if other.deadline <= now]:
                     self.unanswered["slow"] += 1
                     connection.drop()
                     connection.deadline = float("inf")
-                next_deadline = min((one.deadline for one in self._open), default=float("inf"))
+                next_deadline = min((other.deadline for other in self._open), default=float("inf"))
                 self._changed.wait(min(next_deadline - now, threading.TIMEOUT_MAX))
 
 
@@ -275,7 +275,7 @@ class _Connection(HTTPConnection):
         self.web = server.web
         self.deadline = time.monotonic() + self.web.read_seconds
         self.admitted = False
-        self.heard = False
+        self.has_request = False
         self.dropped = False
 
     def communicate(self) -> bool:
@@ -284,7 +284,7 @@ class _Connection(HTTPConnection):
             if isinstance(self.socket, ssl.SSLSocket):
                 self.socket.do_handshake()
             super().communicate()
-        if not (self.heard or self.dropped):
+        if not (self.has_request or self.dropped):
             self.web.count("broken")
         return False
 
@@ -296,7 +296,7 @@ class _Connection(HTTPConnection):
 
     def close(self) -> None:
         """Close the connection after giving the client time to read the response."""
-        if self.heard and not self.dropped:
+        if self.has_request and not self.dropped:
             self._linger()
         with suppress(OSError):
             self.wfile.close()
@@ -328,20 +328,22 @@ class _HttpRequest(HTTPRequest):
         try:
             return bool(super().read_request_line())
         except ValueError:
-            self.simple_response(400, "this is no URI")
+            self.simple_response(400, "invalid URI")
             return False
 
     def simple_response(self, status: int | str, msg: str = "") -> None:
         """Send the error response for a request that cheroot rejects."""
         code = int(str(status)[:3])
         if code in _TOO_LARGE:
-            self.send(text(431, f"a request may have {LARGEST_HEAD} bytes of headers"))
+            self.send(
+                text(431, f"the request line and headers must not exceed {LARGEST_HEAD} bytes")
+            )
         else:
             self.send(text(code, msg or str(status)))
 
     def send(self, reply: Reply) -> None:
         """Send a response and mark the connection for closing."""
-        self.server.web.heard(self.conn)
+        self.server.web.request_received(self.conn)
         self.close_connection = True
         self.status = f"{reply.status} {http.HTTPStatus(reply.status).phrase}".encode()  # type: ignore[assignment]  # the stub is wrong
         headers = {
@@ -368,12 +370,12 @@ class _Gateway(Gateway):
             for name, value in request.inheaders.items()
         }
         method = request.method.decode("latin-1")
-        request.server.web.heard(request.conn)
+        request.server.web.request_received(request.conn)
         if method not in _METHODS:
-            message = f"{method[:20]} is not done here, only GET and HEAD"
+            message = f"{method[:20]} is not allowed: only GET and HEAD are supported"
             request.send(text(405, message, Allow="GET, HEAD"))
         elif headers.get("content-length", "0") != "0" or "transfer-encoding" in headers:
-            request.send(text(413, "a request may have no body"))
+            request.send(text(413, "a request must not have a body"))
         else:
             target = request.uri.decode("latin-1")
             request.send(request.server.web.handler(Request(method, target, headers)))

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from raftfleet.errors import UsageError
-from raftfleet.serve.address import PORT, Address, check_closed, listen
+from raftfleet.serve.address import PORT, Address, listen, require_protection
 from raftfleet.serve.web_config import Users, WebConfig
 
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -50,15 +50,17 @@ def test_an_invalid_address_is_refused_with_a_hint(text: str) -> None:
 )  # fmt: skip
 def test_an_open_address_wants_tls_and_credentials(web: WebConfig, lacks: str) -> None:
     with pytest.raises(UsageError, match=lacks) as caught:
-        check_closed(Address.of(":1234"), web)
+        require_protection(Address.of(":1234"), web)
     assert "--web-config" in (caught.value.hint or "")
-    check_closed(Address.of("127.0.0.1:1234"), web)
+    require_protection(Address.of("127.0.0.1:1234"), web)
 
 
-@pytest.mark.parametrize("web", [WebConfig(TLS, users=SOMEBODY), WebConfig(TLS, certifies=True)])
+@pytest.mark.parametrize(
+    "web", [WebConfig(TLS, users=SOMEBODY), WebConfig(TLS, requires_client_certificate=True)]
+)
 def test_with_tls_and_credentials_any_address_is_allowed(web: WebConfig) -> None:
-    assert web.is_closed
-    check_closed(Address.of(":1234"), web)
+    assert web.is_protected
+    require_protection(Address.of(":1234"), web)
 
 
 def test_a_port_in_use_is_refused() -> None:

@@ -53,7 +53,7 @@ def test_with_certificate_and_passwords_only_users_get_in(folder: Path) -> None:
     web = read(folder, f"{TLS}basic_auth_users:\n  prom: {HASH}\n")
     assert web.tls is not None
     assert web.tls.minimum_version is ssl.TLSVersion.TLSv1_2
-    assert web.is_closed
+    assert web.is_protected
     assert web.users.allow(basic("prom", "right"))
 
 
@@ -71,7 +71,7 @@ def test_with_certificate_and_passwords_only_users_get_in(folder: Path) -> None:
     ids=["nothing", "tls", "users", "certificates"],
 )
 def test_tls_or_passwords_alone_do_not_suffice(folder: Path, text: str, closed: bool) -> None:
-    assert read(folder, text).is_closed is closed
+    assert read(folder, text).is_protected is closed
 
 
 @pytest.mark.parametrize(
