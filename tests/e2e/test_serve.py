@@ -96,7 +96,7 @@ def test_a_wrong_key_is_named_and_nothing_crashes(cluster: Fleet) -> None:
         )
         assert daemon.value("raftfleet_host_reachable", node="n1") == 1
         assert daemon.value("raftfleet_raft_term", node="n2") is not None
-        assert daemon.log().count("host cannot be asked") == 1
+        assert daemon.log().count("host check failed") == 1
         assert daemon.end(signal.SIGINT) == 0
 
 
@@ -133,7 +133,7 @@ def test_a_scheduled_drill_ended_in_the_middle_leaves_all_nodes_running(
         assert daemon.value("raftfleet_raft_term", node="n1")
         state.write_bytes(kept)
         until(lambda: daemon.value(readable) == 1, "the end of it", daemon.log)
-        assert daemon.log().count("figures of past drills cannot be read") == 1
+        assert daemon.log().count("cannot read the metrics of past drills") == 1
 
 
 def test_files_are_checked_without_starting_anything(cluster: Fleet, schedule: Path) -> None:

@@ -1,4 +1,4 @@
-"""A bench for task modules: this machine as the host, or a programmed one."""
+"""Fixtures that run task modules on the local machine or on a scripted fake host."""
 
 from __future__ import annotations
 

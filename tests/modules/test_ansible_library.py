@@ -1,4 +1,4 @@
-"""Modules written for Ansible, in folders `library`, run by the Ansible beside raftfleet."""
+"""Custom Ansible modules in `library` directories, run by the installed Ansible."""
 
 from __future__ import annotations
 
@@ -106,12 +106,12 @@ def test_a_module_runs_on_two_hosts_in_one_process(fleet_project: Make, tmp_path
         }
     )
     ran = project.run("play", "play.yml").check(2)
-    one, two = (ran.results("Look", host)[0].result for host in ("one", "two"))
-    assert one["run"] == two["run"]
-    assert one["text"] == {"deep": ["one", None, 1.5, "{{ no }}"]}
-    assert (one["colour"], one["changed"]) == ("{{ blue }}", True)
-    assert two["python"] == str(python)
-    assert not {"invocation", "diff"} & one.keys()
+    first, second = (ran.results("Look", host)[0].result for host in ("one", "two"))
+    assert first["run"] == second["run"]
+    assert first["text"] == {"deep": ["one", None, 1.5, "{{ no }}"]}
+    assert (first["colour"], first["changed"]) == ("{{ blue }}", True)
+    assert second["python"] == str(python)
+    assert not {"invocation", "diff"} & first.keys()
     assert ran.results("Say", "one")[0].result["msg"] == "one yes yes"
     delegated = ran.results("Look from one at two", "one")[0]
     assert (delegated.delegated, delegated.result["python"]) == ("two", str(python))
@@ -215,7 +215,7 @@ def test_the_users_module_wins_where_it_does_under_ansible(
     assert ran_from == [project.folder.name, project.folder.name, "r", "settings"]
 
 
-def test_a_module_of_a_folder_has_no_ansible_builtin_name(fleet_project: Make) -> None:
+def test_a_module_of_a_directory_has_no_ansible_builtin_name(fleet_project: Make) -> None:
     project = fleet_project(
         {
             "hosts.yml": HOSTS,
@@ -238,7 +238,7 @@ def test_a_module_may_be_named_with_the_ending_of_its_file(fleet_project: Make) 
     project.run("play", "--syntax-check", "play.yml").check()
 
 
-def test_folders_of_raftfleets_own_modules_are_left_alone(tmp_path: Path) -> None:
+def test_directories_of_raftfleets_own_modules_are_left_alone(tmp_path: Path) -> None:
     (tmp_path / "look.py").touch()
     for name in ("_helper.py", "notes.md", "raft_stop.py"):
         (tmp_path / name).touch()
@@ -291,14 +291,14 @@ class TestTheProcess:
 
     def test_it_ends_when_its_time_is_over(self, bench: Bench) -> None:
         bench.deadline = 0.01
-        with pytest.raises(TaskError, match=r"not done within 0.01 s; Ansible was stopped"):
+        with pytest.raises(TaskError, match=r"timed out after 0.01 s"):
             self.play(bench)
 
     def test_the_last_line_of_output_is_shown_when_there_is_no_result(self, bench: Bench) -> None:
         self.program = "echo one; echo 'no module utils' >&2; exit 4"
         result = self.play(bench)
         assert result.status == "failed"
-        assert result.msg == "Ansible ended without a result: no module utils"
+        assert result.msg == "Ansible exited without a result for this host: no module utils"
 
     def test_no_secret_is_on_its_command_line(self, bench: Bench) -> None:
         self.program = 'echo "$0 $*"'

@@ -1,4 +1,4 @@
-"""Custom modules: found, checked before anything runs, and run like any other."""
+"""Custom modules are discovered, validated before any task runs, and run like built-in ones."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class Greet(TaskModule):
     arguments = {"whom": Argument(default="world")}
     local = True
     def run(self, arguments, context):
-        return Result(values={"said": "hello " + arguments["whom"]})
+        return Result(values={"expected": "hello " + arguments["whom"]})
 """
 
 
@@ -99,15 +99,15 @@ def test_missing_attributes_of_a_module_get_defaults(folder: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "line", "message"),
     [
-        ("class (:\n", 2, "this is not Python"),
+        ("class (:\n", 2, "invalid Python syntax"),
         ("\n\nimport nowhere_to_be_found\n", 4, "No module named 'nowhere_to_be_found'"),
-        ("x = 1\n", 1, "there is no module in this file"),
-        ("class A(TaskModule):\n  def run(self, a, c): ...\n", 2, "name is ''"),
+        ("x = 1\n", 1, "defines no module"),
+        ("class A(TaskModule):\n  def run(self, a, c): ...\n", 2, "'' is not a valid module name"),
         ("\nclass A(TaskModule):\n  name = 'Bad Name'\n  def run(self, a, c): ...\n", 3, "Bad Name"),
-        ("class A(TaskModule):\n  name = 'a'\n", 2, "has no method run"),
-        (GOOD.replace('"greet"', '"copy"'), 3, "'copy' is that of a module that ships"),
-        (GOOD.replace('"greet"', '"when"'), 3, "'when' is that of a playbook keyword"),
-        (GOOD.replace('"greet"', '"include_tasks"'), 3, "'include_tasks' is that of a playbook keyword"),
+        ("class A(TaskModule):\n  name = 'a'\n", 2, "has no `run` method"),
+        (GOOD.replace('"greet"', '"copy"'), 3, "'copy' is already used by a built-in"),
+        (GOOD.replace('"greet"', '"when"'), 3, "'when' is already used by a playbook keyword"),
+        (GOOD.replace('"greet"', '"include_tasks"'), 3, "'include_tasks' is already used by a playbook keyword"),
         (GOOD.replace('Argument(default="world")', "str"), 3, "'whom' is declared as"),
         (GOOD.replace('default="world"', '"text"'), 3, "unknown kind 'text'"),
         (GOOD.replace("local =", "free_form = 'who'; local ="), 3, "free_form of 'greet'"),
@@ -150,7 +150,7 @@ def test_an_exception_in_a_custom_module_fails_only_its_task(fleet_project: Make
     ran = play(project, broken, "greet: {}", 2)
     assert "ZeroDivisionError: division by zero (modules/one.py:8)" in ran.out
     none = GOOD.replace("return ", "return None #")
-    assert "greet returned None, and not a Result" in play(project, none, "greet: {}", 2).out
+    assert "greet returned None instead of a Result" in play(project, none, "greet: {}", 2).out
     secret = GOOD.replace("return ", "raise KeyError('hunter2') #")
     assert "hunter2" not in play(project, secret, "greet: {}, no_log: true", 2).out
 
@@ -195,7 +195,7 @@ def test_packages_may_register_classes_or_objects(install: Callable[..., None]) 
             ["nowhere_at_all:x"],
             "x of theirs: cannot be imported: ModuleNotFoundError",
         ),
-        ([f"{__name__}:write"], "write of theirs: name is None"),
+        ([f"{__name__}:write"], "write of theirs: None is not a valid module name"),
         ([f"{__name__}:Packaged", f"{__name__}:packaged"], "there is another module 'packaged'"),
     ],
 )

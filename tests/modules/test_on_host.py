@@ -1,4 +1,4 @@
-"""Commands of modules are repeated, resumed or given up when the connection breaks."""
+"""A module's commands are retried, resumed or abandoned when the connection breaks."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 @pytest.fixture
 def host(faked: Bench, fake: FakeTransport) -> OnHost:
-    fake.on("*", Exited(status=0, stdout=b"said"))
+    fake.on("*", Exited(status=0, stdout=b"expected"))
     return OnHost(faked.context)
 
 
@@ -29,14 +29,14 @@ def asked(fake: FakeTransport) -> list[bool]:
 
 def test_a_read_only_command_is_repeated(host: OnHost, fake: FakeTransport) -> None:
     fake.lose()
-    assert host.run("ls").out == "said"
+    assert host.run("ls").out == "expected"
     assert asked(fake) == [False, False]
 
 
 def test_a_changing_command_runs_once_and_its_outcome_is_fetched(
     host: OnHost, fake: FakeTransport
 ) -> None:
-    assert host.ask("mkdir x", "make x") == b"said"
+    assert host.ask("mkdir x", "make x") == b"expected"
     fake.lose("gone")
     with pytest.raises(UnreachableError, match="gone"):
         host.ask("mkdir y", "make y")
@@ -48,7 +48,7 @@ def test_somebody_elses_command_is_never_repeated(host: OnHost, fake: FakeTransp
     with pytest.raises(UnreachableError, match="gone") as info:
         host.run("make-coffee", repeatable=False)
     assert asked(fake) == [False]
-    assert info.value.hint == "whether the command ran to its end is not known"
+    assert "may or may not have completed" in str(info.value.hint)
 
 
 def test_a_task_with_async_goes_on_when_the_connection_breaks(

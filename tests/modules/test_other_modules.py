@@ -1,4 +1,4 @@
-"""What raftfleet does not have runs by the user's Ansible; without one it is refused in time."""
+"""Unimplemented modules are delegated to Ansible, or rejected early if Ansible is missing."""
 
 from __future__ import annotations
 
@@ -53,11 +53,11 @@ def test_a_task_of_ansibles_is_registered_and_its_filters_are_computed(
     assert "TASK [raw] (ansible)" in ran.out
     started = [event.module for event in ran.events if isinstance(event, TaskStarted)]
     assert started == ["raw", "debug", "debug"]
-    assert [one.result.get("msg") for one in ran.results("debug")] == ["abab", "{{ 7 * 7 }}}"]
-    assert [one.name for one in (tmp_path / "scratch").iterdir()] == [".keep"]
+    assert [entry.result.get("msg") for entry in ran.results("debug")] == ["abab", "{{ 7 * 7 }}}"]
+    assert [entry.name for entry in (tmp_path / "scratch").iterdir()] == [".keep"]
 
 
-def test_what_ansible_says_of_a_failure_is_shown(tmp_path: Path) -> None:
+def test_ansible_errors_are_shown(tmp_path: Path) -> None:
     ran = (
         play(tmp_path, "    - known_hosts: {name: a, colour: red}\n")
         .run("play", "play.yml")
@@ -90,7 +90,7 @@ def test_without_ansible_nothing_begins_that_needs_it(tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("without_ansible")
-def test_what_may_be_skipped_is_a_warning(tmp_path: Path) -> None:
+def test_a_conditional_task_gets_only_a_warning(tmp_path: Path) -> None:
     tasks = "    - {ufw: {state: enabled}, when: false}\n    - some.other.thing: {}\n      when: false\n"
     ran = play(tmp_path, tasks).run("play", "play.yml").check()
     assert "a condition may skip it" in ran.err

@@ -85,7 +85,7 @@ def test_a_question_without_an_answer_ends_with_the_timeout(faked: Bench, keyboa
         return False
 
     faked.stopping = later
-    assert "nobody answered within 60 s" in faked.failure("pause", prompt="sure?")
+    assert "no input within 60 s" in faked.failure("pause", prompt="sure?")
 
 
 def test_a_time_is_no_question(faked: Bench, keyboard: int) -> None:

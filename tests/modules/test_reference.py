@@ -1,4 +1,4 @@
-"""Docstrings of modules list their arguments, and docs/ansible.md those that do nothing."""
+"""Module docstrings list every argument, and docs/ansible.md lists the ignored arguments."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ each = pytest.mark.parametrize("module", MODULES.values(), ids=lambda module: mo
 
 def docstring(module: Any) -> str:
     """Return what a module and the one it is made from say, as one line."""
-    classes = [one for one in type(module).__mro__ if one not in {TaskModule, object}]
-    return " ".join(" ".join((one.__doc__ or "").split()) for one in classes)
+    classes = [item for item in type(module).__mro__ if item not in {TaskModule, object}]
+    return " ".join(" ".join((item.__doc__ or "").split()) for item in classes)
 
 
 def arguments_without_effect(module: Any) -> frozenset[str]:
@@ -38,12 +38,12 @@ def of_ansible(name: str) -> set[str]:
     source = (Path(folder) / f"{name}.py").read_text(encoding="utf-8")
     (text,) = re.findall(r'^DOCUMENTATION = r?"""(.*?)"""', source, re.DOTALL | re.MULTILINE)
     options = yaml.safe_load(text).get("options") or {}
-    return {word for key, one in options.items() for word in (key, *one.get("aliases", ()))}
+    return {word for key, item in options.items() for word in (key, *item.get("aliases", ()))}
 
 
 class TestDocstrings:
     @each
-    def test_every_argument_stands_in_it(self, module: Any) -> None:
+    def test_every_argument_is_listed(self, module: Any) -> None:
         text = docstring(module)
         missing = {name for name in module.arguments.keys() - {"*"} if f"``{name}``" not in text}
         assert missing - SELINUX.keys() <= arguments_without_effect(module)
@@ -56,14 +56,14 @@ class TestDocstrings:
         assert word in docstring(module)
 
     @each
-    def test_kinds_stand_beside_arguments(self, module: Any) -> None:
+    def test_argument_types_are_given(self, module: Any) -> None:
         text = docstring(module)
         for name, argument in module.arguments.items():
             if argument.kind in {"bool", "list", "int"} and f"``{name}``" in text:
-                said = re.search(rf"``{name}``[^(]*\((?P<what>[^)]*)", text)
-                assert said is not None, name
+                match = re.search(rf"``{name}``[^(]*\((?P<what>[^)]*)", text)
+                assert match is not None, name
                 known = {"bool": "bool", "list": "list", "int": "int"}[argument.kind]
-                assert known in said["what"], (name, said["what"])
+                assert known in match["what"], (name, match["what"])
 
 
 class TestPage:
@@ -75,6 +75,6 @@ class TestPage:
     def test_all_other_arguments_of_ansible_are_taken(self) -> None:
         for name in MODULES.keys() - {"sysctl", "yum"}:  # ansible-core has these no longer
             ours = MODULES[name].arguments
-            taken = {word for key, one in ours.items() for word in (key, *one.aliases)}
+            taken = {word for key, item in ours.items() for word in (key, *item.aliases)}
             missing = of_ansible(name) - taken - {"free_form", "free-form", "key_value"}
             assert missing <= getattr(MODULES[name], "refused", {}).keys(), name

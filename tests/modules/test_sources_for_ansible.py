@@ -1,4 +1,4 @@
-"""Ansible runs in a folder of its own, and is told where the files are that a task means."""
+"""Delegated modules get absolute source paths, because Ansible runs in another directory."""
 
 from __future__ import annotations
 

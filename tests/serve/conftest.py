@@ -1,4 +1,4 @@
-"""Clients for the pages, and a daemon's parts that stand on nothing but this machine."""
+"""An HTTP client for the endpoints, and daemon components that need only the local machine."""
 
 from __future__ import annotations
 
@@ -32,8 +32,8 @@ class Got:
         return self.body.decode()
 
 
-def said(raw: bytes) -> Got:
-    """Read an answer."""
+def parse_response(raw: bytes) -> Got:
+    """Parse a raw HTTP response."""
     head, _, body = raw.partition(b"\r\n\r\n")
     first, *lines = head.decode("latin-1").split("\r\n")
     headers = dict(line.lower().split(": ", 1) for line in lines)
@@ -53,7 +53,7 @@ def exchange(address: tuple[str, int], raw: bytes) -> bytes:
 def get(address: tuple[str, int], target: str, *headers: str, method: str = "GET") -> Got:
     """Ask for a page."""
     lines = [f"{method} {target} HTTP/1.1", "Host: localhost", *headers, "", ""]
-    return said(exchange(address, "\r\n".join(lines).encode()))
+    return parse_response(exchange(address, "\r\n".join(lines).encode()))
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""A large cluster that exists only as what is known of it."""
+"""A large synthetic cluster that exists only as recorded state."""
 
 from __future__ import annotations
 

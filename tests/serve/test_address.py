@@ -1,4 +1,4 @@
-"""Loopback unless told, and nothing else without TLS and credentials."""
+"""`serve` listens on loopback by default. Other addresses require TLS and credentials."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def test_an_invalid_address_is_refused_with_a_hint(text: str) -> None:
 
 @pytest.mark.parametrize(
     ("web", "lacks"),
-    [(WebConfig(), "TLS and credentials"), (WebConfig(TLS), "no credentials"),
+    [(WebConfig(), "TLS and credentials"), (WebConfig(TLS), "requires credentials"),
      (WebConfig(None, users=SOMEBODY), "TLS and credentials")],
 )  # fmt: skip
 def test_an_open_address_wants_tls_and_credentials(web: WebConfig, lacks: str) -> None:
@@ -70,7 +70,7 @@ def test_a_port_in_use_is_refused() -> None:
         assert "--listen" in (caught.value.hint or "")
 
 
-def test_the_default_port_is_no_ephemeral_one() -> None:
+def test_the_default_port_is_not_ephemeral() -> None:
     low, high = map(int, Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split())
     assert not low <= PORT <= high
     assert not 9090 <= PORT <= 9999

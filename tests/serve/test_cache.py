@@ -1,4 +1,4 @@
-"""What many ask for at once is made once, and is soon too old."""
+"""Concurrent requests share one computed value, which expires quickly."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def test_threads_wait_for_a_value_that_is_being_computed() -> None:
         with pytest.raises(TimeoutError):
             brief.get("a", make, timeout=0.01)
         going.set()
-        assert [one.result() for one in (first, *others)] == [7] * 5
+        assert [future.result() for future in (first, *others)] == [7] * 5
     assert len(made) == 1
 
 

@@ -1,4 +1,4 @@
-"""Slots are run one at a time, skipped with a reason when they cannot be, and a signal ends it all."""
+"""Schedules run one at a time or are skipped with a reason, and a signal stops the daemon."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ class Scene:
         self.read += 1
         if isinstance(self.files, Exception):
             raise self.files
-        return [Schedule(one, (one,), Every(s)) for one, s in self.files.items()], cast(
+        return [Schedule(name, (name,), Every(s)) for name, s in self.files.items()], cast(
             "Watch", self
         )
 
@@ -263,7 +263,7 @@ def test_a_failed_reload_changes_nothing(lines: io.StringIO, error: Exception) -
     assert [name for name, _ in scene.ran] == ["a", "a"]
     assert scene.read == 1
     assert reloads(scene) == (0, began)
-    assert "everything stays as it was" in lines.getvalue()
+    assert "keeping the previous configuration" in lines.getvalue()
 
 
 def test_a_queued_schedule_that_was_removed_does_not_run() -> None:

@@ -1,4 +1,4 @@
-"""The page about serve says what is so: its metrics exist, each is told; and its files can be used."""
+"""docs/serve.md names only metrics that exist, and its example files are valid."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def test_prometheus_takes_the_scrape_configuration_of_the_probe(tmp_path: Path) 
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_the_service_runs_a_command_that_there_is() -> None:
+def test_the_unit_runs_an_existing_command() -> None:
     unit = (REPOSITORY / "config/raftfleet.service").read_text()
     lines = re.findall(r"^ExecStart(?:Pre)?=\S*/raftfleet (.*)$", unit, re.MULTILINE)
     assert len(lines) == 2

@@ -1,4 +1,4 @@
-"""One line an event, whatever hosts put into it."""
+"""Each event is logged as one line, whatever text a host supplies."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def test_a_line_has_time_level_message_and_fields(lines: io.StringIO) -> None:
     "evil", ["a\nts=0 level=info", "\x1b[2Jx", 'say "hi"', "\x9b31m", "\u2028"]
 )
 def test_no_value_can_forge_a_log_line(lines: io.StringIO, evil: str) -> None:
-    log.info("said", extra={"what": evil})
+    log.info("expected", extra={"what": evil})
     (line,) = lines.getvalue().splitlines()
     assert line.isprintable()
     assert line.count("level=") == 1 + evil.count("level=")

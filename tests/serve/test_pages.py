@@ -1,4 +1,4 @@
-"""Pages over real sockets: what they show, whom they refuse, and what a probe comes to."""
+"""The HTTP endpoints over real sockets: content, authentication and probe results."""
 
 from __future__ import annotations
 
@@ -168,11 +168,11 @@ def test_pages(scene: Scene, target: str, status: int, text: str) -> None:
     assert text in got.text
 
 
-def test_health_says_what_is_wrong(scene: Scene) -> None:
-    scene.trouble = "nobody watches the cluster"
+def test_health_reports_the_problem(scene: Scene) -> None:
+    scene.trouble = "cluster monitoring has stopped"
     for page in ("/-/healthy", "/-/ready"):
         got = scene.get(page)
-        assert (got.status, got.text) == (503, "nobody watches the cluster\n")
+        assert (got.status, got.text) == (503, "cluster monitoring has stopped\n")
 
 
 def test_requests_are_counted_by_page_and_unknown_pages_as_one(scene: Scene) -> None:
@@ -196,7 +196,7 @@ def test_a_defect_gives_a_500_and_the_server_goes_on(scene: Scene, lines: io.Str
     scene.past = None  # type: ignore[assignment]
     got = scene.get("/metrics")
     assert got.status == 500
-    assert "defect" in lines.getvalue()
+    assert "internal error" in lines.getvalue()
     scene.past = Figures()
     assert scene.get("/metrics").status == 200
 
@@ -268,7 +268,7 @@ def test_a_probe_waits_a_moment_for_a_node_that_lags(scene: Scene) -> None:
     assert values(scene.get("/probe?target=raft"))["probe_success"] == 1
 
 
-def test_an_odd_answer_of_one_node_does_not_affect_the_others(scene: Scene) -> None:
+def test_an_invalid_response_affects_only_its_node(scene: Scene) -> None:
     def odd() -> Mapping[str, GroupStatus]:
         raise ZeroDivisionError
 
@@ -319,7 +319,7 @@ def test_nodes_are_asked_at_the_same_time_and_once_for_all_clients(scene: Scene)
         scene.system.answers[node.name] = meeting(node.name)
     with ThreadPoolExecutor(10) as pool:
         got = list(pool.map(lambda _: scene.get("/probe?target=raft"), range(10)))
-    assert {values(one)["probe_success"] for one in got} == {1}
+    assert {values(response)["probe_success"] for response in got} == {1}
     assert sorted(asked) == ["n1", "n2", "n3"]
 
 

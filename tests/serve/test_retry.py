@@ -1,4 +1,4 @@
-"""Where we were not let in we do not knock again at once, least of all with a wrong password."""
+"""Failed connections are retried with backoff, and rejected logins with a longer backoff."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A scrape of a large cluster: every series bounded, none older than the scrape."""
+"""A scrape of a large cluster has a bounded number of series and no stale values."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Settings say what they mean, and wrong ones say where they are wrong and what was meant."""
+"""Parsing `serve.yml`. Errors give the position and suggest a fix."""
 
 from __future__ import annotations
 
@@ -53,10 +53,10 @@ def test_an_empty_file_schedules_nothing(tmp_path: Path, text: str) -> None:
     assert read(tmp_path, text) == Settings()
 
 
-def test_a_playbook_of_ones_own_gives_its_name(tmp_path: Path) -> None:
-    (one,) = read(tmp_path, "drills: [{drill: drills/my-own.yml, every: 1d}]\n").schedules
-    assert isinstance(one, Schedule)
-    assert one.name == "my-own"
+def test_a_custom_playbook_names_its_schedule(tmp_path: Path) -> None:
+    (schedule,) = read(tmp_path, "drills: [{drill: drills/my-own.yml, every: 1d}]\n").schedules
+    assert isinstance(schedule, Schedule)
+    assert schedule.name == "my-own"
 
 
 def test_the_shipped_serve_yml_schedules_nothing() -> None:
@@ -90,7 +90,7 @@ def test_the_shipped_serve_yml_schedules_nothing() -> None:
         ("drills:\n  - {drill: a, every: 1h}\n  - {drill: a, every: 2h}", "3:13", "two", "`name:`"),
     ],
 )
-def test_what_is_wrong_is_shown_at_its_place(
+def test_errors_give_their_position(
     tmp_path: Path, text: str, place: str, message: str, hint: str | None
 ) -> None:
     with pytest.raises(SourceError) as caught:

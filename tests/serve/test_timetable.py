@@ -1,4 +1,4 @@
-"""Slots are where cron's users expect them, and a slot that has passed is not made up for."""
+"""Due times follow cron's conventions, and a missed run is not run later."""
 
 from __future__ import annotations
 

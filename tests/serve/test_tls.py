@@ -1,4 +1,4 @@
-"""Behind TLS: who has a password or a certificate is answered, nobody else; handshakes have a deadline."""
+"""TLS: only clients with a password or certificate are served, and handshakes time out."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import pytest
 from raftfleet.serve.web_config import read_web_config
 from raftfleet.serve.web_server import Reply, Request, WebServer, text
 from tests.cluster.bench import until
-from tests.serve.conftest import TIMEOUT, Got, exchange, said
+from tests.serve.conftest import TIMEOUT, Got, exchange, parse_response
 
 from .test_web_config import TLS, certificate
 
@@ -35,7 +35,7 @@ def asked(address: tuple[str, int], context: ssl.SSLContext) -> Got:
         parts = []
         while part := sock.recv(65536):
             parts.append(part)
-    return said(b"".join(parts))
+    return parse_response(b"".join(parts))
 
 
 def trusting(folder: Path) -> ssl.SSLContext:

@@ -1,4 +1,4 @@
-"""A watch goes on whatever happens to nodes and hosts, says what is wrong, and changes nothing."""
+"""Monitoring survives node and host failures, reports them, and changes nothing."""
 
 from __future__ import annotations
 
@@ -79,7 +79,10 @@ def watch(
     monkeypatch.setattr("raftfleet.serve.retry._FIRST_PAUSE", 0.05)
     monkeypatch.setattr("raftfleet.serve.retry._FIRST_AFTER_REFUSAL", 0.05)
     with Watch(
-        *("bench", trio.system, trio.nodes, cast("dict[str, Transport]", gates)),
+        "bench",
+        trio.system,
+        trio.nodes,
+        cast("dict[str, Transport]", gates),
         SystemClock(),
         period=0.05,
         root=str(bench.state),
@@ -114,9 +117,9 @@ def test_a_node_that_dies_and_comes_back(watch: Watch, trio: Cluster, lines: io.
     assert "n3" in str(watch.unsteady())
     trio.start(["n3"])
     until(lambda: watch.unsteady() is None, "its return")
-    said = lines.getvalue()
-    assert 'msg="node does not answer" node=n3' in said
-    assert 'msg="node answers again" node=n3' in said
+    output = lines.getvalue()
+    assert 'msg="node is not responding" node=n3' in output
+    assert 'msg="node is responding again" node=n3' in output
     assert watch.alive
 
 
@@ -142,9 +145,9 @@ def test_an_unreachable_host_is_reported_and_noticed_when_it_is_back(
     assert watch.unsteady() is None  # its API answers all the same
     with pytest.raises(UnreachableError, match="n2"):
         watch.locked()
-    until(lambda: "host cannot be asked" in lines.getvalue(), "its line, which follows")
+    until(lambda: "host check failed" in lines.getvalue(), "its line, which follows")
     assert error.message in lines.getvalue()
-    assert lines.getvalue().count("host cannot be asked") == 1
+    assert lines.getvalue().count("host check failed") == 1
     gates["n2"].shut = None
     until(lambda: not watch.trouble, "its return")
     until(lambda: "host is back" in lines.getvalue(), "its line, which follows")
@@ -156,7 +159,12 @@ def test_the_lock_of_another_controller_is_seen(watch: Watch, bench: Bench, trio
 
     transports = {name: make_transport(name, LocalOptions()) for name in trio.names}
     other = Cluster(
-        *("bench", trio.system, trio.nodes, transports, Recorder(None, bench.clock), bench.clock),
+        "bench",
+        trio.system,
+        trio.nodes,
+        transports,
+        Recorder(None, bench.clock),
+        bench.clock,
         root=str(bench.state),
         holder=Holder.ourselves("run x", bench.clock.wall()),
     )

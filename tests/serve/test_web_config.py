@@ -1,4 +1,4 @@
-"""The web configuration of Prometheus's own: passwords and certificates, and what is wrong with them."""
+"""Parsing the Prometheus-style web configuration: passwords, certificates and errors."""
 
 from __future__ import annotations
 
@@ -122,19 +122,24 @@ def test_an_unknown_user_costs_as_much_as_a_wrong_password(monkeypatch: pytest.M
 @pytest.mark.parametrize(
     ("text", "place", "message", "hint"),
     [
-        ("basic_auth: {}", "1:1", "'basic_auth' is not a key", "did you mean basic_auth_users?"),
-        ("http_server_config: {http2: true}", "1:1", "that raftfleet keeps", "leave it out"),
+        (
+            "basic_auth: {}",
+            "1:1",
+            "'basic_auth' is not a supported key",
+            "did you mean basic_auth_users?",
+        ),
+        ("http_server_config: {http2: true}", "1:1", "not a supported key", "remove it"),
         ("basic_auth_users: [a]", "1:19", "must map names to bcrypt hashes", None),
         ("basic_auth_users:\n  prom: hunter2", "2:9", "not a bcrypt hash", "htpasswd"),
         ("tls_server_config:\n  cert_file: a", "1:1", "needs key_file", "server.pem"),
         (f"{TLS}  min_version: TLS1", "4:16", "one of TLS12, TLS13", "TLS1"),
         (f"{TLS}  client_auth_type: RequestClientCert", "4:21", "one of NoClientCert", None),
-        (f"{TLS}  client_ca_file: other.pem", "4:3", "belong together", None),
+        (f"{TLS}  client_ca_file: other.pem", "4:3", "set together", None),
         (TLS.replace("server.pem", "none.pem"), "2:14", "does not exist", None),
-        (TLS.replace("server.key", "other.key"), "2:14", "cannot be used", "the key that belongs"),
+        (TLS.replace("server.key", "other.key"), "2:14", "cannot be used", "matching private key"),
     ],
 )
-def test_what_is_wrong_is_shown_at_its_place(
+def test_errors_give_their_position(
     folder: Path, text: str, place: str, message: str, hint: str | None
 ) -> None:
     with pytest.raises(SourceError) as caught:

@@ -1,4 +1,4 @@
-"""No client holds the server up: not a slow one, not a silent one, not a crowd, not a large one."""
+"""Slow, idle, numerous or oversized requests cannot block the HTTP server."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import pytest
 
 from raftfleet.serve.web_server import LARGEST_HEAD, Reply, Request, WebServer, text
 from tests.cluster.bench import until
-from tests.serve.conftest import TIMEOUT, exchange, get, said
+from tests.serve.conftest import TIMEOUT, exchange, get, parse_response
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -78,7 +78,7 @@ def test_head_is_get_without_the_body(server: WebServer, address: Address) -> No
 def test_only_plain_get_and_head_requests_are_answered(
     server: WebServer, address: Address, raw: bytes, status: int
 ) -> None:
-    got = said(exchange(address, raw))
+    got = parse_response(exchange(address, raw))
     assert got.status == status
     assert get(address, "/").status == 200
     assert server.unanswered == {"crowded": 0, "slow": 0, "broken": 0}
@@ -166,7 +166,7 @@ def test_clients_that_are_being_served_are_not_dropped_for_new_ones(
             get(address, "/")
         assert server.unanswered["crowded"] == 1
         going.set()
-        assert [one.result().status for one in served] == [200, 200]
+        assert [item.result().status for item in served] == [200, 200]
 
 
 def descriptors() -> int:
@@ -175,10 +175,10 @@ def descriptors() -> int:
 
 def test_nothing_grows_with_requests_twenty_at_a_time(server: WebServer, address: Address) -> None:
     with ThreadPoolExecutor(20) as pool:
-        assert {one.status for one in pool.map(lambda _: get(address, "/"), range(200))} == {200}
+        assert {item.status for item in pool.map(lambda _: get(address, "/"), range(200))} == {200}
         until(lambda: server.open == 0, "the end of all")
         threads, files = threading.active_count(), descriptors()
-        assert {one.status for one in pool.map(lambda _: get(address, "/"), range(2000))} == {200}
+        assert {item.status for item in pool.map(lambda _: get(address, "/"), range(2000))} == {200}
         until(lambda: server.open == 0, "the end of all")
         until(lambda: threading.active_count() <= threads, "the end of the threads")
         assert descriptors() <= files

@@ -1,4 +1,4 @@
-"""Packages of a repository of ours, installed into a folder by the real apt-get and dpkg."""
+"""The `apt` module, with the real apt-get and dpkg, a test repository and a temporary root."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def apt(tmp_path: Path, bench: Bench) -> Callable[..., tuple[Status, Mapping[str
         (root / part).mkdir(parents=True)
     (root / "var/lib/dpkg/status").touch()
     (root / "var/cache/apt/archives/partial").mkdir(parents=True)
-    entries = [package(repository, "tool", one) for one in ("1.0", "2.0")]
+    entries = [package(repository, "tool", version) for version in ("1.0", "2.0")]
     entries.append(package(repository, "suite", "1.0", "tool"))
     (repository / "Packages").write_text("".join(entries))
     (root / "etc/apt/sources.list").write_text(f"deb [trusted=yes] file:{repository} ./\n")
@@ -103,7 +103,7 @@ def test_packages_are_installed_upgraded_and_removed_once(
     assert apt(upgrade="yes")[0] is Status.OK
 
 
-def test_what_apt_says_of_a_failure_is_said(apt: Callable[..., Any]) -> None:
+def test_apt_errors_are_reported(apt: Callable[..., Any]) -> None:
     apt(update_cache=True)
     with pytest.raises(TaskError, match="No package matching 'never-heard-of' is available"):
         apt(name="never-heard-of")

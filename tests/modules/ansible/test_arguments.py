@@ -1,4 +1,4 @@
-"""Each argument that ansible-core's modules have is taken, taken without effect, or refused by name."""
+"""Every argument of ansible-core's modules is supported, ignored, or rejected by name."""
 
 from __future__ import annotations
 
@@ -129,12 +129,16 @@ OURS = {
 }
 IDLE = {
     "apt": {
-        *("force_apt_get", "update_cache_retries", "update_cache_retry_max_delay"),
+        "force_apt_get",
+        "update_cache_retries",
+        "update_cache_retry_max_delay",
         "auto_install_module_deps",
     },
     "apt_repository": {
-        *("update_cache_retries", "update_cache_retry_max_delay"),
-        *("install_python_apt", "validate_certs"),
+        "update_cache_retries",
+        "update_cache_retry_max_delay",
+        "install_python_apt",
+        "validate_certs",
     },
     "dnf": {"install_repoquery", "lock_timeout"},
     "yum": {"install_repoquery", "lock_timeout"},
@@ -151,8 +155,15 @@ REFUSED = {
     "group": {"local"},
     "hostname": {"use"},
     "user": {
-        *("ssh_key_passphrase", "password_expire_account_disable", "local", "seuser"),
-        *("login_class", "hidden", "profile", "authorization", "role"),
+        "ssh_key_passphrase",
+        "password_expire_account_disable",
+        "local",
+        "seuser",
+        "login_class",
+        "hidden",
+        "profile",
+        "authorization",
+        "role",
     },
     "dnf": {"security", "bugfix"},
     "git": {"gpg_allowlist", "gpg_whitelist"},
@@ -175,7 +186,7 @@ def writes_files(name: str) -> bool:
     return "unsafe_writes" in THEIRS[name]
 
 
-def test_every_module_stands_in_the_table() -> None:
+def test_every_module_is_in_the_table() -> None:
     assert THEIRS.keys() == MODULES.keys()
 
 
@@ -193,7 +204,7 @@ def test_every_argument_is_decided(name: str) -> None:
 
 
 @each
-def test_those_without_effect_are_named(name: str) -> None:
+def test_ignored_arguments_are_declared(name: str) -> None:
     idle = IDLE.get(name, set()) | ({"unsafe_writes"} if writes_files(name) else set())
     assert getattr(MODULES[name], "idle", frozenset()) == idle
     assert idle <= MODULES[name].arguments.keys()
@@ -203,7 +214,7 @@ def test_those_without_effect_are_named(name: str) -> None:
     ("name", "argument"),
     [(name, word) for name in THEIRS for word in sorted(getattr(MODULES[name], "refused", {}))],
 )
-def test_an_error_says_what_to_do(name: str, argument: str) -> None:
+def test_an_error_suggests_an_alternative(name: str, argument: str) -> None:
     module = MODULES[name]
     with pytest.raises(SourceError, match=f"{argument} is not supported") as raised:
         read_arguments(module, MarkedDict({argument: "x"}), MarkedDict(), None)

@@ -51,7 +51,7 @@ class TestWhere:
             ("a\n", {"block": "one\ntwo\n"}, "a\nB\none\ntwo\nE\n"),
         ],
     )
-    def test_it_goes_there_once(self, text: str, given: dict[str, Any], outcome: str) -> None:
+    def test_insertion_is_idempotent(self, text: str, given: dict[str, Any], outcome: str) -> None:
         once = edit(**given).present(text)
         assert once == outcome
         assert edit(**given).present(once) == once
@@ -86,7 +86,7 @@ class TestFile:
         assert gone.values["backup_file"]
         assert path.read_text() == "a\nb\n"
 
-    def test_a_file_that_is_not_there(self, bench: Bench, tmp_path: Path) -> None:
+    def test_a_missing_file(self, bench: Bench, tmp_path: Path) -> None:
         path = tmp_path / "d/f"
         given = {"path": str(path), "content": "x", "marker_begin": "<", "marker_end": ">"}
         assert bench.run("blockinfile", **given).values["rc"] == 257
@@ -99,14 +99,16 @@ class TestFile:
         assert made.values["msg"] == "File created"
         assert path.read_text() == "# < ANSIBLE MANAGED BLOCK\nx\n# > ANSIBLE MANAGED BLOCK\n"
 
-    def test_a_folder_is_refused(self, bench: Bench, tmp_path: Path) -> None:
+    def test_a_directory_is_refused(self, bench: Bench, tmp_path: Path) -> None:
         result = bench.run("blockinfile", path=str(tmp_path), block="x")
         assert (result.status, result.values["rc"]) == (Status.FAILED, 256)
 
-    def test_what_validate_refuses_stays_as_it_was(self, bench: Bench, tmp_path: Path) -> None:
+    def test_failed_validation_leaves_the_file_unchanged(
+        self, bench: Bench, tmp_path: Path
+    ) -> None:
         (tmp_path / "f").write_text("a\n")
-        said = bench.failure("blockinfile", path=f"{tmp_path}/f", block="x", validate="false %s")
-        assert "failed to validate" in said
+        error = bench.failure("blockinfile", path=f"{tmp_path}/f", block="x", validate="false %s")
+        assert "failed to validate" in error
         assert (tmp_path / "f").read_text() == "a\n"
 
     def test_an_empty_block_is_no_block(self, bench: Bench, tmp_path: Path) -> None:

@@ -34,9 +34,9 @@ def host(bench: Bench, tmp_path: Path) -> Bench:
 
 
 def test_these_are_not_the_tools_of_gnu(host: Bench) -> None:
-    said = host.run("shell", "stat --version 2>&1; command -v python3 curl bash; :")
-    assert "BusyBox" in said.values["stdout"]
-    assert "python3" not in said.values["stdout"].splitlines()
+    output = host.run("shell", "stat --version 2>&1; command -v python3 curl bash; :")
+    assert "BusyBox" in output.values["stdout"]
+    assert "python3" not in output.values["stdout"].splitlines()
 
 
 def twice(host: Bench, name: str, **arguments: Any) -> None:
@@ -70,7 +70,7 @@ def test_looking(host: Bench, there: Path) -> None:
     told = host.run("stat", path=f"{there}/l").values["stat"]
     assert (told["islnk"], told["lnk_target"], told["lnk_source"]) == (True, "a b", f"{there}/a b")
     found = host.run("find", paths=str(there), patterns="a*", get_checksum=True).values
-    assert [one["path"] for one in found["files"]] == [f"{there}/a b"]
+    assert [entry["path"] for entry in found["files"]] == [f"{there}/a b"]
     assert (found["examined"], len(found["files"][0]["checksum"])) == (2, 40)
     hidden = there / ".h"
     hidden.touch()

@@ -116,7 +116,7 @@ class TestWords:
             ({"argv": []}, "empty"),
         ],
     )
-    def test_what_is_no_command_is_refused(
+    def test_an_invalid_command_is_rejected(
         self, bench: Bench, arguments: dict[str, object], message: str
     ) -> None:
         assert message in bench.failure("command", **arguments)
@@ -187,7 +187,7 @@ class TestConditions:
         )
         assert list(tmp_path.iterdir()) == []
 
-    def test_a_missing_folder_is_named(self, bench: Bench, tmp_path: Path) -> None:
+    def test_a_missing_directory_is_named(self, bench: Bench, tmp_path: Path) -> None:
         assert f"cannot enter {tmp_path}/nope" in bench.failure(
             "shell", cmd="true", chdir=f"{tmp_path}/nope"
         )
@@ -225,7 +225,7 @@ class TestScript:
         (tmp_path / "files").mkdir()
         (tmp_path / "files/say.sh").write_text('#!/bin/sh\necho "$0" "$#" "$2"; exit ${3:-0}\n')
 
-    def test_it_runs_there_and_leaves_nothing(self, bench: Bench) -> None:
+    def test_it_runs_on_the_host_and_is_removed(self, bench: Bench) -> None:
         result = bench.run("script", "say.sh one 'two $x'")
         path, count, second = result.values["stdout"].split(" ", 2)
         assert (count, second) == ("2", "two $x\n")
@@ -254,21 +254,19 @@ class TestWhatMayHappenToAConnection:
 
     def test_a_host_that_is_silent_is_unreachable(self, faked: Bench, fake: FakeTransport) -> None:
         fake.freeze()
-        with pytest.raises(UnreachableError, match="did not answer within 60 s"):
+        with pytest.raises(UnreachableError, match="did not respond within 60 s"):
             faked.run("ping")
 
     def test_a_command_that_takes_too_long_fails_with_a_hint(
         self, faked: Bench, fake: FakeTransport
     ) -> None:
         fake.on("*", lasting=61)
-        assert "not done within 60 s" in faked.failure("shell", "sleep 61")
+        assert "timed out after 60 s" in faked.failure("shell", "sleep 61")
         assert "timeout:" in faked.failure("shell", "sleep 61")
 
     def test_a_really_overdue_command_is_ended(self, bench: Bench, tmp_path: Path) -> None:
         bench.deadline = 0.3
-        assert "the command was stopped" in bench.failure(
-            "shell", f"sleep 30; touch {tmp_path}/late"
-        )
+        assert "and was stopped" in bench.failure("shell", f"sleep 30; touch {tmp_path}/late")
         assert not (tmp_path / "late").exists()
 
     def test_user_and_environment_reach_the_command(
@@ -307,7 +305,7 @@ class TestFoldersThatCannotBeEntered:
         assert result.msg.startswith("Unable to change directory before execution")
 
 
-def test_a_shell_that_is_not_there(bench: Bench) -> None:
+def test_a_missing_shell(bench: Bench) -> None:
     result = bench.run("shell", cmd="true", executable="/bin/nosuch")
     assert (result.status, result.values["rc"]) == (Status.FAILED, 2)
     assert (result.values["changed"], result.values["stderr"]) == (False, "")

@@ -1,4 +1,4 @@
-"""`copy` and `template`: content, mode, owner, what is predicted and what is shown."""
+"""`copy` and `template`: content, mode, ownership, check mode and diff."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ class TestContent:
         assert target.read_bytes() == source.read_bytes()
         assert mode(target) == "0644"
 
-    def test_what_is_registered(self, bench: Bench, source: Path, there: Path) -> None:
+    def test_registered_values(self, bench: Bench, source: Path, there: Path) -> None:
         result = bench.run("copy", src="src.txt", dest=f"{there}/a", mode="0600")
         checksum = hashlib.sha1(source.read_bytes()).hexdigest()
         values = dict(result.values)
@@ -104,22 +104,24 @@ class TestContent:
 
 class TestDestination:
     @pytest.mark.parametrize("suffix", ["", "/"])
-    def test_a_folder_takes_the_file_under_its_own_name(
+    def test_a_directory_takes_the_file_under_its_own_name(
         self, bench: Bench, source: Path, there: Path, suffix: str
     ) -> None:
         assert bench.changes("copy", src="src.txt", dest=f"{there}{suffix}") == [True, False]
         assert (there / source.name).exists()
 
-    def test_a_folder_with_a_slash_is_made(self, bench: Bench, source: Path, there: Path) -> None:
+    def test_a_directory_with_a_slash_is_made(
+        self, bench: Bench, source: Path, there: Path
+    ) -> None:
         result = bench.run("copy", src="src.txt", dest=f"{there}/new/er/")
         assert result.values["dest"] == f"{there}/new/er/{source.name}"
         assert (there / "new/er" / source.name).exists()
 
-    def test_a_missing_folder_is_named_and_not_made(self, bench: Bench, there: Path) -> None:
+    def test_a_missing_directory_is_named_and_not_made(self, bench: Bench, there: Path) -> None:
         wanted = {"content": "x", "dest": f"{there}/no/such/f"}
-        said = bench.failure("copy", **wanted)
-        assert f"{there}/no/such does not exist" in said
-        assert "state: directory" in said
+        error = bench.failure("copy", **wanted)
+        assert f"{there}/no/such does not exist" in error
+        assert "state: directory" in error
         # In check mode a task before it may be what would make the folder.
         assert bench.checking().run("copy", **wanted).status is Status.CHANGED
         assert list(there.iterdir()) == []
@@ -164,7 +166,7 @@ class TestModeAndOwner:
         assert "no-such-user" in bench.failure(
             "copy", content="x", dest=f"{there}/a", owner="no-such-user"
         )
-        assert "is not the name" in bench.failure(
+        assert "not a valid user" in bench.failure(
             "copy", content="x", dest=f"{there}/a", owner="a;b"
         )
 
@@ -193,7 +195,7 @@ class TestFolders:
             path.write_text(name)
         (tmp_path / "files/conf/empty").mkdir()
 
-    def test_a_folder_goes_below_its_destination(self, bench: Bench, there: Path) -> None:
+    def test_a_directory_goes_below_its_destination(self, bench: Bench, there: Path) -> None:
         assert bench.changes("copy", src="conf", dest=str(there), mode="0600") == [True, False]
         assert (there / "conf/sub/b.txt").read_text() == "conf/sub/b.txt"
         assert (there / "conf/empty").is_dir()
@@ -237,7 +239,7 @@ class TestCheckModeAndDiff:
         assert differing.run("copy", content="two\n", dest=str(target)).diff is None
         assert bench.run("copy", content="three", dest=str(target)).diff is None
 
-    def test_a_diff_of_what_is_no_text_or_too_large_is_said_to_be_that(
+    def test_binary_and_large_files_get_a_placeholder_diff(
         self, bench: Bench, tmp_path: Path, there: Path
     ) -> None:
         target = there / "a"
@@ -254,13 +256,13 @@ class TestCheckModeAndDiff:
 
 
 class TestAnotherUser:
-    def test_what_a_user_may_not_write_is_a_failure(self, bench: Bench, there: Path) -> None:
+    def test_permission_denied_fails_the_task(self, bench: Bench, there: Path) -> None:
         bench.become = "nobody"
         there.chmod(0o700)
-        said = bench.failure("copy", content="x", dest=f"{there}/a")
-        assert "Permission denied" in said or "sudo" in said
+        error = bench.failure("copy", content="x", dest=f"{there}/a")
+        assert "Permission denied" in error or "sudo" in error
 
-    def test_it_is_the_user_to_become_who_writes(self, faked: Bench, fake: FakeTransport) -> None:
+    def test_the_become_user_writes_the_file(self, faked: Bench, fake: FakeTransport) -> None:
         faked.become = "db"
         fake.on("*", Exited(status=0, stdout=b"arrived\n8180/1/0/0/db/db/6/1/1/1.0/1.0/1.0\n\0"))
         result = faked.run("copy", content="secret", dest="/srv/a", mode="0600")
@@ -276,8 +278,8 @@ class TestArguments:
     def test_either_a_source_or_content(
         self, bench: Bench, there: Path, arguments: dict[str, str]
     ) -> None:
-        said = bench.failure("copy", dest=f"{there}/a", **arguments)
-        assert "src or content" in said or "src and content cannot be used together" in said
+        error = bench.failure("copy", dest=f"{there}/a", **arguments)
+        assert "src or content" in error or "src and content cannot be used together" in error
 
     def test_a_missing_source_is_named(self, bench: Bench, there: Path) -> None:
         assert "nope.txt" in bench.failure("copy", src="nope.txt", dest=f"{there}/a")
@@ -312,7 +314,7 @@ class TestTemplate:
         bench.run("template", src="lone.j2", dest=f"{there}/x")
         assert (there / "x").read_text() == "5"
 
-    def test_a_folder_takes_the_templates_name(self, bench: Bench, there: Path) -> None:
+    def test_a_directory_takes_the_templates_name(self, bench: Bench, there: Path) -> None:
         bench.variables["port"] = 1
         assert (
             bench.run("template", src="conf.j2", dest=f"{there}/").values["dest"]

@@ -37,19 +37,19 @@ class TestOnTheHost:
         assert (there / "new").stat().st_mode & 0o777 == 0o755
 
     @pytest.mark.parametrize(("slash", "root"), [("", "to/tree"), ("/", "to")])
-    def test_a_folder(self, bench: Bench, there: Path, slash: str, root: str) -> None:
+    def test_a_directory(self, bench: Bench, there: Path, slash: str, root: str) -> None:
         wanted = {"src": f"{there}/tree{slash}", "dest": f"{there}/to", "remote_src": True}
         assert bench.changes("copy", **wanted) == [True, False]
         assert (there / root / "sub/f").read_text() == "f"
         assert str((there / root / "link").readlink()) == "sub/f"
 
-    def test_what_is_not_there(self, bench: Bench, there: Path) -> None:
-        said = bench.failure("copy", src=f"{there}/no", dest=f"{there}/x", remote_src=True)
-        assert "not found" in said
+    def test_a_missing_source(self, bench: Bench, there: Path) -> None:
+        error = bench.failure("copy", src=f"{there}/no", dest=f"{there}/x", remote_src=True)
+        assert "not found" in error
 
 
 class TestSafeguards:
-    def test_what_was_is_kept(self, bench: Bench, there: Path) -> None:
+    def test_the_old_file_is_backed_up(self, bench: Bench, there: Path) -> None:
         (there / "f").write_text("old")
         result = bench.run("copy", content="new", dest=f"{there}/f", backup=True)
         assert (there / result.values["backup_file"]).read_text() == "old"
@@ -64,20 +64,18 @@ class TestSafeguards:
         assert bench.run("copy", content="good", **wanted).status is Status.CHANGED
 
     def test_a_checksum_that_is_another(self, bench: Bench, there: Path) -> None:
-        said = bench.failure("copy", content="x", dest=f"{there}/f", checksum="0" * 40)
-        assert "the checksum of the source is" in said
+        error = bench.failure("copy", content="x", dest=f"{there}/f", checksum="0" * 40)
+        assert "the checksum of the source is" in error
         assert not (there / "f").exists()
 
-    def test_a_link_can_stay_one(self, bench: Bench, there: Path) -> None:
+    def test_follow_preserves_a_link(self, bench: Bench, there: Path) -> None:
         (there / "l").symlink_to("tree/sub/f")
         result = bench.run("copy", content="through", dest=f"{there}/l", follow=True)
         assert (there / "l").is_symlink()
         assert (there / "tree/sub/f").read_text() == "through"
         assert result.values["dest"] == f"{there}/tree/sub/f"
 
-    def test_links_of_a_folder_here_are_followed_unless_told_not_to(
-        self, bench: Bench, there: Path
-    ) -> None:
+    def test_local_links_are_followed_by_default(self, bench: Bench, there: Path) -> None:
         bench.run("copy", src=f"{there}/tree/", dest=f"{there}/a")
         bench.run("copy", src=f"{there}/tree/", dest=f"{there}/b", local_follow=False)
         assert not (there / "a/link").is_symlink()
@@ -98,9 +96,9 @@ class TestTimes:
         assert bench.changes("file", **wanted) == [True, False]
         assert int((there / "f").stat().st_mtime) == 1577934245
 
-    def test_what_is_no_time(self, bench: Bench, there: Path) -> None:
+    def test_an_invalid_time_is_rejected(self, bench: Bench, there: Path) -> None:
         given = {"path": f"{there}/f", "state": "touch", "access_time": "soon"}
-        assert "neither now nor preserve" in bench.failure("file", **given)
+        assert "must be now, preserve" in bench.failure("file", **given)
 
 
 class TestTemplates:
@@ -142,9 +140,11 @@ class TestTemplates:
 
     def test_an_unknown_option(self, bench: Bench, there: Path) -> None:
         (there.parent / "t.j2").write_text("#jinja2: trim: True\nx\n")
-        assert "'trim' is not an option" in bench.failure("template", src="t.j2", dest=f"{there}/t")
+        assert "'trim' is not a supported" in bench.failure(
+            "template", src="t.j2", dest=f"{there}/t"
+        )
 
-    def test_a_folder_is_no_template(self, bench: Bench, there: Path) -> None:
+    def test_a_directory_is_no_template(self, bench: Bench, there: Path) -> None:
         assert "is a directory" in bench.failure("template", src="there", dest=f"{there}/t")
 
     def test_another_encoding(self, bench: Bench, there: Path) -> None:
@@ -187,7 +187,7 @@ class TestLinksInAFolder:
         (tree / "d/up").symlink_to("..")
         return tree
 
-    def test_what_they_lead_to_is_copied(self, bench: Bench, tree: Path, tmp_path: Path) -> None:
+    def test_link_targets_are_copied(self, bench: Bench, tree: Path, tmp_path: Path) -> None:
         del tree
         assert bench.changes("copy", src="tree/", dest=f"{tmp_path}/to") == [True, False]
         found = sorted(
@@ -203,7 +203,7 @@ class TestLinksInAFolder:
         assert (tmp_path / "to/d/up").readlink() == Path("..")
 
 
-def test_every_new_folder_gets_its_mode_and_owner(bench: Bench, tmp_path: Path) -> None:
+def test_every_new_directory_gets_its_mode_and_owner(bench: Bench, tmp_path: Path) -> None:
     (tmp_path / "files/tree").mkdir(parents=True)
     (tmp_path / "files/tree/f").write_text("x")
     for src, dest in (("tree", "a/b"), ("tree/f", "c/d/")):
@@ -231,5 +231,5 @@ def test_a_file_without_templates_keeps_the_ends_of_its_lines(bench: Bench, tmp_
 
 def test_a_file_below_a_file_is_refused_in_check_mode_too(bench: Bench, tmp_path: Path) -> None:
     (tmp_path / "f").touch()
-    said = bench.checking().failure("copy", content="x", dest=f"{tmp_path}/f/g")
-    assert "does not exist" in said
+    error = bench.checking().failure("copy", content="x", dest=f"{tmp_path}/f/g")
+    assert "does not exist" in error

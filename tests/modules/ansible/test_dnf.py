@@ -1,4 +1,4 @@
-"""Hosts without the dnf in Python; what that one does is in tests/conformance/cases/on_hosts."""
+"""`dnf` on hosts without dnf 4. The conformance cases in on_hosts cover the real dnf."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ def test_dnf5_is_left_to_its_own_module(faked: Bench, fake: FakeTransport) -> No
 
 def test_a_host_without_dnf_is_named(faked: Bench, fake: FakeTransport) -> None:
     fake.on("*", Exited(status=dnf._NO_DNF))
-    assert "h1 has no dnf" in faked.failure("yum", name="tool")
+    assert "not installed on h1" in faked.failure("yum", name="tool")
 
 
-def test_the_program_for_the_host_is_one_for_an_old_python() -> None:
-    ast.parse(for_old_python(dnf._PROGRAM.read_text()), feature_version=(3, 6))
+def test_the_host_script_supports_old_python() -> None:
+    ast.parse(for_old_python(dnf._SCRIPT.read_text()), feature_version=(3, 6))

@@ -1,4 +1,4 @@
-"""`fetch`: where files go, and what is refused."""
+"""`fetch`: destination paths, and the paths that it rejects."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def test_a_relative_dest_starts_at_the_playbook(bench: Bench, source: Path, tmp_
     assert (tmp_path / "book/logs/data.txt").is_file()
 
 
-def test_a_missing_file_fails_unless_told_otherwise(bench: Bench, tmp_path: Path) -> None:
+def test_a_missing_file_fails_by_default(bench: Bench, tmp_path: Path) -> None:
     arguments = {"src": f"{tmp_path}/nope", "dest": f"{tmp_path}/got"}
     assert "does not exist" in bench.failure("fetch", **arguments)
     result = bench.run("fetch", **arguments, fail_on_missing=False)

@@ -1,4 +1,4 @@
-"""`file`: every state, twice; and what is never removed."""
+"""`file`: the idempotence of every state, and the protection of system directories."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def mode(path: Path) -> str:
 
 
 class TestDirectory:
-    def test_all_missing_folders_get_the_mode(self, bench: Bench, there: Path) -> None:
+    def test_all_missing_directories_get_the_mode(self, bench: Bench, there: Path) -> None:
         path = there / "d/e/f"
         assert bench.changes("file", path=str(path), state="directory", mode="0750") == [
             True,
@@ -32,7 +32,7 @@ class TestDirectory:
         assert [mode(p) for p in (path, path.parent, path.parent.parent)] == ["0750"] * 3
         assert mode(there) == "0755"
 
-    def test_the_mode_of_one_that_is_there(self, bench: Bench, there: Path) -> None:
+    def test_the_mode_of_an_existing_directory(self, bench: Bench, there: Path) -> None:
         assert bench.changes("file", path=f"{there}/", state="directory", mode="0700") == [
             True,
             False,
@@ -44,7 +44,7 @@ class TestDirectory:
         assert "is not a directory" in bench.failure("file", path=f"{there}/x", state="directory")
         assert "Not a directory" in bench.failure("file", path=f"{there}/x/y", state="directory")
 
-    def test_a_link_to_a_directory_is_one(self, bench: Bench, there: Path) -> None:
+    def test_a_link_to_a_directory_counts_as_a_directory(self, bench: Bench, there: Path) -> None:
         (there / "real").mkdir()
         (there / "link").symlink_to("real")
         result = bench.run("file", path=f"{there}/link", state="directory")
@@ -98,9 +98,7 @@ class TestFileAndTouch:
         assert (result.values["state"], result.values["mode"]) == ("file", "0640")
 
     def test_state_file_makes_nothing(self, bench: Bench, there: Path) -> None:
-        assert "touch makes an empty file" in bench.failure(
-            "file", path=f"{there}/nope", state="file"
-        )
+        assert "state: touch" in bench.failure("file", path=f"{there}/nope", state="file")
         assert "is a directory" in bench.failure("file", path=str(there), state="file")
 
 
@@ -180,7 +178,7 @@ class TestAbsent:
             assert bench.changes("file", path=f"{there}/{name}", state="absent") == expected
         assert [p.name for p in there.rglob("*")] == ["keep", "x"]
 
-    def test_a_link_with_a_slash_goes_and_not_what_it_points_to(
+    def test_a_link_with_a_trailing_slash_is_removed_but_not_its_target(
         self, bench: Bench, there: Path
     ) -> None:
         (there / "keep").mkdir()
@@ -221,12 +219,12 @@ class TestAbsent:
         assert "is not removed" in faked.failure("file", path=path, state="absent")
         assert not any("rm " in line for line in fake.lines())
 
-    def test_a_link_on_the_way_does_not_hide_the_system(self, bench: Bench, there: Path) -> None:
+    def test_system_directories_are_protected_behind_links(self, bench: Bench, there: Path) -> None:
         (there / "root").symlink_to("/")
-        said = bench.checking().failure("file", path=f"{there}/root/usr", state="absent")
-        assert "which is /usr" in said
-        said = bench.checking().failure("file", path=f"{there}/root/usr/bin", state="absent")
-        assert "which is /usr/bin" in said
+        error = bench.checking().failure("file", path=f"{there}/root/usr", state="absent")
+        assert "which is /usr" in error
+        error = bench.checking().failure("file", path=f"{there}/root/usr/bin", state="absent")
+        assert "which is /usr/bin" in error
 
     @pytest.mark.parametrize(
         ("path", "protected"),
@@ -243,7 +241,7 @@ class TestAbsent:
             ("/opt/x", False),
         ],
     )
-    def test_what_counts_as_the_system(self, path: str, protected: bool) -> None:
+    def test_which_paths_are_protected(self, path: str, protected: bool) -> None:
         assert is_protected(path) is protected
 
 
@@ -288,22 +286,22 @@ class TestCheckModeAndDiff:
 class TestWhatALinkLeadsTo:
     """With ``follow`` a link stands for what it leads to, and without it is a link."""
 
-    def test_a_folder_behind_a_link(self, bench: Bench, there: Path) -> None:
+    def test_a_directory_behind_a_link(self, bench: Bench, there: Path) -> None:
         (there / "d").mkdir()
         (there / "l").symlink_to("d")
         result = bench.run("file", path=f"{there}/l", state="directory", mode="0700")
         assert (result.status, result.values["path"]) == (Status.CHANGED, f"{there}/d")
         assert mode(there / "d") == "0700"
-        said = bench.failure("file", path=f"{there}/l", state="directory", follow=False)
-        assert "already exists as a link" in said
+        error = bench.failure("file", path=f"{there}/l", state="directory", follow=False)
+        assert "already exists as a link" in error
 
-    def test_a_folder_where_a_link_leads_nowhere_yet(self, bench: Bench, there: Path) -> None:
+    def test_a_directory_where_a_link_leads_nowhere_yet(self, bench: Bench, there: Path) -> None:
         (there / "l").symlink_to("gone")
         assert bench.changes("file", path=f"{there}/l", state="directory") == [True, False]
         assert (there / "gone").is_dir()
         assert (there / "l").is_symlink()
 
-    def test_a_file_behind_a_link_has_to_be_there(self, bench: Bench, there: Path) -> None:
+    def test_a_link_target_must_exist(self, bench: Bench, there: Path) -> None:
         (there / "l").symlink_to("gone")
         assert "is absent" in bench.failure("file", path=f"{there}/l", state="file")
         (there / "gone").touch()
@@ -316,7 +314,7 @@ class TestSlashAtTheEnd:
             result = bench.run("file", path=f"{there}/d/", state="directory")
             assert result.values["path"] == f"{there}/d/"
 
-    def test_a_file_is_no_folder(self, bench: Bench, there: Path) -> None:
+    def test_a_file_is_no_directory(self, bench: Bench, there: Path) -> None:
         (there / "f").touch()
         assert "is not a directory" in bench.failure("file", path=f"{there}/f/", state="touch")
         assert bench.run("file", path=f"{there}/f/", state="absent").status is Status.OK
@@ -346,7 +344,7 @@ class TestTimes:
         assert time.localtime(path.stat().st_mtime)[:6] == (2020, 1, 2, 3, 4, 5)
         assert time.localtime(path.stat().st_atime)[:6] == (2020, 1, 2, 3, 4, 6)
 
-    def test_they_stay_unless_something_is_said(self, bench: Bench, there: Path) -> None:
+    def test_times_are_preserved_by_default(self, bench: Bench, there: Path) -> None:
         (there / "f").touch()
         os.utime(there / "f", (5, 6))
         assert bench.run("file", path=f"{there}/f").status is Status.OK
@@ -360,11 +358,11 @@ def test_src_goes_with_links_only(bench: Bench, there: Path) -> None:
 
 class TestTouch:
     def test_an_owner_that_cannot_be_given_leaves_no_file(self, bench: Bench, there: Path) -> None:
-        said = bench.failure("file", path=f"{there}/f", state="touch", owner="nosuchuser")
-        assert "nosuchuser" in said
+        error = bench.failure("file", path=f"{there}/f", state="touch", owner="nosuchuser")
+        assert "nosuchuser" in error
         assert not (there / "f").exists()
 
-    def test_who_may_write_a_file_may_touch_it(self, bench: Bench, there: Path) -> None:
+    def test_write_permission_is_enough_to_touch_a_file(self, bench: Bench, there: Path) -> None:
         there.parent.chmod(0o755)
         (there / "f").touch()
         (there / "f").chmod(0o666)
@@ -377,7 +375,7 @@ class TestTouch:
         assert (there / "f").stat().st_mtime > 5
 
 
-def test_what_is_not_there_says_so(bench: Bench, there: Path) -> None:
+def test_a_missing_path_is_reported(bench: Bench, there: Path) -> None:
     result = bench.run("file", path=f"{there}/f")
     assert (result.status, result.values["state"]) == (Status.FAILED, "absent")
 

@@ -72,18 +72,18 @@ CASES: list[tuple[dict[str, Any], list[str]]] = [
 
 
 @pytest.mark.parametrize(("arguments", "wanted"), CASES)
-def test_what_is_found(
+def test_matching_files(
     bench: Bench, top: Path, arguments: dict[str, Any], wanted: list[str]
 ) -> None:
     result = bench.run("find", paths=str(top), **arguments)
-    found = [one["path"] for one in result.values["files"]]
+    found = [entry["path"] for entry in result.values["files"]]
     assert found == [f"{top}/{name}" for name in wanted]
     assert result.values["matched"] == len(wanted)
     checked = bench.checking().run("find", paths=str(top), **arguments)
-    assert [one["path"] for one in checked.values["files"]] == found
+    assert [entry["path"] for entry in checked.values["files"]] == found
 
 
-def test_what_is_returned_about_a_file(bench: Bench, top: Path) -> None:
+def test_returned_file_metadata(bench: Bench, top: Path) -> None:
     result = bench.run("find", path=str(top), patterns="a.log", get_checksum=True)
     (told,) = result.values["files"]
     stat = (top / "a.log").stat()
@@ -94,33 +94,33 @@ def test_what_is_returned_about_a_file(bench: Bench, top: Path) -> None:
     assert result.values["examined"] == 8
 
 
-def test_a_folder_that_is_not_there_is_told(bench: Bench, top: Path) -> None:
+def test_a_missing_directory_is_reported(bench: Bench, top: Path) -> None:
     result = bench.run("find", paths=[f"{top}/no", str(top)], patterns="a*")
     assert result.values["matched"] == 1
     assert result.values["skipped_paths"] == {f"{top}/no": f"'{top}/no' is not a directory"}
     assert result.msg == "Not all paths examined, check warnings for details"
 
 
-def test_a_folder_that_may_not_be_entered_is_told(bench: Bench, top: Path) -> None:
+def test_an_inaccessible_directory_is_reported(bench: Bench, top: Path) -> None:
     (top / "sub").chmod(0o700)
     top.parent.chmod(0o755)
     for folder in (top, *top.parents):
         folder.chmod(folder.stat().st_mode | 0o011) if str(folder).startswith("/tmp/") else None
     bench.become = "nobody"
     result = bench.run("find", paths=str(top), recurse=True, patterns="?.log")
-    assert [one["path"] for one in result.values["files"]][:1] == [f"{top}/a.log"]
+    assert [entry["path"] for entry in result.values["files"]][:1] == [f"{top}/a.log"]
     assert result.values["skipped_paths"] == {f"{top}/sub": "Permission denied"}
 
 
-def test_no_file_name_is_taken_for_output(bench: Bench, tmp_path: Path) -> None:
+def test_file_names_are_not_mistaken_for_records(bench: Bench, tmp_path: Path) -> None:
     odd = tmp_path / "odd"
     odd.mkdir()
     names = ["-n", "$(touch pwned)", "a'b", 'a"b', "*", "x\n81a4", "ü"]
     for name in names:
         (odd / name).write_text("x")
     files = bench.run("find", paths=str(odd), get_checksum=True).values["files"]
-    assert {one["path"] for one in files} == {f"{odd}/{name}" for name in names}
-    assert all("checksum" in one for one in files)
+    assert {entry["path"] for entry in files} == {f"{odd}/{name}" for name in names}
+    assert all("checksum" in entry for entry in files)
 
 
 @pytest.mark.parametrize(
@@ -133,5 +133,7 @@ def test_no_file_name_is_taken_for_output(bench: Bench, tmp_path: Path) -> None:
         ({"limit": 0}, "above 0"),
     ],
 )
-def test_what_is_refused(bench: Bench, top: Path, arguments: dict[str, Any], message: str) -> None:
+def test_invalid_arguments_are_rejected(
+    bench: Bench, top: Path, arguments: dict[str, Any], message: str
+) -> None:
     assert message in bench.failure("find", paths=str(top), **arguments)

@@ -1,4 +1,4 @@
-"""`get_url` against a real server: downloaded once, checked before it is there."""
+"""`get_url` against a real server: idempotence, and verification before the file is written."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ SHA1 = hashlib.sha1(FILE).hexdigest()
 @pytest.fixture
 def web() -> Iterator[HttpClient]:
     """A server without TLS."""
-    with serving() as one:
-        yield one
+    with serving() as server:
+        yield server
 
 
 def test_a_file_is_downloaded_once(bench: Bench, web: HttpClient, there: Path) -> None:
@@ -43,7 +43,7 @@ def test_a_file_is_downloaded_once(bench: Bench, web: HttpClient, there: Path) -
 
 
 @pytest.mark.parametrize("checksum", [f"sha1:{SHA1}", f"sha1: {SHA1.upper()}", "sha1:{}/sums"])
-def test_what_is_there_with_its_checksum_is_not_asked_for(
+def test_a_file_with_the_right_checksum_is_not_downloaded(
     bench: Bench, web: HttpClient, there: Path, checksum: str
 ) -> None:
     wanted = {
@@ -66,23 +66,27 @@ def test_a_list_of_sums_in_the_other_form(bench: Bench, web: HttpClient, there: 
     assert "no digest of 'unlisted.bin'" in bench.failure("get_url", **unlisted)
 
 
-def test_a_wrong_checksum_leaves_what_was(bench: Bench, web: HttpClient, there: Path) -> None:
+def test_a_wrong_checksum_keeps_the_old_file(bench: Bench, web: HttpClient, there: Path) -> None:
     (there / "f").write_text("old")
     wanted = {"url": f"{web.url}/file.bin", "dest": f"{there}/f", "checksum": f"md5:{'0' * 32}"}
-    said = bench.failure("get_url", **wanted)
-    assert "did not match" in said
-    assert hashlib.md5(FILE).hexdigest() in said
+    error = bench.failure("get_url", **wanted)
+    assert "did not match" in error
+    assert hashlib.md5(FILE).hexdigest() in error
     assert [path.read_text() for path in there.iterdir()] == ["old"]
 
 
-def test_a_folder_takes_it_under_its_own_name(bench: Bench, web: HttpClient, there: Path) -> None:
+def test_a_directory_takes_it_under_its_own_name(
+    bench: Bench, web: HttpClient, there: Path
+) -> None:
     named = bench.run("get_url", url=f"{web.url}/named", dest=str(there))
     plain = bench.run("get_url", url=f"{web.url}/x/a.tgz?v=1", dest=f"{there}/")
     assert named.values["dest"] == f"{there}/given.txt"
     assert plain.values["dest"] == f"{there}/a.tgz"
 
 
-def test_what_is_not_newer_stays_unless_forced(bench: Bench, web: HttpClient, there: Path) -> None:
+def test_an_up_to_date_file_is_kept_unless_forced(
+    bench: Bench, web: HttpClient, there: Path
+) -> None:
     (there / "f").write_text("mine")
     wanted = {"url": f"{web.url}/old", "dest": f"{there}/f"}
     result = bench.run("get_url", **wanted)
@@ -107,11 +111,11 @@ def test_check_mode_asks_for_the_headers_only(bench: Bench, web: HttpClient, the
         ({"dest": "{there}/no/"}, "is not a directory"),
         ({"checksum": "zzz"}, "needs ALGORITHM:DIGEST"),
         ({"checksum": "crc32:aa"}, "needs ALGORITHM:DIGEST"),
-        ({"checksum": "md5:xyz"}, "not a digest in hexadecimal"),
+        ({"checksum": "md5:xyz"}, "not a hexadecimal digest"),
         ({"checksum": "md5:{}/status/404"}, "cannot be downloaded: status 404"),
     ],
 )
-def test_what_fails_leaves_nothing(
+def test_a_failed_download_leaves_no_file(
     bench: Bench, web: HttpClient, there: Path, arguments: dict[str, Any], message: str
 ) -> None:
     given = {"url": f"{web.url}/file.bin", "dest": f"{there}/f", **arguments}

@@ -97,7 +97,7 @@ class TestText:
 
     @pytest.mark.parametrize(
         "arguments",
-        [one for one, *_ in PRESENT if "firstmatch" not in one and "backrefs" not in one],
+        [case for case, *_ in PRESENT if "firstmatch" not in case and "backrefs" not in case],
     )
     def test_once_present_it_stays(
         self, bench: Bench, conf: Path, arguments: dict[str, Any]
@@ -132,7 +132,7 @@ class TestText:
 
 
 class TestFile:
-    def test_what_cannot_be_edited(self, bench: Bench, tmp_path: Path) -> None:
+    def test_paths_that_cannot_be_edited(self, bench: Bench, tmp_path: Path) -> None:
         missing = bench.run("lineinfile", path=f"{tmp_path}/no", line="x")
         folder = bench.run("lineinfile", path=str(tmp_path), line="x")
         assert (missing.status, missing.values["rc"]) == (Status.FAILED, 257)
@@ -140,7 +140,7 @@ class TestFile:
         gone = bench.run("lineinfile", path=f"{tmp_path}/no", line="x", state="absent")
         assert (gone.status, gone.msg) == (Status.OK, "file not present")
 
-    def test_it_is_made_with_its_folder_when_asked(self, bench: Bench, tmp_path: Path) -> None:
+    def test_it_is_made_with_its_directory_when_asked(self, bench: Bench, tmp_path: Path) -> None:
         path = tmp_path / "new/conf"
         wanted = {"path": str(path), "line": "x", "create": True, "mode": "0600"}
         assert bench.checking().run("lineinfile", **wanted).status is Status.CHANGED
@@ -148,26 +148,28 @@ class TestFile:
         assert bench.changes("lineinfile", **wanted) == [True, False]
         assert (path.read_text(), path.stat().st_mode & 0o777) == ("x\n", 0o600)
 
-    def test_a_link_stays_one(self, bench: Bench, conf: Path, tmp_path: Path) -> None:
+    def test_a_link_is_preserved(self, bench: Bench, conf: Path, tmp_path: Path) -> None:
         (tmp_path / "link").symlink_to("conf")
         bench.run("lineinfile", path=f"{tmp_path}/link", line="x")
         assert (tmp_path / "link").is_symlink()
         assert conf.read_text().endswith("end\nx\n")
 
-    def test_a_copy_of_what_was_is_kept(self, bench: Bench, conf: Path) -> None:
+    def test_the_old_file_is_backed_up(self, bench: Bench, conf: Path) -> None:
         conf.chmod(0o604)
         result = bench.run("lineinfile", path=str(conf), line="x", backup=True)
         kept = conf.parent / result.values["backup"]
         assert (kept.read_text(), kept.stat().st_mode & 0o777) == (PORTS, 0o604)
         assert bench.run("lineinfile", path=str(conf), line="x", backup=True).values["backup"] == ""
 
-    def test_what_a_command_refuses_never_gets_there(self, bench: Bench, conf: Path) -> None:
-        said = bench.failure("lineinfile", path=str(conf), line="x y", validate="grep -q nope %s")
-        assert "failed to validate: rc:1" in said
+    def test_content_that_fails_validation_is_not_written(self, bench: Bench, conf: Path) -> None:
+        error = bench.failure("lineinfile", path=str(conf), line="x y", validate="grep -q nope %s")
+        assert "failed to validate: rc:1" in error
         assert conf.read_text() == PORTS
         accepted = {"path": str(conf), "line": "x y", "validate": "grep -q 'x y' %s"}
         assert bench.changes("lineinfile", **accepted) == [True, False]
-        assert "has no %s" in bench.failure("lineinfile", path=str(conf), line="x", validate="true")
+        assert "must contain %s" in bench.failure(
+            "lineinfile", path=str(conf), line="x", validate="true"
+        )
         assert sorted(path.name for path in conf.parent.iterdir()) == ["conf"]
 
     def test_check_mode_and_diff(self, bench: Bench, conf: Path) -> None:
@@ -189,10 +191,10 @@ class TestFile:
             ({"state": "absent"}, "line, regexp or search_string"),
             ({"line": "x", "regexp": "a", "search_string": "b"}, "cannot be used together"),
             ({"line": "x", "insertafter": "a", "insertbefore": "b"}, "cannot be used together"),
-            ({"line": r"\2", "regexp": "(port)", "backrefs": True}, "cannot be filled in"),
+            ({"line": r"\2", "regexp": "(port)", "backrefs": True}, "cannot expand"),
         ],
     )
-    def test_what_is_refused(
+    def test_invalid_arguments_are_rejected(
         self, bench: Bench, conf: Path, arguments: dict[str, Any], message: str
     ) -> None:
         assert message in bench.failure("lineinfile", path=str(conf), **arguments)
@@ -202,7 +204,7 @@ class TestFile:
 PARTS = "start\nx\nend\nx\nstart\nx\nend\n"
 
 
-def test_a_link_that_leads_nowhere_yet_stays_one(bench: Bench, tmp_path: Path) -> None:
+def test_a_dangling_link_is_preserved(bench: Bench, tmp_path: Path) -> None:
     (tmp_path / "l").symlink_to("gone")
     assert bench.changes("lineinfile", path=f"{tmp_path}/l", line="x", create=True) == [True, False]
     assert (tmp_path / "l").is_symlink()
@@ -249,8 +251,8 @@ class TestReplace:
         conf.write_text(before)
         result = bench.run("replace", path=str(conf), **arguments)
         assert conf.read_text() == after
-        said = f"{count} replacements made" if count else ""
-        assert (result.values["msg"], result.values["rc"]) == (said, 0)
+        expected = f"{count} replacements made" if count else ""
+        assert (result.values["msg"], result.values["rc"]) == (expected, 0)
         assert (result.status is Status.CHANGED) is bool(count)
 
     def test_a_part_that_is_not_there_changes_nothing(self, bench: Bench, conf: Path) -> None:
@@ -266,11 +268,11 @@ class TestReplace:
             "replace", path=str(conf), regexp="x", encoding="nonsense"
         )
 
-    def test_what_does_not_work(self, bench: Bench, conf: Path, tmp_path: Path) -> None:
+    def test_invalid_arguments_fail(self, bench: Bench, conf: Path, tmp_path: Path) -> None:
         assert bench.run("replace", path=f"{tmp_path}/no", regexp="x").values["rc"] == 257
         assert bench.run("replace", path=str(tmp_path), regexp="x").values["rc"] == 256
-        said = bench.failure("replace", path=str(conf), regexp="(p)", replace=r"\2")
-        assert "cannot be filled in" in said
+        error = bench.failure("replace", path=str(conf), regexp="(p)", replace=r"\2")
+        assert "cannot expand" in error
 
     def test_check_mode_backup_and_diff(self, bench: Bench, conf: Path) -> None:
         wanted = {"path": str(conf), "regexp": "port", "replace": "p", "backup": True}

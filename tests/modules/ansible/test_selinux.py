@@ -1,4 +1,4 @@
-"""SELinux contexts, on a host whose tools only keep a file's context in a file beside it."""
+"""SELinux contexts, with fake tools that store a file's context in a neighbouring file."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 _STAT = """#!/bin/sh
 case "$*" in "-c %C "*) ;; *) exec /usr/bin/stat "$@" ;; esac
 shift 2
-for one in "$@"; do cat "$one.label" 2>/dev/null || echo system_u:object_r:usr_t:s0:c1,c2; done
+for file in "$@"; do cat "$file.label" 2>/dev/null || echo system_u:object_r:usr_t:s0:c1,c2; done
 """
 _CHCON = """#!/bin/sh
 [ "$1 $2 $4" = "-h -t --" ] || exit 9
@@ -60,7 +60,7 @@ def test_without_selinux_there_is_nothing_to_set(labels: Bench) -> None:
     assert copied(labels, setype="etc_t") is Status.OK
 
 
-def test_a_folder_is_refused_before_anything_is_copied(labels: Bench) -> None:
+def test_a_directory_is_refused_before_anything_is_copied(labels: Bench) -> None:
     (labels.folder / "tree").mkdir()
     (labels.folder / "tree" / "a").touch()
     there = labels.folder / "there"

@@ -1,4 +1,4 @@
-"""`setup` on this machine, and with odd output."""
+"""`setup` on the local machine, and with malformed output."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def facts(bench: Bench, **arguments: Any) -> dict[str, Any]:
     return dict(result.gathered)
 
 
-def test_what_this_machine_says_of_itself(bench: Bench) -> None:
+def test_facts_of_the_local_machine(bench: Bench) -> None:
     found = facts(bench)
     me = pwd.getpwuid(os.geteuid())
     assert found["ansible_nodename"] == socket.gethostname()
@@ -50,7 +50,7 @@ def test_what_this_machine_says_of_itself(bench: Bench) -> None:
     assert found["module_setup"] is True
 
 
-def test_every_question_is_answered_here_so_that_none_is_misspelt(bench: Bench) -> None:
+def test_every_snippet_works_on_the_local_machine(bench: Bench) -> None:
     """Each part gives at least one fact on a Linux machine with iproute2."""
     for snippet in SNIPPETS:
         if snippet.name in {"systemd", "python", "ssh_pub_keys"}:
@@ -135,7 +135,7 @@ def test_subsets_may_stand_in_one_text(bench: Bench) -> None:
     assert "ansible_env" not in facts(bench, gather_subset=["!all,!min", "network"])
 
 
-def test_no_fact_says_how_to_reach_the_host(faked: Bench) -> None:
+def test_facts_never_set_connection_variables(faked: Bench) -> None:
     """An interface may be called `host`, and a fact outweighs the inventory."""
     from raftfleet.testing.transport import FakeTransport  # noqa: PLC0415
 
@@ -161,30 +161,30 @@ def test_output_that_cannot_be_parsed_loses_only_its_own_facts() -> None:
 def test_two_runs_give_the_same_stable_facts(bench: Bench) -> None:
     moving = {"ansible_date_time", "ansible_loadavg", "ansible_memfree_mb", "ansible_memory_mb",
               "ansible_uptime_seconds", "ansible_mounts"}  # fmt: skip
-    one, two = facts(bench), facts(bench)
+    first, two = facts(bench), facts(bench)
     # Other tests make and remove sandboxes meanwhile, each with interfaces of its own.
     moving |= {"ansible_interfaces", "ansible_all_ipv4_addresses", "ansible_all_ipv6_addresses"}
-    moving |= {name for name in one.keys() | two.keys() if name.startswith("ansible_rf_")}
-    assert {k: v for k, v in one.items() if k not in moving} == {
+    moving |= {name for name in first.keys() | two.keys() if name.startswith("ansible_rf_")}
+    assert {k: v for k, v in first.items() if k not in moving} == {
         k: v for k, v in two.items() if k not in moving
     }
-    assert json.loads(json.dumps(one)) == one
+    assert json.loads(json.dumps(first)) == first
 
 
-def test_a_shell_without_gnu_tools_answers_too(bench: Bench, tmp_path: Path) -> None:
+def test_facts_are_gathered_without_gnu_tools(bench: Bench, tmp_path: Path) -> None:
     """With dash and an all but empty PATH, what needs no program is still there."""
     from raftfleet.modules.ansible.facts import script  # noqa: PLC0415
 
     del bench
     (tmp_path / "cat").symlink_to("/bin/cat")
-    said = subprocess.run(
+    output = subprocess.run(
         ["/bin/dash", "-c", script(SNIPPETS)],
         env={"PATH": str(tmp_path)},
         capture_output=True,
         check=True,
     )
-    assert said.stderr == b""
-    found = read_facts(said.stdout.decode())
+    assert output.stderr == b""
+    found = read_facts(output.stdout.decode())
     assert found["memtotal_mb"] > 0
     assert found["interfaces"]
     assert found["env"]["PATH"] == str(tmp_path)

@@ -62,7 +62,7 @@ class TestDebug:
         }
 
     def test_only_text_that_was_written_in_a_file_is_evaluated(self, faked: Bench) -> None:
-        assert "as written in a file" in faked.failure("debug", var="7 * 7")
+        assert "written in a playbook" in faked.failure("debug", var="7 * 7")
 
     def test_msg_and_var_cannot_be_used_together(self, faked: Bench) -> None:
         assert "cannot be used together" in faked.failure("debug", **written("{msg: a, var: b}"))
@@ -94,7 +94,7 @@ class TestSetFact:
 
 
 class TestPing:
-    def test_the_host_has_to_answer(self, bench: Bench) -> None:
+    def test_the_host_must_respond(self, bench: Bench) -> None:
         assert bench.run("ping").values == {"ping": "pong"}
         assert bench.run("ping", data="x").values == {"ping": "x"}
 
@@ -118,8 +118,8 @@ class TestTempfile:
         assert {stat.S_IMODE(path.stat().st_mode) for path in made} == {mode}
         assert Path(bench.run("tempfile", **arguments).values["path"]).exists()
 
-    def test_a_name_cannot_leave_the_folder(self, bench: Bench, tmp_path: Path) -> None:
-        assert "no '/'" in bench.failure("tempfile", path=str(tmp_path), prefix="../x")
+    def test_a_name_cannot_leave_the_directory(self, bench: Bench, tmp_path: Path) -> None:
+        assert "not contain '/'" in bench.failure("tempfile", path=str(tmp_path), prefix="../x")
 
     def test_check_mode_makes_nothing(self, bench: Bench, tmp_path: Path) -> None:
         assert bench.checking().run("tempfile", path=str(tmp_path)).status is Status.CHANGED
@@ -136,7 +136,7 @@ class TestTable:
         assert re.split(r"[\s:,]", way)[0] in offered
 
     @pytest.mark.parametrize("module", ansible_modules().values(), ids=lambda m: m.name)
-    def test_what_is_named_as_free_form_or_raw_is_declared(self, module: Any) -> None:
+    def test_free_form_and_raw_arguments_are_declared(self, module: Any) -> None:
         free_form = {module.free_form} if module.free_form else set()
         assert {*free_form, *module.raw} <= module.arguments.keys()
 

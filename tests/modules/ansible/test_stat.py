@@ -59,12 +59,12 @@ class TestStat:
         assert found["checksum"] == hashlib.new(algorithm, b"abc").hexdigest()
         assert "checksum" not in stat(bench, path, get_checksum=False)
 
-    def test_what_other_programs_say(self, bench: Bench, tmp_path: Path) -> None:
-        said = {
+    def test_values_from_other_tools(self, bench: Bench, tmp_path: Path) -> None:
+        output = {
             "file": "a: b: text/plain; charset=us-ascii",
             "lsattr": "12 ----i----e-- a b",
         }
-        for name, line in said.items():
+        for name, line in output.items():
             (tmp_path / name).write_text(f"#!/bin/sh\necho '{line}'\n")
             (tmp_path / name).chmod(0o755)
         bench.environment["PATH"] = f"{tmp_path}:{os.environ['PATH']}"
@@ -110,19 +110,19 @@ class TestStat:
         assert stat(bench, "/dev/null")["ischr"] is True
 
     @pytest.mark.parametrize("name", ["nope", "nope/deeper", "file/below"])
-    def test_nothing_there(self, bench: Bench, tmp_path: Path, name: str) -> None:
+    def test_a_missing_path(self, bench: Bench, tmp_path: Path, name: str) -> None:
         (tmp_path / "file").touch()
         assert stat(bench, tmp_path / name) == {"exists": False}
         assert stat(bench.checking(), tmp_path / name) == {"exists": False}
 
-    def test_not_being_allowed_to_look_is_a_failure_and_not_absence(
+    def test_permission_denied_is_a_failure_not_a_missing_path(
         self, faked: Bench, fake: FakeTransport
     ) -> None:
-        said = b"stat: cannot statx '/secret/x': Permission denied\n"
-        fake.on("*", Exited(status=1, stderr=said))
+        output = b"stat: cannot statx '/secret/x': Permission denied\n"
+        fake.on("*", Exited(status=1, stderr=output))
         assert "Permission denied" in faked.failure("stat", path="/secret/x")
 
-    def test_what_cannot_be_a_path(self, bench: Bench) -> None:
+    def test_an_invalid_path(self, bench: Bench) -> None:
         assert stat(bench, "") == {"exists": False}
         assert "path" in bench.failure("stat", path="a\0b")
 

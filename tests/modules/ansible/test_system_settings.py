@@ -1,4 +1,4 @@
-"""Settings of a host that live in files: cron's jobs, the kernel's parameters, packages of Python."""
+"""The `cron`, `sysctl`, `pip` and `apt_repository` modules."""
 
 from __future__ import annotations
 
@@ -121,19 +121,19 @@ printf '%s|' "$@"
 """
 
 
-def test_a_comma_also_stands_inside_a_requirement(bench: Bench, tmp_path: Path) -> None:
+def test_a_requirement_can_contain_a_comma(bench: Bench, tmp_path: Path) -> None:
     pip = tmp_path / "pip"
     pip.write_text(OLD_PIP)
     pip.chmod(0o755)
     names = ["tool>=1.0", "<3", "web[fast", "safe]==2", "other"]  # a text was cut at its commas
-    said = bench.run("pip", name=names, executable=str(pip)).values["stdout"]
-    assert said == "install|tool>=1.0,<3|web[fast,safe]==2|other|"
-    said = bench.run("pip", name="tool", version="<2", executable=str(pip)).values["stdout"]
-    assert said == "install|tool<2|"
+    output = bench.run("pip", name=names, executable=str(pip)).values["stdout"]
+    assert output == "install|tool>=1.0,<3|web[fast,safe]==2|other|"
+    output = bench.run("pip", name="tool", version="<2", executable=str(pip)).values["stdout"]
+    assert output == "install|tool<2|"
 
 
 @pytest.mark.parametrize(("name", "changes"), [("Tool", OK), ("tool==1.0", OK), ("new", CHANGED)])
-def test_a_pip_without_dry_runs_is_asked_what_is_there(
+def test_check_mode_uses_freeze_if_pip_has_no_dry_run(
     bench: Bench, tmp_path: Path, name: str, changes: Status
 ) -> None:
     pip = tmp_path / "pip"

@@ -1,4 +1,4 @@
-"""`systemd` and `service` on hosts that systemd runs, over real sshd; and on those it does not."""
+"""`systemd` and `service`, on systemd hosts over real sshd and on hosts without systemd."""
 
 from __future__ import annotations
 
@@ -84,9 +84,9 @@ def on(hosts: Callable[[str], Transport], tmp_path: Path) -> Iterator[Bench]:
 
 
 def shell(bench: Bench, line: str) -> str:
-    said = bench.transport.run(Command(line), timeout=30)
-    assert isinstance(said, Exited)
-    return said.out.strip()
+    output = bench.transport.run(Command(line), timeout=30)
+    assert isinstance(output, Exited)
+    return output.out.strip()
 
 
 def changed(result: Result) -> bool:
@@ -123,7 +123,7 @@ def test_restarting_and_reloading_always_change_and_start_what_is_down(on: Bench
 
 
 @pytest.mark.hosts
-def test_the_status_is_what_was_found_before(on: Bench) -> None:
+def test_status_describes_the_unit_before_the_change(on: Bench) -> None:
     """As in Ansible, whose playbooks ask it with `changed_when` and `when`."""
     assert on.run("systemd", name="web", state="started").values["status"]["ActiveState"] == (
         "inactive"
@@ -166,7 +166,7 @@ def test_a_new_unit_file_is_seen_after_a_reload(on: Bench) -> None:
 
 
 @pytest.mark.hosts
-def test_service_takes_what_systemd_takes_where_systemd_runs(on: Bench) -> None:
+def test_service_accepts_systemd_arguments_on_systemd_hosts(on: Bench) -> None:
     on.run("copy", dest="/etc/systemd/system/web.service", content=UNIT.replace("1000", "3000"))
     on.run("service", name="web", state="started", daemon_reload=True)
     assert "sleep 3000" in shell(on, "systemctl show -P ExecStart web")
@@ -180,19 +180,19 @@ def test_service_takes_what_systemd_takes_where_systemd_runs(on: Bench) -> None:
 @pytest.mark.hosts
 @pytest.mark.parametrize("module", ["systemd", "service"])
 def test_a_service_that_is_not_there_is_named(on: Bench, module: str) -> None:
-    said = on.failure(module, name="nosuch", state="stopped")
-    assert "Could not find the requested service nosuch: host" in said
+    error = on.failure(module, name="nosuch", state="stopped")
+    assert "Could not find the requested service nosuch: host" in error
 
 
 @pytest.mark.hosts
-def test_a_service_that_will_not_start_says_what_systemd_says(on: Bench) -> None:
+def test_a_failed_start_reports_the_systemd_error(on: Bench) -> None:
     on.run(
         "copy",
         dest="/etc/systemd/system/web.service",
         content="[Service]\nType=oneshot\nExecStart=/bin/false\n",
     )
-    said = on.failure("systemd", name="web", state="started", daemon_reload=True)
-    assert "Unable to start service web: Job for web.service failed" in said
+    error = on.failure("systemd", name="web", state="started", daemon_reload=True)
+    assert "Unable to start service web: Job for web.service failed" in error
 
 
 @pytest.mark.hosts
@@ -205,7 +205,7 @@ def test_a_start_that_a_unit_condition_prevents_gives_a_warning(on: Bench, condi
     )
     result = on.run("systemd", name="web", state="started", daemon_reload=True)
     assert result.values["state"] == "stopped"
-    assert "web does not run: a condition" in result.values["warnings"][0]
+    assert "web is not running: a condition" in result.values["warnings"][0]
 
 
 @pytest.mark.hosts
@@ -224,18 +224,18 @@ def test_on_a_host_without_systemd_the_first_process_is_named(
     hosts: Callable[[str], Transport], tmp_path: Path
 ) -> None:
     bench = Bench(tmp_path, hosts("plain"))
-    said = bench.failure("systemd", name="web", state="started")
-    assert "is not run by systemd (its first process is sh)" in said
-    assert "is not run by systemd" in bench.failure("systemd", daemon_reload=True)
-    said = bench.failure("service", name="web", state="started")
-    assert "Could not find the requested service web: host" in said
-    assert "has no /etc/init.d/web" in said
-    said = bench.failure("service", name="web", state="started", daemon_reload=True)
-    assert "is not run by systemd" in said
+    error = bench.failure("systemd", name="web", state="started")
+    assert "does not run systemd (PID 1 is sh)" in error
+    assert "does not run systemd" in bench.failure("systemd", daemon_reload=True)
+    error = bench.failure("service", name="web", state="started")
+    assert "Could not find the requested service web: host" in error
+    assert "has no /etc/init.d/web" in error
+    error = bench.failure("service", name="web", state="started", daemon_reload=True)
+    assert "does not run systemd" in error
 
 
 @pytest.mark.hosts
-def test_init_scripts_do_where_there_is_no_systemd(
+def test_init_scripts_are_used_without_systemd(
     hosts: Callable[[str], Transport], tmp_path: Path
 ) -> None:
     bench = Bench(tmp_path, hosts("plain"))
@@ -264,17 +264,17 @@ start) touch /run/old ;; stop) rm -f /run/old ;; status) [ -e /run/old ] ;; esac
 
 
 @pytest.mark.parametrize(
-    ("arguments", "said"),
+    ("arguments", "expected"),
     [
         ({}, "one of name, daemon_reload and daemon_reexec is required"),
         ({"state": "started"}, "state needs the name of a unit"),
-        ({"name": "web*", "state": "started"}, "not the name of one unit"),
+        ({"name": "web*", "state": "started"}, "single unit"),
     ],
 )
 def test_wrong_arguments_are_refused_before_the_host_is_asked(
-    faked: Bench, fake: FakeTransport, arguments: dict[str, Any], said: str
+    faked: Bench, fake: FakeTransport, arguments: dict[str, Any], expected: str
 ) -> None:
-    assert said in faked.failure("systemd", **arguments)
+    assert expected in faked.failure("systemd", **arguments)
     assert fake.calls == []
 
 

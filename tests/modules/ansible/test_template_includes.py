@@ -56,7 +56,7 @@ def rendered(bench: Bench, text: str, **variables: object) -> str:
         ("{% block a %}{{ who }}{% endblock %}{{ self.a() }}", "meme"),
     ],
 )
-def test_what_comes_of_it(bench: Bench, text: str, outcome: str) -> None:
+def test_rendered_output(bench: Bench, text: str, outcome: str) -> None:
     assert rendered(bench, text) == outcome
 
 
@@ -76,17 +76,17 @@ def test_parts_are_found_in_the_role_and_beside_the_playbook(bench: Bench, tmp_p
     assert rendered(bench, text, **where) == "role playbook"
 
 
-def test_one_that_is_not_there_is_named(bench: Bench, tmp_path: Path) -> None:
+def test_a_missing_template_is_named(bench: Bench, tmp_path: Path) -> None:
     (tmp_path / "templates/main.j2").write_text("a\n{% include 'no.j2' %}\n")
-    said = bench.failure("template", src="main.j2", dest=f"{tmp_path}/out")
-    assert "there is no template 'no.j2'" in said
-    assert f"looked in {tmp_path}/templates" in said
+    error = bench.failure("template", src="main.j2", dest=f"{tmp_path}/out")
+    assert "there is no template 'no.j2'" in error
+    assert f"looked in {tmp_path}/templates" in error
 
 
-def test_what_is_wrong_in_a_part_is_told(bench: Bench, tmp_path: Path) -> None:
+def test_an_error_in_an_included_template_is_reported(bench: Bench, tmp_path: Path) -> None:
     (tmp_path / "templates/main.j2").write_text("a\n{% include 'broken.j2' %}\n")
-    said = bench.failure("template", src="main.j2", dest=f"{tmp_path}/out")
-    assert "nosuch" in said
+    error = bench.failure("template", src="main.j2", dest=f"{tmp_path}/out")
+    assert "nosuch" in error
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])

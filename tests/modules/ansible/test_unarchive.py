@@ -1,4 +1,4 @@
-"""`unarchive`: unpacked once, and never outside of its target."""
+"""`unarchive` is idempotent and never writes outside its destination."""
 
 from __future__ import annotations
 
@@ -89,7 +89,7 @@ class TestUnpacking:
             lambda root: (root / "conf/it's $x").write_text("konf"),
         ],
     )
-    def test_what_is_damaged_is_unpacked_again(
+    def test_modified_files_are_extracted_again(
         self, bench: Bench, tmp_path: Path, dest: Path, damage: Any
     ) -> None:
         pack(tmp_path / "files/rel.tar.gz", *RELEASE)
@@ -97,7 +97,9 @@ class TestUnpacking:
         damage(dest / "rel-1")
         assert bench.changes("unarchive", src="rel.tar.gz", dest=str(dest)) == [True, False]
 
-    def test_leading_folders_can_be_dropped(self, bench: Bench, tmp_path: Path, dest: Path) -> None:
+    def test_leading_directories_can_be_dropped(
+        self, bench: Bench, tmp_path: Path, dest: Path
+    ) -> None:
         pack(tmp_path / "files/rel.tar.gz", *RELEASE)
         options = ["--strip-components=1"]
         arguments = {"src": "rel.tar.gz", "dest": str(dest), "extra_opts": options}
@@ -105,7 +107,7 @@ class TestUnpacking:
         assert (dest / "bin/server").stat().st_mode & 0o777 == 0o700
         assert (dest / "conf").stat().st_mode & 0o777 == 0o700
 
-    def test_what_is_registered(self, bench: Bench, tmp_path: Path, dest: Path) -> None:
+    def test_registered_values(self, bench: Bench, tmp_path: Path, dest: Path) -> None:
         path = pack(tmp_path / "files/rel.tar.gz", *RELEASE)
         result = bench.run("unarchive", src="rel.tar.gz", dest=f"{dest}/", list_files=True)
         names = [f"{name}/" if kind == "dir" else name for name, kind, _ in RELEASE]
@@ -151,7 +153,7 @@ class TestUnpacking:
         assert (data.st_mode & 0o777, data.st_uid) == (0o600, 0)
         assert (server.st_mode & 0o777, server.st_uid) == (0o755, 1)
 
-    def test_the_folder_itself_may_be_in_an_archive(
+    def test_the_directory_itself_may_be_in_an_archive(
         self, bench: Bench, tmp_path: Path, dest: Path
     ) -> None:
         pack(tmp_path / "files/rel.tar.gz", *RELEASE)
@@ -202,12 +204,10 @@ class TestUnpacking:
         (tmp_path / "files").mkdir(exist_ok=True)
         with zipfile.ZipFile(tmp_path / "files/x.zip", "w") as made:
             made.writestr("../out", "")
-        assert "outside of the target folder" in bench.failure(
-            "unarchive", src="x.zip", dest=str(dest)
-        )
+        assert "outside the destination" in bench.failure("unarchive", src="x.zip", dest=str(dest))
         assert not list(dest.iterdir())
 
-    def test_mode_is_kept_up_also_when_all_is_there(
+    def test_mode_is_enforced_on_already_extracted_files(
         self, bench: Bench, tmp_path: Path, dest: Path
     ) -> None:
         pack(tmp_path / "files/a.tar", ("a/x", "file", "1"))
@@ -232,10 +232,10 @@ class TestUnpacking:
             ({"extra_opts": ["--strip-components=x"]}, "is not supported"),
             ({"remote_src": True}, "No such file"),
             ({"src": "text.txt"}, "cannot be read as a tar archive"),
-            ({"src": "empty.tar"}, "nothing to unpack"),
+            ({"src": "empty.tar"}, "no files to extract"),
         ],
     )
-    def test_what_does_not_work_is_said(
+    def test_errors_are_reported(
         self, bench: Bench, tmp_path: Path, dest: Path, arguments: dict[str, Any], message: str
     ) -> None:
         pack(tmp_path / "files/rel.tar.gz", *RELEASE)

@@ -1,4 +1,4 @@
-"""`uri` against a real server: what is sent, what is registered, what fails."""
+"""`uri` against a real server: requests, registered results and failures."""
 
 from __future__ import annotations
 
@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 @pytest.fixture
 def web() -> Iterator[HttpClient]:
     """A server without TLS."""
-    with serving() as one:
-        yield one
+    with serving() as server:
+        yield server
 
 
 def echo(bench: Bench, web: HttpClient, **arguments: Any) -> dict[str, Any]:
@@ -108,7 +108,7 @@ class TestSent:
 
 
 class TestAnswers:
-    def test_a_status_that_is_not_expected_fails_with_all_that_was_said(
+    def test_an_unexpected_status_fails_with_the_full_response(
         self, bench: Bench, web: HttpClient
     ) -> None:
         result = bench.run("uri", url=f"{web.url}/status/404", return_content=True)
@@ -117,7 +117,7 @@ class TestAnswers:
         assert (result.values["status"], result.values["content"]) == (404, "said so")
 
     @pytest.mark.parametrize("expected", [404, [200, 404], ["404"], "200, 404"])
-    def test_expected_ones(self, bench: Bench, web: HttpClient, expected: Any) -> None:
+    def test_expected_status_codes(self, bench: Bench, web: HttpClient, expected: Any) -> None:
         assert (
             bench.run("uri", url=f"{web.url}/status/404", status_code=expected).status is Status.OK
         )
@@ -126,7 +126,7 @@ class TestAnswers:
         ("url", "why"),
         [("http://127.0.0.1:1/", "connection refused"), ("{}/cut", "95 bytes are missing")],
     )
-    def test_no_answer_is_a_status_that_can_be_asked_for(
+    def test_no_response_can_be_an_expected_status(
         self, bench: Bench, web: HttpClient, url: str, why: str
     ) -> None:
         result = bench.run("uri", url=url.format(web.url))
@@ -134,7 +134,7 @@ class TestAnswers:
         assert result.msg.startswith("Status code was -1 and not [200]: Request failed: ")
         assert result.msg.endswith(why)
 
-    def test_a_server_that_says_nothing(self, bench: Bench, web: HttpClient) -> None:
+    def test_a_server_that_never_responds(self, bench: Bench, web: HttpClient) -> None:
         result = bench.run("uri", url=f"{web.url}/silent", timeout=0.2)
         assert (result.values["status"], "timed out" in result.msg) == (-1, True)
 
@@ -143,7 +143,7 @@ class TestAnswers:
         assert bench.run("uri", **packed).values["content"] == "packed"
         assert bench.run("uri", **packed, decompress=False).values["content"] != "packed"
 
-    def test_cookies_are_kept_on_the_way(self, bench: Bench, web: HttpClient) -> None:
+    def test_cookies_are_kept_across_redirects(self, bench: Bench, web: HttpClient) -> None:
         values = bench.run("uri", url=f"{web.url}/cookies").values
         assert values["cookies"] == {"a": "1", "b": "2"}
         assert (told(values)["cookie"], values["redirected"]) == ("a=1; b=2", True)
@@ -208,34 +208,38 @@ class TestCredentials:
         result = bench.run("uri", url=f"{web.url}/digest", return_content=True, **login)
         assert "response=" in result.values["content"]
 
-    def test_those_of_the_url_are_used_and_not_shown(self, bench: Bench, web: HttpClient) -> None:
+    def test_url_credentials_are_used_but_not_shown(self, bench: Bench, web: HttpClient) -> None:
         url = web.url.replace("//", "//u:p%3Aw@")
         result = bench.run("uri", url=f"{url}/login", return_content=True)
         assert (result.values["content"], result.values["url"]) == ("in", f"{web.url}/login")
         lost = bench.run("uri", url="http://u:sesame@127.0.0.1:1/")
         assert "sesame" not in lost.msg + str(lost.values)
 
-    def test_wrong_ones_are_tried_once(self, bench: Bench, web: HttpClient) -> None:
+    def test_wrong_credentials_are_tried_once(self, bench: Bench, web: HttpClient) -> None:
         result = bench.run("uri", url=f"{web.url}/login", user="u", password="x")
         assert (result.values["status"], len(web.seen)) == (401, 2)
 
 
 class TestFiles:
-    def test_the_answer_becomes_a_file(self, bench: Bench, web: HttpClient, tmp_path: Path) -> None:
+    def test_the_body_is_saved_to_a_file(
+        self, bench: Bench, web: HttpClient, tmp_path: Path
+    ) -> None:
         wanted = {"url": f"{web.url}/a/file.bin", "dest": f"{tmp_path}/f", "mode": "0600"}
         assert bench.changes("uri", **wanted) == [True, False]
         assert (tmp_path / "f").read_bytes() == FILE
         folder = bench.run("uri", url=f"{web.url}/named", dest=str(tmp_path))
         assert folder.values["path"] == f"{tmp_path}/given.txt"
 
-    def test_what_is_not_newer_stays(self, bench: Bench, web: HttpClient, tmp_path: Path) -> None:
+    def test_an_up_to_date_file_is_kept(
+        self, bench: Bench, web: HttpClient, tmp_path: Path
+    ) -> None:
         (tmp_path / "f").write_text("mine")
         wanted = {"url": f"{web.url}/old", "dest": f"{tmp_path}/f"}
         assert bench.run("uri", **wanted).status is Status.OK
         assert (tmp_path / "f").read_text() == "mine"
         assert bench.run("uri", **wanted, force=True).status is Status.CHANGED
 
-    def test_creates_removes_and_check_mode_ask_nothing(
+    def test_creates_removes_and_check_mode_send_no_request(
         self, bench: Bench, web: HttpClient, tmp_path: Path
     ) -> None:
         there = bench.run("uri", url=web.url, creates=str(tmp_path))
@@ -263,7 +267,7 @@ class TestTls:
                 "uri", url=web.url, client_cert=f"{tmp_path}/key.pem"
             )
 
-    def test_a_client_shows_its_own(self, bench: Bench, tmp_path: Path) -> None:
+    def test_a_client_certificate_is_presented(self, bench: Bench, tmp_path: Path) -> None:
         context = certificate(tmp_path, x509.IPAddress(ipaddress.ip_address("127.0.0.1")))
         context.verify_mode = ssl.CERT_REQUIRED
         context.load_verify_locations(tmp_path / "ca.pem")
@@ -295,23 +299,23 @@ class TestThroughSsh:
             assert (tmp_path / "got").read_bytes() == FILE
             transport.close()
 
-    def test_a_host_that_does_not_forward_is_told_apart(
+    def test_disabled_forwarding_gets_a_specific_error(
         self, bench: Bench, web: HttpClient, tmp_path: Path
     ) -> None:
         with Sshd(tmp_path, environment="AllowTcpForwarding no\n") as sshd:
             transport = make_transport("h1", sshd.options())
-            said = replace(bench, transport=transport).failure("uri", url=web.url)
-            assert "sshd_config" in said
-            assert "curl" in said
+            error = replace(bench, transport=transport).failure("uri", url=web.url)
+            assert "sshd_config" in error
+            assert "curl" in error
             transport.close()
 
 
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ({"url": "nonsense"}, "is not a URL"),
-        ({"url": "ftp://x/"}, "is not a URL"),
-        ({"url": "http://x:port/"}, "is not a URL"),
+        ({"url": "nonsense"}, "not a valid HTTP URL"),
+        ({"url": "ftp://x/"}, "not a valid HTTP URL"),
+        ({"url": "http://x:port/"}, "not a valid HTTP URL"),
         ({"url": "http://x/", "method": "A B"}, "method must be one word"),
         ({"url": "http://x/", "status_code": ["ok"]}, "status_code needs numbers"),
         ({"url": "http://x/", "body": "a", "src": "b"}, "cannot be used together"),
@@ -320,5 +324,7 @@ class TestThroughSsh:
         ({"url": "http://x/", "src": "nope"}, "nope does not exist"),
     ],
 )
-def test_what_is_refused(bench: Bench, arguments: dict[str, Any], message: str) -> None:
+def test_invalid_arguments_are_rejected(
+    bench: Bench, arguments: dict[str, Any], message: str
+) -> None:
     assert message in bench.failure("uri", **arguments)

@@ -52,7 +52,7 @@ def while_waiting(act: Callable[[], object], wait: Callable[[], Result]) -> Resu
 
 
 class TestPaths:
-    def test_what_is_there_is_there_at_once(self, bench: Bench, tmp_path: Path) -> None:
+    def test_an_existing_path_needs_no_wait(self, bench: Bench, tmp_path: Path) -> None:
         result = bench.run("wait_for", path=str(tmp_path))
         assert (result.status, result.values["elapsed"]) == (Status.OK, 0)
         assert result.values["state"] == "started"
@@ -80,8 +80,8 @@ class TestPaths:
         assert result.status is Status.FAILED
         assert result.msg == f"Timeout when waiting for file {tmp_path}/nope"
         assert result.values["last_seen"] == f"{tmp_path}/nope does not exist"
-        said = bench.failure("wait_for", path=str(tmp_path), state="absent", timeout=0.1)
-        assert said.endswith(f"Timeout when waiting for {tmp_path} to be absent.")
+        error = bench.failure("wait_for", path=str(tmp_path), state="absent", timeout=0.1)
+        assert error.endswith(f"Timeout when waiting for {tmp_path} to be absent.")
 
     def test_a_custom_message(self, bench: Bench, tmp_path: Path) -> None:
         arguments = {"path": f"{tmp_path}/nope", "timeout": 0.1, "msg": "gave up"}
@@ -116,15 +116,15 @@ class TestText:
         assert while_waiting(path.unlink, wait).status is Status.OK
 
     def test_a_file_does_not_stop(self, bench: Bench, tmp_path: Path) -> None:
-        said = bench.failure("wait_for", path=f"{tmp_path}/x", state="stopped")
-        assert "state: absent" in said
+        error = bench.failure("wait_for", path=f"{tmp_path}/x", state="stopped")
+        assert "state: absent" in error
 
     def test_a_failure_names_the_expression(self, bench: Bench, tmp_path: Path) -> None:
         (tmp_path / "log").write_text("starting\n")
-        said = bench.failure("wait_for", path=f"{tmp_path}/log", search_regex="ready", timeout=0.1)
-        assert said.endswith("log has nothing that matches 'ready'")
-        said = bench.failure("wait_for", path=f"{tmp_path}/no", search_regex="ready", timeout=0.1)
-        assert said.endswith("no does not exist")
+        error = bench.failure("wait_for", path=f"{tmp_path}/log", search_regex="ready", timeout=0.1)
+        assert error.endswith("log has nothing that matches 'ready'")
+        error = bench.failure("wait_for", path=f"{tmp_path}/no", search_regex="ready", timeout=0.1)
+        assert error.endswith("no does not exist")
 
     def test_a_file_that_stays_the_same_is_read_once(
         self, faked: Bench, fake: FakeTransport
@@ -136,8 +136,8 @@ class TestText:
             return Exited(status=0, stdout=b"1 2 3\nx\n") if len(seen) == 1 else Exited(status=3)
 
         fake.on("*", answer, lasting=2.0)
-        said = faked.failure("wait_for", path="/log", search_regex="ready", timeout=10)
-        assert "nothing that matches" in said
+        error = faked.failure("wait_for", path="/log", search_regex="ready", timeout=10)
+        assert "nothing that matches" in error
         assert len(seen) == 5
         assert all("'1 2 3'" in line for line in seen[1:])
 
@@ -161,11 +161,11 @@ class TestPorts:
 
     def test_failures_name_the_port(self, bench: Bench, listener: socket.socket) -> None:
         port = port_of(listener)
-        said = bench.failure("wait_for", port=port, state="stopped", timeout=0.1)
-        assert said.endswith(f"127.0.0.1:{port} to stop.")
+        error = bench.failure("wait_for", port=port, state="stopped", timeout=0.1)
+        assert error.endswith(f"127.0.0.1:{port} to stop.")
         listener.close()
-        said = bench.failure("wait_for", port=port, timeout=0.1)
-        assert said.endswith(f"127.0.0.1:{port}")
+        error = bench.failure("wait_for", port=port, timeout=0.1)
+        assert error.endswith(f"127.0.0.1:{port}")
 
     @pytest.mark.parametrize("state", ["started", "stopped"])
     def test_a_host_without_bash_knows_its_own_ports(
@@ -178,12 +178,10 @@ class TestPorts:
         assert (result.status is Status.OK) is (state == "stopped")
 
     @pytest.mark.parametrize("state", ["started", "stopped"])
-    def test_a_host_without_bash_says_so_for_ports_of_others(
-        self, bench: Bench, tmp_path: Path, state: str
-    ) -> None:
+    def test_remote_ports_need_bash(self, bench: Bench, tmp_path: Path, state: str) -> None:
         self._without_bash(bench, tmp_path)
-        said = bench.failure("wait_for", host="192.0.2.1", port=1, state=state, timeout=0.2)
-        assert "only bash can try a port of 192.0.2.1" in said
+        error = bench.failure("wait_for", host="192.0.2.1", port=1, state=state, timeout=0.2)
+        assert "192.0.2.1 requires bash" in error
 
     @staticmethod
     def _without_bash(bench: Bench, folder: Path) -> None:
@@ -203,17 +201,17 @@ class TestWaiting:
         [
             ({"port": 1, "path": "/x"}, "cannot be used together"),
             ({"port": 1, "search_regex": "x", "state": "absent"}, "state: started"),
-            ({"port": 70000}, "is not a port"),
+            ({"port": 70000}, "not a valid port"),
             ({"path": "/x", "search_regex": "("}, "is not valid"),
             ({"state": "drained"}, "needs port"),
-            ({"port": 1, "state": "drained", "host": "example"}, "needs addresses"),
+            ({"port": 1, "state": "drained", "host": "example"}, "needs IP addresses"),
             (
                 {"port": 1, "state": "drained", "active_connection_states": ["OPEN"]},
-                "not a state of a connection",
+                "not a valid TCP connection state",
             ),
         ],
     )
-    def test_what_cannot_be_waited_for_is_refused(
+    def test_invalid_conditions_are_rejected(
         self, bench: Bench, arguments: dict[str, Any], message: str
     ) -> None:
         assert message in bench.failure("wait_for", **arguments)
@@ -235,13 +233,13 @@ class TestWaiting:
         with pytest.raises(UnreachableError):
             faked.run("wait_for", path="/nope")
 
-    def test_the_first_look_can_be_delayed(self, faked: Bench, fake: FakeTransport) -> None:
+    def test_the_first_check_can_be_delayed(self, faked: Bench, fake: FakeTransport) -> None:
         fake.on("*")
         before = faked.clock.monotonic()
         assert faked.run("wait_for", path="/x", delay=7).values["elapsed"] == 7
         assert faked.clock.monotonic() - before == pytest.approx(7)
 
-    def test_it_says_what_it_is_waiting_for(self, faked: Bench, fake: FakeTransport) -> None:
+    def test_progress_names_the_condition(self, faked: Bench, fake: FakeTransport) -> None:
         fake.on("*", Exited(status=3), lasting=2.0)
         faked.failure("wait_for", path="/nope", timeout=4)
         assert faked.progress == [("waiting, 2 s left: /nope does not exist",)]
@@ -263,10 +261,12 @@ class TestPause:
         ("arguments", "message"),
         [
             ({"seconds": 1, "minutes": 1}, "cannot be used together"),
-            ({"seconds": 61}, "longer than the task may take"),
+            ({"seconds": 61}, "exceeds the task's timeout"),
         ],
     )
-    def test_what_is_refused(self, faked: Bench, arguments: dict[str, Any], message: str) -> None:
+    def test_invalid_arguments_are_rejected(
+        self, faked: Bench, arguments: dict[str, Any], message: str
+    ) -> None:
         assert message in faked.failure("pause", **arguments)
 
     def test_an_interruption_ends_it(self, faked: Bench) -> None:
@@ -283,7 +283,7 @@ class TestPause:
 
 
 class TestTalkAndConnections:
-    def test_what_a_port_says(self, bench: Bench) -> None:
+    def test_search_regex_matches_data_from_a_port(self, bench: Bench) -> None:
         with socket.create_server(("127.0.0.1", 0)) as server:
             port = server.getsockname()[1]
 
@@ -301,7 +301,7 @@ class TestTalkAndConnections:
         assert (result.status, result.values["match_groups"]) == (Status.OK, ["SSH", "9"])
         assert result.values["match_groupdict"] == {"name": "SSH"}
 
-    def test_a_port_that_says_nothing(self, bench: Bench) -> None:
+    def test_a_port_that_sends_nothing(self, bench: Bench) -> None:
         with socket.create_server(("127.0.0.1", 0)) as server:
             port = server.getsockname()[1]
             result = bench.run("wait_for", port=port, search_regex="x", timeout=0.3)
@@ -334,7 +334,7 @@ def test_without_arguments_it_does_not_wait_for_input(faked: Bench) -> None:
     assert faked.clock.monotonic() == before
 
 
-def test_a_prompt_is_shown_and_waits_for_nobody(faked: Bench) -> None:
+def test_a_prompt_is_shown_without_waiting_for_input(faked: Bench) -> None:
     before = faked.clock.monotonic()
     result = faked.run("pause", prompt="sure?")
     assert (result.status, result.values["user_input"]) == (Status.OK, "")

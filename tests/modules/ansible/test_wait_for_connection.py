@@ -1,4 +1,4 @@
-"""`wait_for_connection`: a host that comes back, one that does not."""
+"""`wait_for_connection`, with hosts that recover and hosts that stay down."""
 
 from __future__ import annotations
 

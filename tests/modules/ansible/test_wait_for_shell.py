@@ -23,7 +23,7 @@ def status(outcome: object) -> int:
     return outcome.status
 
 
-def test_content_is_told_again_only_when_it_has_changed(bench: Bench, tmp_path: Path) -> None:
+def test_content_is_sent_again_only_after_a_change(bench: Bench, tmp_path: Path) -> None:
     path = tmp_path / "log"
     path.write_text("one\n")
     host, watch = OnHost(bench.context), watch_content(str(path), max_interval=1)
@@ -38,15 +38,15 @@ def test_content_is_told_again_only_when_it_has_changed(bench: Bench, tmp_path: 
     assert status(watch.run(host, 0.1, "none")) == 3
 
 
-def test_only_the_end_of_a_large_file_is_told(bench: Bench, tmp_path: Path) -> None:
+def test_only_the_end_of_a_large_file_is_sent(bench: Bench, tmp_path: Path) -> None:
     path = tmp_path / "log"
     path.write_bytes(b"start " + b"x" * 4_000_000 + b" end")
-    said = watch_content(str(path), max_interval=1).run(OnHost(bench.context), 0.1).stdout
-    assert said.endswith(b" end")
-    assert b"start" not in said
+    output = watch_content(str(path), max_interval=1).run(OnHost(bench.context), 0.1).stdout
+    assert output.endswith(b" end")
+    assert b"start" not in output
 
 
-def test_what_holds_at_once_takes_no_time_and_what_does_not_is_status_3(
+def test_a_true_condition_exits_with_0_and_a_false_condition_with_3(
     bench: Bench, tmp_path: Path
 ) -> None:
     host = OnHost(bench.context)
@@ -54,7 +54,7 @@ def test_what_holds_at_once_takes_no_time_and_what_does_not_is_status_3(
     assert status(watch_path(str(tmp_path), absent=True, max_interval=1).run(host, 0)) == 3
 
 
-def test_a_host_that_cannot_look_is_a_failure_and_not_a_no(bench: Bench) -> None:
+def test_a_broken_check_is_an_error_not_a_false_condition(bench: Bench) -> None:
     broken = Watch("echo this host is broken >&2; exit 9", 1)
     with pytest.raises(TaskError, match="this host is broken"):
         broken.run(OnHost(bench.context), 0.1)

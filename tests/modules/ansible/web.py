@@ -1,4 +1,4 @@
-"""A web server for tests: what it answers depends on the path alone."""
+"""A web server for tests. Its response depends only on the request path."""
 
 from __future__ import annotations
 
@@ -36,8 +36,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     def answer(self, status: int, body: bytes = b"", **headers: str | list[str]) -> None:
         self.send_response(status)
         for name, value in headers.items():
-            for one in value if isinstance(value, list) else [value]:
-                self.send_header(name.replace("_", "-"), one)
+            for item in value if isinstance(value, list) else [value]:
+                self.send_header(name.replace("_", "-"), item)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         if self.command != "HEAD":

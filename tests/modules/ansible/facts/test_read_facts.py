@@ -1,4 +1,4 @@
-"""Facts from recorded output of other machines."""
+"""Parsing facts from output that was recorded on other machines."""
 
 from __future__ import annotations
 
@@ -152,7 +152,7 @@ def test_mounts_with_odd_names_keep_their_sizes() -> None:
         ("bash\n", "service"),
     ],
 )
-def test_what_starts_services(seen: str, manager: str) -> None:
+def test_service_manager_is_detected(seen: str, manager: str) -> None:
     assert read_facts(f"\0service_mgr\0{seen}")["service_mgr"] == manager
 
 

@@ -1,4 +1,4 @@
-"""Modes mean what chmod(1) makes of them, and set-id bits of directories what Ansible does."""
+"""Symbolic modes match chmod(1), except that set-id bits of directories follow Ansible."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def test_octal_digits(written: str, mode: int) -> None:
     assert resolve_mode(written, 0) == mode
 
 
-def test_a_number_is_taken_as_it_is() -> None:
+def test_a_numeric_mode_is_used_unchanged() -> None:
     assert resolve_mode(0o600, 0o755) == 0o600
 
 

@@ -53,7 +53,7 @@ def test_modes_of_new_and_replaced_files(bench: Bench, there: Path, wanted: str)
     assert [path.name for path in there.iterdir()] == ["a"]
 
 
-def test_a_folder_with_modes_of_its_own_does_not_decide(bench: Bench, there: Path) -> None:
+def test_a_directory_with_modes_of_its_own_does_not_decide(bench: Bench, there: Path) -> None:
     entries = b"".join(struct.pack("<HHI", tag, 7, 0xFFFFFFFF) for tag in (1, 4, 0x20))
     try:
         os.setxattr(there, "system.posix_acl_default", struct.pack("<I", 2) + entries)
@@ -63,7 +63,7 @@ def test_a_folder_with_modes_of_its_own_does_not_decide(bench: Bench, there: Pat
     assert mode(there / "a") == "0600"
 
 
-def test_who_owned_a_file_owns_the_one_that_replaces_it(bench: Bench, there: Path) -> None:
+def test_a_replaced_file_keeps_its_owner(bench: Bench, there: Path) -> None:
     (there / "a").write_text("old")
     os.chown(there / "a", 65534, 1)
     bench.run("copy", content="x", dest=f"{there}/a", mode="4755")
@@ -77,7 +77,7 @@ def test_an_owner_that_cannot_be_given_leaves_the_old_file(bench: Bench, there: 
     assert [(path.name, path.read_text()) for path in there.iterdir()] == [("a", "old")]
 
 
-def test_what_arrives_cut_short_is_not_put_in_place(
+def test_a_truncated_upload_is_not_installed(
     bench: Bench, there: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     run = bench.transport.run
@@ -86,7 +86,7 @@ def test_what_arrives_cut_short_is_not_put_in_place(
         "run",
         lambda command, *, timeout, stdin=b"": run(command, timeout=timeout, stdin=stdin[:-1]),
     )
-    assert "not what was sent" in bench.failure("copy", content="xyz", dest=f"{there}/a")
+    assert "wrong size" in bench.failure("copy", content="xyz", dest=f"{there}/a")
     assert list(there.iterdir()) == []
 
 
