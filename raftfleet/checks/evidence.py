@@ -46,6 +46,7 @@ __all__ = [
     "emptied_notes",
     "evidence_gaps",
     "inapplicable",
+    "why_not_started",
 ]
 
 
@@ -329,6 +330,24 @@ def _cut(window: DrillFacts) -> Iterator[Finding]:
     for low, high in window.run.journal.holes:
         if low <= last and high >= first:
             yield _gap(f"events {low} to {high} are missing from the journal", HINT_COPY)
+
+
+def why_not_started(window: DrillFacts) -> list[Finding]:
+    """Return why a drill was refused or ended before it did anything to a node; empty if it started."""
+    actions = (
+        ev.FaultIntent,
+        ev.NodeSignalled,
+        ev.NodeExited,
+        ev.NodeStartIntent,
+        ev.MemberChanged,
+        ev.UpgradeBegan,
+    )
+    changed = any(result.status == "changed" for result in window.of(ev.TaskResult))
+    if window.ended is None or window.holes or changed or any(map(window.of, actions)):
+        return []
+    if reason := window.ended.aborted:
+        return [_gap(f"the drill did not start: {reason}", _hint_aborted(reason))]
+    return list(_failed_tasks(window))[:1]  # a task that runs once fails for every host
 
 
 def _hint_aborted(why: str) -> str:

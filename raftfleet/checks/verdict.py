@@ -35,6 +35,7 @@ from .evidence import (
     emptied_notes,
     evidence_gaps,
     inapplicable,
+    why_not_started,
 )
 from .explained_by_faults import explained_by_faults
 from .failover_in_interval import slowest_failover
@@ -123,6 +124,8 @@ class DrillJudgement(Record, frozen=True):
     """The journal is missing events on which the measurements of this drill may depend."""
     lost_contact: tuple[str, ...] = ()
     """The nodes that were in an observation gap when the drill ended."""
+    started: bool = True
+    """False if the drill ended before it did anything to a node. Its only finding is then the reason."""
 
     def of(self, severity: Severity) -> tuple[Finding, ...]:
         """Return the findings of one severity."""
@@ -210,6 +213,9 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         *(*emptied_notes(window), *struck_in_time(window), *checked, *log_hints(window, checked)),
     )
     findings = tuple(explained_by_faults(window, findings))
+    violated = Verdict.of(findings) is Verdict.FAIL
+    refusal = () if violated else tuple(why_not_started(window))
+    findings = refusal or findings  # everything else that is missing follows from the refusal
     return DrillJudgement(
         drill=window.drill.drill,
         verdict=Verdict.of(findings),
@@ -239,6 +245,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         },
         upgrades=window.upgrades,
         applied_changes=window.applied_changes,
+        started=not refusal,
         damaged=bool(window.holes),
         lost_contact=tuple(overlapping(window.blind_spots.nodes, window.end - 0.001, window.end)),
     )

@@ -27,11 +27,15 @@ if TYPE_CHECKING:
 
     from .host_shell import HostShell, Reply
 
-__all__ = ["ALLOW_HOST_RESET", "Watchdog", "Watchdogs", "refuse_host_reset"]
+__all__ = ["ALLOW_HOST_RESET", "HostResetError", "Watchdog", "Watchdogs", "refuse_host_reset"]
 
 ALLOW_HOST_RESET: Final = "allow_host_reset"
 """The variable that permits faults after which a watchdog resets the node's host."""
 _TIMEOUT: Final = 20.0
+
+
+class HostResetError(TaskError):
+    """A fault was refused because a watchdog would reset the node's host."""
 
 
 class Watchdog(Record, frozen=True):
@@ -49,10 +53,10 @@ class Watchdog(Record, frozen=True):
 
 
 def refuse_host_reset(fault: str, watchdogs: Iterable[Watchdog | None]) -> None:
-    """Raise `TaskError` if one of a fault's target nodes has a watchdog and resets are not allowed."""
+    """Raise `HostResetError` if one of a fault's target nodes has a watchdog and resets are not allowed."""
     for watchdog in watchdogs:
         if watchdog and not watchdog.allowed:
-            raise TaskError(
+            raise HostResetError(
                 f"{watchdog}: the fault '{fault}' can make the kernel reset its whole host",
                 hint=f"to accept a reset of the host and of everything that runs on it, add "
                 f"-e {ALLOW_HOST_RESET}=true",

@@ -53,8 +53,23 @@ def show_end(
     """Print how a run ended: its drills on one screen, and with ``verbose`` all else before that."""
     if verbose or not judgement.drills:
         show_judgement(judgement, journal, folder, terminal)
-    if judgement.drills:
-        show_verdict_screen(terminal or Terminal(), summarize_verdict(judgement, journal), folder)
+    if not judgement.drills:
+        return
+    summary = summarize_verdict(judgement, journal)
+    if judgement.findings or any(drill.started for drill in judgement.drills):
+        show_verdict_screen(terminal or Terminal(), summary, folder)
+    else:
+        _show_refusal(terminal or Terminal(), summary, judgement.drills[0].findings[0])
+
+
+def _show_refusal(out: Terminal, summary: VerdictSummary, reason: Finding) -> None:
+    """Print the verdict of a run in which no drill started, and the reason. Nothing was measured."""
+    out.line()
+    out.line(shortened(headline(summary), _WIDTH), f"bold {_COLOURS[summary.whole.verdict]}")
+    lines = _lines(Answer("reason", reason.message), most=_HEIGHT - 4)
+    lines += _lines(Answer("next", reason.hint)) if reason.hint else []
+    for about, text, _ in lines:
+        out.parts((f"{about:<{_LABEL}}", "dim"), (text, ""))
 
 
 def show_verdict_screen(out: Terminal, glance: VerdictSummary, folder: Path | None) -> None:

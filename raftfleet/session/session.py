@@ -52,6 +52,7 @@ from .playbooks import read_playbook, read_playbooks
 from .privileges import by_reason, faults_lacking, find_watchdogs, rights_lacking
 from .raftfleet_toml import project_settings
 from .shipped_drills import steps_of
+from .template_view import current_view
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -186,8 +187,7 @@ class Session:
         playbooks = self.load_all([step.path for step in steps])
         raise_together([error for playbook in playbooks for error in playbook.lacking])
         nodes = self.fleet.nodes if any(map(_acts_on_cluster, playbooks)) else ()
-        ours = any(playbook.directory == shipped("playbooks") for playbook in playbooks)
-        if ours and not self.fleet.hosts:  # its plays would match no hosts, and so succeed
+        if any(map(_is_shipped, playbooks)) and not self.fleet.hosts:  # else no play would fail
             raise no_nodes(self.fleet.group, self.inventory.groups)
         installs = installs or any(
             step.path == shipped("playbooks", "upgrade.yml") for step in steps
@@ -353,7 +353,7 @@ class Session:
         Without a cluster it is a variable that nobody defines.
         """
         try:
-            return self.control().view_for_templates().variables()
+            return current_view(self.control()).variables()
         except UsageError as error:
             return undefined(error)
 
@@ -556,6 +556,7 @@ class Session:
 
     def _foresee(self, view: RaftView) -> None:
         """Stop a drill before its first write if one of its faults would be refused, or all skipped."""
+        from raftfleet.cluster.watchdogs import HostResetError  # noqa: PLC0415 - only for drills
         from raftfleet.plan.dry_run_cluster import foretells  # noqa: PLC0415 - only for drills
 
         from .dry_run import dry_run  # noqa: PLC0415 - as above
@@ -563,15 +564,19 @@ class Session:
         if self._playing is None:
             return
         step, playbook = self._playing
-        if foretells(playbook.modules):
-            # Earlier playbooks of this run may have provided what the hosts lacked.
-            lacks = self.faults_lacking([playbook]) if self._lacks else {}
-            (plan,) = dry_run(self, [step], view, lacks, self.recorder.cluster_state)
-            if plan.refused:
-                raise plan.refused
-            if plan.skipped and not any(action.harm for action in plan.actions):
-                for reason in plan.given_up:
-                    self.control().give_up(reason)
+        predictable = foretells(
+            playbook.modules - {"import_tasks"}
+        )  # imported tasks are listed too
+        if not (predictable or (self.watchdogs and _is_shipped(playbook))):
+            return
+        # Earlier playbooks of this run may have provided what the hosts lacked.
+        lacks = self.faults_lacking([playbook]) if self._lacks else {}
+        (plan,) = dry_run(self, [step], view, lacks, self.recorder.cluster_state)
+        if plan.refused and (predictable or isinstance(plan.refused, HostResetError)):
+            raise plan.refused
+        if predictable and plan.skipped and not any(action.harm for action in plan.actions):
+            for reason in plan.given_up:
+                self.control().give_up(reason)
 
     @cached_property
     def limits(self) -> tuple[Mapping[str, TimeLimit], Mapping[str, TimeLimit]]:
@@ -583,6 +588,10 @@ class Session:
             if n in extra_vars
         }
         return {**stated, **self.options.limits}, project_settings(Path()).limits
+
+
+def _is_shipped(playbook: Playbook) -> bool:
+    return playbook.directory == shipped("playbooks")
 
 
 def _is_drill(playbook: Playbook) -> bool:

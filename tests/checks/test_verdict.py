@@ -202,7 +202,19 @@ def test_a_run_judged_before_its_end_by_its_own_controller_is_judged_as_later() 
 def test_a_drill_that_was_aborted_is_inconclusive_and_says_why() -> None:
     cluster = Story().running().drill("membership-agrees").let(1).end(aborted="no steady state")
     journal = cluster.journal()
-    assert gaps(journal) == ["the drill did not run to its end: no steady state"]
+    assert gaps(journal) == ["the drill did not start: no steady state"]
+
+
+def test_a_drill_whose_first_task_is_refused_reports_only_that() -> None:
+    story = Story().running().drill("starts", "leader-moves", evidence={"stops": 3}).let(1)
+    refusal = {"msg": "there is no way back"}
+    for host in ("n1", "n2", "n3"):
+        story.record(ev.TaskResult(task=7, host=host, status="failed", seconds=0, result=refusal))
+    (drill,) = judge(story.end().journal()).drills
+    assert (drill.verdict, drill.started) == (Verdict.INCONCLUSIVE, False)
+    assert [finding.message for finding in drill.findings] == [
+        "the task 'number 7' failed on n1: there is no way back"
+    ]
 
 
 @pytest.mark.parametrize(

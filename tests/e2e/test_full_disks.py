@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import os
+import shutil
 import subprocess
 from typing import TYPE_CHECKING
 
 import pytest
 
+from .conftest import REPOSITORY
 from .test_controller_ends import healed, kinds, running
 
 if TYPE_CHECKING:
@@ -22,19 +25,60 @@ ALL = {"n1", "n2", "n3"}
 
 @pytest.fixture
 def small(tmp_path: Path) -> Iterator[Path]:
-    """A folder with less room than a journal needs."""
-    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=60k", "tmpfs", tmp_path], check=True)
+    """A directory with little more free space than a drill requires."""
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=52m", "tmpfs", tmp_path], check=True)
     yield tmp_path
     subprocess.run(["umount", tmp_path], check=True)
 
 
+def fill(directory: Path, leave: int) -> None:
+    with (directory / "filler").open("wb") as filler:
+        os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(directory).free - leave)
+
+
+@pytest.mark.parametrize(
+    ("command", "leave"),
+    [
+        ("drill crash", 0),
+        ("drill crash", 5_000_000),
+        ("drill crash --plan", 0),
+        ("drill crash --repeat 2", 0),
+        ("explore", 0),
+        (f"play {REPOSITORY}/playbooks/crash.yml", 5_000_000),
+    ],
+    ids=["full", "nearly-full", "plan", "repeat", "explore", "play"],
+)
+def test_no_fault_is_injected_if_its_result_could_not_be_recorded(
+    cluster: Fleet, small: Path, command: str, leave: int
+) -> None:
+    fill(small, leave)
+    output = cluster.run(*command.split(), "-i", cluster.inventory, "--runs", small / "runs")
+    assert output.code == 5, output.text
+    assert "MB free, and a drill needs 50 MB" in output.unwrapped
+    assert "TASK [" not in output.text
+
+
+FILLS_THE_CONTROLLER = """
+- hosts: raft
+  gather_facts: false
+  drill: {id: fills, expects: [writes-survive], watch: 1}
+  tasks:
+    - raft_stop: {node: follower}
+    - shell: cat /dev/zero >{{ runs }}/filler; true
+      delegate_to: localhost
+      run_once: true
+"""
+
+
 def test_a_full_controller_heals_and_says_what_it_lacks(cluster: Fleet, small: Path) -> None:
-    output = cluster.run("drill", "a-remove", "-i", cluster.inventory, "--runs", small)
+    drill = cluster.write("fills.yml", FILLS_THE_CONTROLLER)
+    options = ("-e", f"runs={small}", "--runs", small)
+    output = cluster.run("drill", drill, "-i", cluster.inventory, *options)
     assert output.code == 5, output.text
     assert "lacks its end: No space left on device" in output.text
     assert set(running(cluster)) == ALL
     assert "started" not in healed(cluster), "it healed by itself"
-    (run,) = (one for one in small.iterdir() if not one.is_symlink())
+    (run,) = (one for one in small.iterdir() if one.is_dir() and not one.is_symlink())
     assert "node.exited" in kinds(run), "what was gathered is kept"
     judged = cluster.run("analyze", run)
     assert judged.code == 6, judged.text
@@ -49,6 +93,6 @@ def test_no_drill_begins_on_a_full_host(cluster: Fleet) -> None:
     finally:
         cluster.run(*ssh, "rm -f /opt/fill")
     assert output.code == 6, output.text
-    assert "the drill did not run to its end: the disk of n2 is full" in output.unwrapped
+    assert "the drill did not start: the disk of n2 is full" in output.unwrapped
     assert "exited" not in output.text
     assert set(running(cluster)) == ALL

@@ -132,10 +132,8 @@ def test_a_drill_that_never_began_names_only_why(show: Show) -> None:
     why = "no steady state to begin with: no node is up: n1, n2, n3 not running"
     story = Story().drill("leader-moves", "writes-survive", evidence={"stops": 1})
     said = show(story.end(aborted=why))
-    assert answer(said, "look at") == (
-        f"evidence: the drill did not run to its end: {why} "
-        "next: `raftfleet up -i INVENTORY` starts the cluster"
-    )
+    assert answer(said, "reason") == f"the drill did not start: {why}"
+    assert answer(said, "next") == "`raftfleet up -i INVENTORY` starts the cluster"
 
 
 def test_several_drills_have_a_row_each_and_the_worst_of_all_below(show: Show) -> None:

@@ -9,6 +9,7 @@ import pytest
 
 from raftfleet.modules.raft import raft_modules
 from raftfleet.report import LiveConsole, Terminal
+from raftfleet.shipped import shipped
 from tests.modules.raft.test_raft import Scene
 from tests.playbook.conftest import Stage
 
@@ -72,3 +73,15 @@ def test_a_wait_that_was_met_is_ok(tmp_path: Path) -> None:
     said = shown(tmp_path, Scene(), "raft_wait: {for: agreement}")
     assert said.startswith("ok: [n1]\n")
     assert "timed" not in said
+
+
+@pytest.mark.parametrize("playbook", ["start.yml", "stop.yml"])
+@pytest.mark.parametrize(("missing", "code"), [(None, 0), ("n3 is behind", 2)])
+def test_up_and_down_fail_if_their_wait_times_out(
+    tmp_path: Path, playbook: str, missing: str | None, code: int
+) -> None:
+    stage, control = Stage(tmp_path), Scene(missing=missing)
+    stage.write("hosts.yml", HOSTS)
+    for module in raft_modules(lambda: cast("Control", control)).values():
+        stage.add(module)
+    assert stage.run(shipped("playbooks", playbook).read_text()).exit_code == code
