@@ -27,8 +27,8 @@ __all__ = ["SILENT_HOST_TIMEOUT", "UnreachableTransport", "ask_all"]
 SILENT_HOST_TIMEOUT: Final = 1.0
 """Minimum seconds that read-only commands wait for an unresponsive host."""
 
-_TIMES_THE_SLOWEST: Final = 3
-_TURN: Final = 0.1
+_SLOWDOWN_FACTOR: Final = 3
+_POLL_INTERVAL: Final = 0.1
 
 T = TypeVar("T")
 
@@ -51,13 +51,13 @@ def ask_all(
     abandoned. Its connection attempt continues in the background until its own deadline. There is
     no time limit on the query of a connected host.
     """
-    question = _Question(reach, ask, clock, hosts)
+    parallel_query = _ParallelQuery(reach, ask, clock, hosts)
     for _ in range(min(max_parallel, len(hosts))):
         # Daemon threads let the process exit while an abandoned attempt is still running.
-        threading.Thread(target=question.work, name="ask hosts", daemon=True).start()
-    while question.open:
-        yield from question.answers()
-        yield from question.silent(timeout)
+        threading.Thread(target=parallel_query.work, name="ask hosts", daemon=True).start()
+    while parallel_query.open:
+        yield from parallel_query.take_results()
+        yield from parallel_query.abandon_unresponsive(timeout)
 
 
 class UnreachableTransport(WrappedTransport):
@@ -72,7 +72,7 @@ class UnreachableTransport(WrappedTransport):
         raise type(self._error)(self._error.message, hint=self._error.hint)
 
 
-class _Question(Generic[T]):
+class _ParallelQuery(Generic[T]):
     """The shared state of one query that is sent to several hosts in parallel."""
 
     def __init__(
@@ -86,8 +86,8 @@ class _Question(Generic[T]):
         self._reach = reach
         self._ask = ask
         self._clock = clock
-        self._turn = threading.Condition()
-        self._unasked = list(hosts)[::-1]
+        self._changed = threading.Condition()
+        self._queue = list(hosts)[::-1]
         self._began: dict[str, float] = {}  # when each pending connection attempt started
         self._slowest: float | None = None
         self._results: dict[str, T | Exception] = {}
@@ -95,44 +95,44 @@ class _Question(Generic[T]):
     def work(self) -> None:
         """Connect to and query hosts from the queue until it is empty."""
         while True:
-            with self._turn:
-                if not self._unasked:
+            with self._changed:
+                if not self._queue:
                     return
-                host = self._unasked.pop()
+                host = self._queue.pop()
                 self._began[host] = self._clock.monotonic()
             result: T | Exception
             try:
                 self._reach(host)
-                with self._turn:
+                with self._changed:
                     took = self._clock.monotonic() - self._began.pop(host)
                     self._slowest = max(took, self._slowest or 0.0)
                 result = self._ask(host)
             except Exception as error:  # noqa: BLE001 - re-raised in the caller's thread
                 result = error
-            with self._turn:
+            with self._changed:
                 self._began.pop(host, None)
                 self._results[host] = result
-                self._turn.notify_all()
+                self._changed.notify_all()
 
-    def answers(self) -> Iterator[tuple[str, T | RaftfleetError]]:
+    def take_results(self) -> Iterator[tuple[str, T | RaftfleetError]]:
         """Wait up to 0.1 s for finished queries and yield their results."""
-        with self._turn:
+        with self._changed:
             if not self._results:
-                self._clock.wait(self._turn, _TURN)
+                self._clock.wait(self._changed, _POLL_INTERVAL)
             results, self._results = self._results, {}
         for host in results.keys() & self.open:
             self.open.discard(host)
-            one = results[host]
-            if isinstance(one, Exception) and not isinstance(one, RaftfleetError):
-                raise one
-            yield host, one
+            result = results[host]
+            if isinstance(result, Exception) and not isinstance(result, RaftfleetError):
+                raise result
+            yield host, result
 
-    def silent(self, timeout: float) -> Iterator[tuple[str, UnreachableError]]:
+    def abandon_unresponsive(self, timeout: float) -> Iterator[tuple[str, UnreachableError]]:
         """Abandon hosts that are much slower to connect than the rest, yielding an error for each."""
-        with self._turn:
+        with self._changed:
             if self._slowest is None:
                 return
-            now, limit = self._clock.monotonic(), max(timeout, _TIMES_THE_SLOWEST * self._slowest)
+            now, limit = self._clock.monotonic(), max(timeout, _SLOWDOWN_FACTOR * self._slowest)
             waited = {host: now - self._began[host] for host in self.open & self._began.keys()}
             late = sorted(host for host, seconds in waited.items() if seconds > limit)
         for host in late:
@@ -140,8 +140,9 @@ class _Question(Generic[T]):
             yield (
                 host,
                 UnreachableError(
-                    f"{host} does not answer: nothing in {waited[host]:.1f} s, others were faster",
-                    hint="does the machine run, and sshd on it? if it is only slow, give it longer: "
-                    "-T SECONDS",
+                    f"{host} does not answer: no connection after {waited[host]:.1f} s, although other "
+                    "hosts have connected",
+                    hint="check that the host is up and sshd is running. If the host is only slow, raise "
+                    "the timeout with -T SECONDS",
                 ),
             )

@@ -20,7 +20,7 @@ from paramiko.pkey import PublicBlob
 
 from raftfleet.errors import AuthenticationError
 from raftfleet.record import Record
-from raftfleet.transport.key_files import KeyFile, bare_key, certificates_beside, public_half
+from raftfleet.transport.key_files import KeyFile, bare_key, find_certificates, read_public_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Keyring"]
 
-_SHOWN = 6  # maximum number of keys listed in an error
+_MAX_KEYS_LISTED = 6  # maximum number of keys listed in an error
 
 
 class _Candidate(Record, frozen=True):
@@ -109,7 +109,7 @@ class Keyring:
             return _Agent(path, deadline.left)
         except (OSError, paramiko.SSHException) as error:
             reason = getattr(error, "strerror", None) or str(error)
-            self._notes.append(f"the SSH agent at {path} was not asked: {reason}")
+            self._notes.append(f"cannot connect to the SSH agent at {path}: {reason}")
             return None
 
     def _agent_keys(self) -> list[AgentKey]:
@@ -118,22 +118,22 @@ class Keyring:
     def _candidates_in_order(self) -> Iterator[_Candidate]:
         options = self._options
         files = [KeyFile(options.key_file, required=True)] if options.key_file else []
-        files += [KeyFile(one) for one in options.identities if one != options.key_file]
+        files += [KeyFile(path) for path in options.identities if path != options.key_file]
         seen: set[bytes] = set()
         only = options.identities_only or options.key_file is not None
         if files:
-            yield from self._of_files(files, seen)
+            yield from self._from_files(files, seen)
         if not only:
-            yield from self._of_agent(seen)
+            yield from self._from_agent(seen)
         if not files:
             home = Path.home() / ".ssh"
-            usual = [KeyFile(home / f"id_{kind}") for kind in ("ed25519", "ecdsa", "rsa")]
-            yield from self._of_files(usual, seen)
+            default_files = [KeyFile(home / f"id_{kind}") for kind in ("ed25519", "ecdsa", "rsa")]
+            yield from self._from_files(default_files, seen)
 
-    def _of_files(self, files: list[KeyFile], seen: set[bytes]) -> Iterator[_Candidate]:
+    def _from_files(self, files: list[KeyFile], seen: set[bytes]) -> Iterator[_Candidate]:
         held = {bytes(key.blob): key for key in self._agent_keys()}
         for file in files:
-            blob = public_half(file.path)
+            blob = read_public_key(file.path)
             if blob in seen:
                 continue
             if blob is not None and blob in held:
@@ -145,29 +145,35 @@ class Keyring:
             if blob is not None:
                 seen.add(blob)
 
-    def _of_agent(self, seen: set[bytes]) -> Iterator[_Candidate]:
+    def _from_agent(self, seen: set[bytes]) -> Iterator[_Candidate]:
         for key in self._agent_keys():
             if "-cert-" in key.get_name() or key.blob in seen:
                 continue
             seen.add(bytes(key.blob))
-            yield from self._with_certificates(f"{key.comment or 'a key'} of the agent", key, None)
+            yield from self._with_certificates(
+                f"{key.comment or 'a key'} from the agent", key, None
+            )
         if self._agent is not None:
-            for one in self._agent_keys():
+            for agent_key in self._agent_keys():
                 # The agent may hold a certificate without the corresponding plain key.
-                if "-cert-" in one.get_name() and bare_key(one.blob) not in seen:
-                    yield self._labelled(f"{one.comment} of the agent", self._certificate(one))
+                if "-cert-" in agent_key.get_name() and bare_key(agent_key.blob) not in seen:
+                    yield self._labelled(
+                        f"{agent_key.comment} from the agent", self._certificate(agent_key)
+                    )
 
     def _with_certificates(
         self, label: str, key: paramiko.PKey, path: Path | None
     ) -> Iterator[_Candidate]:
         """Yield one candidate for each certificate of a key, followed by the plain key."""
-        for file, blob in certificates_beside(path, self._options.certificates, key.asbytes()):
+        for file, blob in find_certificates(path, self._options.certificates, key.asbytes()):
             certified = _copy(key, self._agent)
             certified.public_blob = blob
             yield self._labelled(f"{label} with {file.name}", certified)
-        for one in self._agent_keys():
-            if "-cert-" in one.get_name() and bare_key(one.blob) == key.asbytes():
-                yield self._labelled(f"{one.comment} of the agent", self._certificate(one))
+        for agent_key in self._agent_keys():
+            if "-cert-" in agent_key.get_name() and bare_key(agent_key.blob) == key.asbytes():
+                yield self._labelled(
+                    f"{agent_key.comment} from the agent", self._certificate(agent_key)
+                )
         yield self._labelled(label, key)
 
     def _certificate(self, key: AgentKey) -> paramiko.PKey:
@@ -186,30 +192,35 @@ class Keyring:
         connection fails.
         """
         tried: list[str] = []
-        for one in self._candidates:
-            tried.append(one.label)
+        for candidate in self._candidates:
+            tried.append(candidate.label)
             try:
-                wanted = transport.auth_publickey(self._user, one.key)
+                remaining_methods = transport.auth_publickey(self._user, candidate.key)
             except paramiko.BadAuthenticationType as error:
                 raise self._failure(
-                    tried[:-1], f"it allows {', '.join(error.allowed_types)}"
+                    tried[:-1], f"the server allows only {', '.join(error.allowed_types)}"
                 ) from error
             except (paramiko.SSHException, EOFError) as error:
-                self._give_up(transport, tried, error)
+                self._raise_if_fatal(transport, tried, error)
                 continue
-            if not wanted:
+            if not remaining_methods:
                 return
-            if "publickey" not in wanted:
-                raise self._failure(tried, f"after that key it wants {' or '.join(wanted)}")
+            if "publickey" not in remaining_methods:
+                raise self._failure(
+                    tried,
+                    f"the server accepted the key but also requires {' or '.join(remaining_methods)}",
+                )
         raise self._failure(tried, None)
 
-    def _give_up(self, transport: FixedTransport, tried: list[str], error: Exception) -> None:
+    def _raise_if_fatal(
+        self, transport: FixedTransport, tried: list[str], error: Exception
+    ) -> None:
         """Raise if a failed login attempt is fatal. Return if the next key can be tried."""
         if "cannot be used for signing" in str(error):
             raise self._failure(tried, "the SSH agent refused to sign with that key") from error
         if disconnect_reason := transport.disconnect_reason:
             raise self._failure(
-                tried, f"it ended the connection: {disconnect_reason}", count=len(tried)
+                tried, f"the server disconnected: {disconnect_reason}", count=len(tried)
             ) from error
         if not transport.is_active() or "timeout" in str(error).lower():
             # paramiko raises the same exception class for a broken or stalled connection.
@@ -219,21 +230,23 @@ class Keyring:
     def _user(self) -> str:
         return self._options.user or getpass.getuser()
 
-    def _failure(self, tried: list[str], why: str | None, count: int = 0) -> AuthenticationError:
-        shown = tried[:_SHOWN] + [f"{len(tried) - _SHOWN} more"] * (len(tried) > _SHOWN)
-        said = "; tried " + ", ".join(shown) if shown else "; there was no key to try"
+    def _failure(self, tried: list[str], reason: str | None, count: int = 0) -> AuthenticationError:
+        shown = tried[:_MAX_KEYS_LISTED] + [f"{len(tried) - _MAX_KEYS_LISTED} more"] * (
+            len(tried) > _MAX_KEYS_LISTED
+        )
+        attempts = "; tried " + ", ".join(shown) if shown else "; there was no key to try"
         notes = "".join(f"; {note}" for note in self._notes)
-        hint = "the public half of the key belongs into ~/.ssh/authorized_keys of that user there"
+        hint = "add the public key to the login user's ~/.ssh/authorized_keys on the host"
         if count > 1:
             hint = (
-                f"it allows no more keys than the {count} it was shown (MaxAuthTries): name the "
-                "right one with ansible_ssh_private_key_file, or IdentityFile and IdentitiesOnly"
+                f"the server disconnected after {count} keys (MaxAuthTries). Select the right key "
+                "with ansible_ssh_private_key_file, or with IdentityFile and IdentitiesOnly"
             )
         elif not tried:
-            hint = "name one with ansible_ssh_private_key_file, or put one into an agent: ssh-add"
+            hint = "set ansible_ssh_private_key_file, or load a key into the SSH agent with ssh-add"
         return AuthenticationError(
-            f"{self._host} ({self._options}) did not let us in{said}"
-            + (f"; {why}" if why else "")
+            f"{self._host} ({self._options}) rejected the SSH login{attempts}"
+            + (f"; {reason}" if reason else "")
             + notes,
             hint=hint,
         )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import deque
 from typing import Protocol
 
-__all__ = ["CAP", "Capture", "Framed", "Lines", "Sink"]
+__all__ = ["CAP", "Capture", "Lines", "Sink", "StartMarkerFilter"]
 
 CAP = 4 * 1024 * 1024
 LONGEST_LINE = 1024 * 1024
@@ -52,9 +52,9 @@ class Capture:
         oldest = self._tail.popleft()
         if len(oldest) > surplus:
             self._tail.appendleft(oldest[surplus:])
-        gone = min(surplus, len(oldest))
-        self._tail_size -= gone
-        self.dropped += gone
+        count = min(surplus, len(oldest))
+        self._tail_size -= count
+        self.dropped += count
 
     def value(self) -> bytes:
         """Return the buffered output, with a marker line in place of any dropped bytes."""
@@ -71,7 +71,7 @@ class Lines:
 
     def __init__(self, cap: int = CAP) -> None:
         self._cap = cap
-        self._whole: deque[bytes] = deque()
+        self._complete: deque[bytes] = deque()
         self._size = 0
         self._rest = bytearray()
         self.truncated = False
@@ -88,21 +88,21 @@ class Lines:
             self._rest.clear()
 
     def _add(self, line: bytes) -> None:
-        self._whole.append(line)
+        self._complete.append(line)
         self._size += len(line)
         while self._size > self._cap:
-            self._size -= len(self._whole.popleft())
+            self._size -= len(self._complete.popleft())
             self.truncated = True
 
     def any(self) -> bool:
         """Return whether a complete line is available."""
-        return bool(self._whole)
+        return bool(self._complete)
 
     def take(self) -> bytes | None:
         """Remove and return the next complete line without its newline, or None."""
-        if not self._whole:
+        if not self._complete:
             return None
-        line = self._whole.popleft()
+        line = self._complete.popleft()
         self._size -= len(line)
         return line
 
@@ -114,10 +114,10 @@ class Lines:
 
     def unread(self) -> bytes:
         """Return all buffered output that has not been read yet."""
-        return b"".join(line + b"\n" for line in self._whole) + bytes(self._rest)
+        return b"".join(line + b"\n" for line in self._complete) + bytes(self._rest)
 
 
-class Framed:
+class StartMarkerFilter:
     """An output filter that separates a command's output from the login shell's output.
 
     The host prints a marker line with the command's process group ID before the command starts.
@@ -128,7 +128,7 @@ class Framed:
     def __init__(self, mark: bytes, sink: Sink) -> None:
         self._mark = mark
         self._sink = sink
-        self.noise = bytearray()
+        self.preamble = bytearray()
         self.group: int | None = None
 
     def feed(self, data: bytes) -> None:
@@ -136,15 +136,15 @@ class Framed:
         if self.group is not None:
             self._sink.feed(data)
             return
-        self.noise += data
-        at = self.noise.find(self._mark)
-        end = self.noise.find(b"\n", at) if at >= 0 else -1
+        self.preamble += data
+        at = self.preamble.find(self._mark)
+        end = self.preamble.find(b"\n", at) if at >= 0 else -1
         if end < 0:
             # Keep the end of the buffer, which may hold the first part of the marker.
-            del self.noise[: max(0, len(self.noise) - 65536)]
+            del self.preamble[: max(0, len(self.preamble) - 65536)]
             return
-        self.group = int(self.noise[at + len(self._mark) : end])
-        rest = bytes(self.noise[end + 1 :])
-        del self.noise[at:]
+        self.group = int(self.preamble[at + len(self._mark) : end])
+        rest = bytes(self.preamble[end + 1 :])
+        del self.preamble[at:]
         if rest:
             self._sink.feed(rest)

@@ -33,8 +33,8 @@ class CommandTransport(abc.ABC):
 
     def __init__(self, host: str) -> None:
         self._host = host
-        self._under_way: set[Running | CommandStream] = set()
-        self._under_way_lock = threading.Lock()
+        self._active: set[Running | CommandStream] = set()
+        self._active_lock = threading.Lock()
 
     @property
     def host(self) -> str:
@@ -77,7 +77,7 @@ class CommandTransport(abc.ABC):
             return TimedOut(after=timeout, began=began, ended=time.monotonic())
         except Broken as error:
             return Lost(reason=str(error), began=began, ended=time.monotonic())
-        self._note(running)
+        self._register(running)
         try:
             ended = running.drive(deadline)
             gone = ended or running.end()
@@ -91,28 +91,28 @@ class CommandTransport(abc.ABC):
             running.end()
             raise
         finally:
-            self._forget(running)
+            self._unregister(running)
             running.close()
 
     def _checked(self, command: Command, running: Running, outcome: Outcome) -> Outcome:
         """Return the outcome, or raise if the login shell or sudo exited before the command ran."""
-        if isinstance(outcome, Exited | Signalled) and not running.begun:
-            raise self._not_begun(command, running)
+        if isinstance(outcome, Exited | Signalled) and not running.started:
+            raise self._start_error(command, running)
         return outcome
 
-    def _not_begun(self, command: Command, running: Running) -> RaftfleetError:
-        said = running.refusal
-        if command.become is not None and "sudo" in said:
+    def _start_error(self, command: Command, running: Running) -> RaftfleetError:
+        output = running.startup_output
+        if command.become is not None and "sudo" in output:
             # If sudo is missing, the shell prefixes its error with our whole script. Strip that.
-            lines = (line for line in said.splitlines() if "sudo" in line)
-            why = "; ".join(re.sub(r".*(?=sudo: )", "", line) for line in lines)
+            lines = (line for line in output.splitlines() if "sudo" in line)
+            reason = "; ".join(re.sub(r".*(?=sudo: )", "", line) for line in lines)
             return TaskError(
-                f"{self._host}: cannot become {command.become}: {why}", hint=_sudo_hint(why)
+                f"{self._host}: cannot become {command.become}: {reason}", hint=_sudo_hint(reason)
             )
         return UnreachableError(
-            f"{self._host}: the login shell did not run our command"
-            + (f"; it said: {said}" if said else ""),
-            hint="give the user a login shell that can run /bin/sh",
+            f"{self._host}: the login shell did not run the command"
+            + (f". Its output was: {output}" if output else ""),
+            hint="give the login user a shell that can run /bin/sh",
         )
 
     def open(self, command: Command, *, timeout: float) -> CommandStream:
@@ -128,7 +128,7 @@ class CommandTransport(abc.ABC):
         except (TimeoutError, Broken) as error:
             raise UnreachableError(f"{self._host} does not answer: {error}") from error
         try:
-            self._await_beginning(command, running, deadline)
+            self._wait_for_start(command, running, deadline)
             if command.keeps_input:
                 running.send(shell.environment_line(command), deadline)
         except OSError as error:
@@ -137,38 +137,38 @@ class CommandTransport(abc.ABC):
         except BaseException:
             running.close()
             raise
-        stream = CommandStream(running, lines, self._forget)
-        self._note(stream)
+        stream = CommandStream(running, lines, self._unregister)
+        self._register(stream)
         return stream
 
-    def _await_beginning(self, command: Command, running: Running, deadline: Deadline) -> None:
-        in_time = running.drive(deadline, lambda: running.begun)
-        if running.begun:
+    def _wait_for_start(self, command: Command, running: Running, deadline: Deadline) -> None:
+        in_time = running.drive(deadline, lambda: running.started)
+        if running.started:
             return
         if not in_time:
-            raise UnreachableError(f"{self._host}: the command did not begin in time")
+            raise UnreachableError(f"{self._host}: the command did not start before the timeout")
         outcome = running.outcome()
         if isinstance(outcome, Lost):
             raise UnreachableError(f"{self._host} does not answer: {outcome.reason}")
-        raise self._not_begun(command, running)
+        raise self._start_error(command, running)
 
-    def _note(self, one: Running | CommandStream) -> None:
-        with self._under_way_lock:
-            self._under_way.add(one)
+    def _register(self, running: Running | CommandStream) -> None:
+        with self._active_lock:
+            self._active.add(running)
 
-    def _forget(self, one: Running | CommandStream) -> None:
-        with self._under_way_lock:
-            self._under_way.discard(one)
+    def _unregister(self, running: Running | CommandStream) -> None:
+        with self._active_lock:
+            self._active.discard(running)
 
     def _end_all(self) -> None:
         """Terminate all running commands, including those started by other threads."""
-        with self._under_way_lock:
-            under_way = list(self._under_way)
-        for one in under_way:
-            if isinstance(one, CommandStream):
-                one.close()
+        with self._active_lock:
+            active = list(self._active)
+        for running in active:
+            if isinstance(running, CommandStream):
+                running.close()
             else:
-                one.end()
+                running.end()
 
     def put(
         self,
@@ -221,13 +221,13 @@ def _with_environment(command: Command, feed: Feed) -> Feed:
     return PrefixedFeed(shell.environment_line(command), feed) if command.env else feed
 
 
-def _sudo_hint(why: str) -> str:
+def _sudo_hint(sudo_error: str) -> str:
     """Return a hint for an error message from sudo."""
     for words, hint in {
-        "not found": "install sudo there, or log in as that user (ansible_user)",
-        "tty": "its sudoers file asks for a terminal: remove `Defaults requiretty`",
-        "unknown user": "create that user there, or name another (ansible_become_user)",
+        "not found": "install sudo on the host, or log in as that user with ansible_user",
+        "tty": "sudo requires a terminal: remove `Defaults requiretty` from sudoers on the host",
+        "unknown user": "create the user on the host, or change ansible_become_user",
     }.items():
-        if words in why:
+        if words in sudo_error:
             return hint
-    return "no password is ever given: allow it with `USER ALL=(ALL) NOPASSWD: ALL` in its sudoers"
+    return "raftfleet never sends a sudo password: add `USER ALL=(ALL) NOPASSWD: ALL` to sudoers"

@@ -28,11 +28,13 @@ if TYPE_CHECKING:
 __all__ = ["connect"]
 
 ATTEMPTS = 3
-AT_ONCE = 8  # sshd starts dropping connections at 10 unauthenticated ones (MaxStartups)
+MAX_CONCURRENT_ATTEMPTS = (
+    8  # sshd starts dropping connections at 10 unauthenticated ones (MaxStartups)
+)
 
 _Target = tuple[object, ...]
-_gates: dict[_Target, threading.BoundedSemaphore] = {}
-_gates_lock = threading.Lock()
+_throttles: dict[_Target, threading.BoundedSemaphore] = {}
+_throttles_lock = threading.Lock()
 
 
 def connect(host: str, options: SshOptions, deadline: Deadline, jumps: Jumps = ()) -> SshConnection:
@@ -47,7 +49,7 @@ def connect(host: str, options: SshOptions, deadline: Deadline, jumps: Jumps = (
         deadline = Deadline.after(options.connect_timeout, SystemClock())
     try:
         with Keyring(host, options, deadline) as keyring:
-            return _try(host, options, keyring, deadline, jumps)
+            return _connect_with_retries(host, options, keyring, deadline, jumps)
     except UnreachableError as error:
         if options.jump is None or error.message.startswith((f"{host} ", f"{host}:")):
             raise
@@ -60,26 +62,26 @@ def _jump_failed(host: str, name: str, error: UnreachableError) -> UnreachableEr
     hint = error.hint
     if isinstance(error, AuthenticationError):
         hint = (
-            f"{hint}. As with ssh, the key and the user of {host} are not used for the jump "
-            f"hosts: set theirs in ssh_config (Host {name}), or write user@{name}"
+            f"{hint}. As with ssh, the key and user of {host} do not apply to jump hosts. "
+            f"Configure them in ssh_config (Host {name}), or write user@{name}"
         )
     return type(error)(f"{host} via {prefix}{error.message}", hint=hint)
 
 
-def _try(
+def _connect_with_retries(
     host: str, options: SshOptions, keyring: Keyring, deadline: Deadline, jumps: Jumps
 ) -> SshConnection:
     for attempt in range(1, ATTEMPTS + 1):
         try:
-            with _gate(host, options, deadline):
+            with _throttle(host, options, deadline):
                 return _attempt(host, options, keyring, deadline, jumps)
         except (paramiko.SSHException, OSError, EOFError) as error:
             # Add jitter so that hosts are not all retried at the same moment.
             pause = random.uniform(0.1, 0.3) * attempt  # noqa: S311 - not a secret
             if attempt == ATTEMPTS or deadline.left <= pause:
-                late = deadline.passed or isinstance(error, TimeoutError)
-                reason = f"no answer within {deadline.seconds:.3g} s" if late else None
-                if late and options.jump is not None and isinstance(error, TimeoutError):
+                timed_out = deadline.passed or isinstance(error, TimeoutError)
+                reason = f"no answer within {deadline.seconds:.3g} s" if timed_out else None
+                if timed_out and options.jump is not None and isinstance(error, TimeoutError):
                     reason = f"{reason}: {error}"
                 raise _unreachable(host, options, error, reason) from error
             time.sleep(pause)
@@ -87,21 +89,23 @@ def _try(
 
 
 @contextlib.contextmanager
-def _gate(host: str, options: SshOptions, deadline: Deadline) -> Iterator[None]:
+def _throttle(host: str, options: SshOptions, deadline: Deadline) -> Iterator[None]:
     """Limit the number of concurrent connection attempts to one address and port."""
     # Behind different jump hosts the same address can belong to different machines.
     target = (options.address, options.port, options.jump, options.proxy_command)
-    with _gates_lock:
-        gate = _gates.setdefault(target, threading.BoundedSemaphore(AT_ONCE))
-    if not gate.acquire(timeout=deadline.left):
+    with _throttles_lock:
+        semaphore = _throttles.setdefault(
+            target, threading.BoundedSemaphore(MAX_CONCURRENT_ATTEMPTS)
+        )
+    if not semaphore.acquire(timeout=deadline.left):
         raise UnreachableError(
-            f"{host}: {AT_ONCE} other connections to {options.address}:{options.port} "
-            "were still being made"
+            f"{host}: timed out waiting for {MAX_CONCURRENT_ATTEMPTS} other connection attempts to "
+            f"{options.address}:{options.port}"
         )
     try:
         yield
     finally:
-        gate.release()
+        semaphore.release()
 
 
 def _attempt(
@@ -118,13 +122,13 @@ def _attempt(
     except HostKeyError as error:
         if options.jump is None and options.proxy_command is None:
             raise
-        more = "Two networks may use one address: HostKeyAlias in ssh_config tells them apart"
+        more = "If two networks use the same address, set HostKeyAlias in ssh_config"
         hint = f"{error.hint}. {more}" if error.hint else more
         raise HostKeyError(error.message, hint=hint) from error
     except (paramiko.SSHException, OSError, EOFError) as error:
         # The underlying socket has a more precise reason than paramiko's exception.
         if wire.last_output is not None:
-            raise paramiko.SSHException(f"ProxyCommand ended: {wire.last_output}") from error
+            raise paramiko.SSHException(f"ProxyCommand exited: {wire.last_output}") from error
         if wire.reason not in {None, "the connection was closed"}:
             raise paramiko.SSHException(wire.reason) from error
         raise
@@ -145,13 +149,13 @@ def _policy(host: str, options: SshOptions) -> HostKeyPolicy:
 def _unreachable(
     host: str, options: SshOptions, error: Exception, reason: str | None
 ) -> UnreachableError:
-    hint = "does the machine run, and sshd on it? ansible_host and ansible_port say where we look"
+    hint = "check that the host is up, sshd is running, and ansible_host and ansible_port are right"
     if isinstance(error, socket.gaierror):
-        reason = f"the name {options.address} is not known"
-        hint = f"set ansible_host to its address, or HostName in ssh_config: Host {options.address}"
+        reason = f"cannot resolve the host name {options.address}"
+        hint = f"set ansible_host to an IP address, or HostName under `Host {options.address}` in ssh_config"
     elif isinstance(error, OSError) and error.strerror:
         reason = error.strerror.lower()
     if options.proxy_command is not None:
-        hint = f"it runs: {options.proxy_command}"
+        hint = f"check the ProxyCommand: {options.proxy_command}"
     reason = reason or str(error) or "the connection broke"
     return UnreachableError(f"{host} ({options}) cannot be reached: {reason}", hint=hint)

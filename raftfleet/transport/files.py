@@ -40,7 +40,7 @@ __all__ = ["get", "put", "remedy"]
 _CLOCK = SystemClock()
 
 
-class _CutError(Exception):
+class _InterruptedError(Exception):
     """The connection broke during a transfer. ``error`` is raised if no retry succeeds."""
 
     def __init__(self, error: UnreachableError) -> None:
@@ -48,7 +48,7 @@ class _CutError(Exception):
         self.error = error
 
 
-class _Job(Record):
+class _TransferJob(Record):
     """The host, user and deadline of a file transfer, and its retry logic."""
 
     host: str
@@ -57,7 +57,7 @@ class _Job(Record):
     timeout: float
     deadline: Deadline
 
-    def do(self, line: str, feed: Feed, out: Sink, what: Callable[[], str]) -> int:
+    def do(self, line: str, feed: Feed, out: Sink, action: Callable[[], str]) -> int:
         """Run one command of the transfer and return its exit status, 0 or `shell.PART_GONE`.
 
         Any other outcome raises an exception.
@@ -65,35 +65,39 @@ class _Job(Record):
         outcome = self.perform(Command(line, become=self.become), feed, out, self.deadline.left)
         if isinstance(outcome, Exited) and outcome.status in {0, shell.PART_GONE}:
             return outcome.status
-        error = _failed(self.host, what(), outcome, self.timeout)
+        error = _failed(self.host, action(), outcome, self.timeout)
         if interrupted(outcome) and isinstance(error, UnreachableError):
-            raise _CutError(error)
+            raise _InterruptedError(error)
         raise error
 
-    def until_done(self, once: Callable[[int], Transfer | None]) -> Transfer:
+    def retry(self, once: Callable[[int], Transfer | None]) -> Transfer:
         """Retry until an attempt returns a result. A host that was never reached is not retried."""
-        cut: UnreachableError | None = None
+        last_error: UnreachableError | None = None
         for attempt in attempts(self.deadline):
             try:
                 done = once(attempt)
-            except _CutError as error:
-                cut = error.error
+            except _InterruptedError as error:
+                last_error = error.error
             except (HostKeyError, AuthenticationError):
                 raise
             except UnreachableError as error:
-                if cut is None:
+                if last_error is None:
                     raise
-                cut = UnreachableError(f"{cut.message}; then {error.message}", hint=error.hint)
+                last_error = UnreachableError(
+                    f"{last_error.message}; then {error.message}", hint=error.hint
+                )
             else:
                 if done is not None:
                     return done
-        raise cut or UnreachableError(f"{self.host}: the transfer was interrupted too often")
+        raise last_error or UnreachableError(
+            f"{self.host}: the file transfer was interrupted on every attempt"
+        )
 
 
-class _Put(Record):
+class _Upload(Record):
     """The state of one file upload across its attempts."""
 
-    job: _Job
+    job: _TransferJob
     source: Source
     target: PurePosixPath
     mode: int
@@ -105,27 +109,27 @@ class _Put(Record):
         """Send the bytes that the host is missing. Return None if its partial file vanished."""
         size, digest = self.source.size, self.source.digest
         output = Capture()
-        look = shell.same(
+        compare = shell.compare_script(
             self.target,
             size=size,
             digest=digest,
             mode=self.mode,
             name=self.name if self.sent else None,
         )
-        self.job.do(look, BytesFeed(b""), output, lambda: f"look at {self.target}")
-        word, _, there = output.value().decode("ascii", "replace").strip().partition(" ")
+        self.job.do(compare, BytesFeed(b""), output, lambda: f"check {self.target}")
+        word, _, partial_size = output.value().decode("ascii", "replace").strip().partition(" ")
         if word == "same":
             if self.progress is not None:
                 self.progress(size, size)
             # An earlier attempt may have completed just before its connection broke.
             return Transfer(changed=self.sent, size=size, digest=digest)
-        offset = min(int(there), size) if there.isdecimal() else 0
+        offset = min(int(partial_size), size) if partial_size.isdecimal() else 0
         self.sent = True
         return self._send(number, offset)
 
     def _send(self, number: int, offset: int) -> Transfer | None:
         size, digest = self.source.size, self.source.digest
-        line = shell.sending(
+        line = shell.upload_script(
             self.target,
             size=size,
             digest=digest,
@@ -160,10 +164,10 @@ def put(
     If the connection breaks, the upload resumes over a new connection within ``timeout``. Raises
     TaskError if the host cannot store the file, and UnreachableError if the host stops responding.
     """
-    job = _Job(host, perform, become, timeout, Deadline.after(timeout, _CLOCK))
+    job = _TransferJob(host, perform, become, timeout, Deadline.after(timeout, _CLOCK))
     name = secrets.token_hex(4)
-    sender = _Put(job, Source.of(source), target, mode, progress, name)
-    return job.until_done(sender.attempt)
+    sender = _Upload(job, Source.of(source), target, mode, progress, name)
+    return job.retry(sender.attempt)
 
 
 def get(
@@ -181,45 +185,45 @@ def get(
     The returned size and digest describe the downloaded bytes. If the connection breaks, the
     download restarts, because the file may have changed. Raises the same errors as `put`.
     """
-    job = _Job(host, perform, become, timeout, Deadline.after(timeout, _CLOCK))
+    job = _TransferJob(host, perform, become, timeout, Deadline.after(timeout, _CLOCK))
 
     def fetch(_: int) -> Transfer:
         with receive_file(target) as sink:
-            line = shell.fetching(source, offset=offset)
+            line = shell.download_script(source, offset=offset)
             job.do(line, BytesFeed(b""), sink, lambda: f"fetch {source}")
         return Transfer(changed=sink.size > 0, size=sink.size, digest=sink.digest)
 
-    return job.until_done(fetch)
+    return job.retry(fetch)
 
 
-def _failed(host: str, what: str, outcome: Outcome, timeout: float) -> RaftfleetError:
+def _failed(host: str, action: str, outcome: Outcome, timeout: float) -> RaftfleetError:
     """Return the error for a failed transfer command."""
     if isinstance(outcome, Lost):
-        return UnreachableError(f"{host}: connection lost, cannot {what}: {outcome.reason}")
+        return UnreachableError(f"{host}: connection lost, cannot {action}: {outcome.reason}")
     if isinstance(outcome, TimedOut):
         if outcome.ended_remote:
-            return TaskError(f"{host}: cannot {what} within {timeout:g} s")
-        return UnreachableError(f"{host} did not answer within {timeout:g} s, cannot {what}")
+            return TaskError(f"{host}: cannot {action} within {timeout:g} s")
+        return UnreachableError(f"{host} did not answer within {timeout:g} s, cannot {action}")
     output = outcome.err.strip().splitlines()
     if output:
-        complaint = output[0]
+        reason = output[0]
     elif isinstance(outcome, Exited):
-        complaint = f"exit status {outcome.status}"
+        reason = f"exit status {outcome.status}"
     else:
-        complaint = type(outcome).__name__.lower()
-    return TaskError(f"{host}: cannot {what}: {complaint}", hint=remedy(complaint))
+        reason = type(outcome).__name__.lower()
+    return TaskError(f"{host}: cannot {action}: {reason}", hint=remedy(reason))
 
 
-def remedy(complaint: str) -> str | None:
+def remedy(message: str) -> str | None:
     """Return a hint for a host's error message about writing a file, or None if there is none."""
     for words, hint in {
-        "No space left": "the host's disk is full; nothing was left behind",
-        "Disk quota": "the host's quota is used up; nothing was left behind",
-        "nonexistent": "create the folder first",
-        "Directory": "create the folder first",
-        "Permission denied": "connect as another user (ansible_user)",
-        "Read-only": "that part of the host is mounted read-only",
+        "No space left": "the host's disk is full. Free some space; the partial file was removed",
+        "Disk quota": "the disk quota is exceeded. Free some space; the partial file was removed",
+        "nonexistent": "create the parent directory first",
+        "Directory": "create the parent directory first",
+        "Permission denied": "connect as a user with the required permissions (ansible_user)",
+        "Read-only": "the file system is mounted read-only. Choose another path, or remount it",
     }.items():
-        if words.lower() in complaint.lower():
+        if words.lower() in message.lower():
             return hint
     return None

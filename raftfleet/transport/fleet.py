@@ -13,7 +13,7 @@ from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import UsageError
 from raftfleet.transport.local import LocalTransport
 from raftfleet.transport.options import LocalOptions
-from raftfleet.transport.ssh_config import ask_ahead
+from raftfleet.transport.ssh_config import prefetch_config
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -36,7 +36,7 @@ def make_transport(host_name: str, options: SshOptions | LocalOptions) -> Transp
         return LocalTransport(host_name)
     # Fabric and paramiko are slow to import, so import them on demand and run `ssh -G` meanwhile.
     if _SSH not in sys.modules:
-        ask_ahead(host_name, options)
+        prefetch_config(host_name, options)
     from raftfleet.transport.ssh import SshTransport  # noqa: PLC0415
 
     return SshTransport(host_name, options)
@@ -68,7 +68,7 @@ class Fleet:
         make: Callable[[str, SshOptions | LocalOptions], Transport] = make_transport,
     ) -> None:
         if forks < 1:
-            raise UsageError(f"forks: {forks} is not a number of hosts", hint="1 or more")
+            raise UsageError(f"forks must be at least 1, but is {forks}", hint="use 1 or more")
         self._options = dict(options)
         self._forks = forks
         self._make = make
@@ -96,9 +96,11 @@ class Fleet:
         """
         transports = {host: self.of(host) for host in hosts}
         pool = self._threads()
-        futures = {pool.submit(function, one): host for host, one in transports.items()}
+        futures = {pool.submit(function, transport): host for host, transport in transports.items()}
         with self._lock:
-            self._futures = {one for one in self._futures if not one.done()} | futures.keys()
+            self._futures = {
+                future for future in self._futures if not future.done()
+            } | futures.keys()
         return _collected(futures)
 
     def put(
@@ -144,7 +146,9 @@ class Fleet:
             pool.shutdown(wait=False, cancel_futures=True)
         deadline = Deadline.after(CLOSE_TIMEOUT, SystemClock())
         _close(transports, self._forks)
-        while (running := {one for one in futures if not one.done()}) and not deadline.passed:
+        while (
+            running := {future for future in futures if not future.done()}
+        ) and not deadline.passed:
             concurrent.futures.wait(running, timeout=0.1)
             _close(transports, self._forks)
         if pool is not None and not running:

@@ -70,35 +70,35 @@ class Forwarder:
                 self._sockets.add(client)
                 closed = self._closed
             if closed:
-                self._hang_up(client)
+                self._close_client(client)
                 return
-            self._spawn(self._carry, client)
+            self._spawn(self._relay, client)
 
-    def _carry(self, client: socket.socket) -> None:
+    def _relay(self, client: socket.socket) -> None:
         """Relay one connection in both directions until both sides have closed it."""
         try:
             link, channel = self._tunnel()
         except (UnreachableError, Broken, Refused, TimeoutError):
             # Reset the connection, so that the client does not see an empty response.
             client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-            self._hang_up(client)
+            self._close_client(client)
             return
         with self._lock:
             self._channels[channel] = link
             closed = self._closed
         try:
             client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            back = self._spawn(_downstream, channel, client)
+            downstream = self._spawn(_downstream, channel, client)
             if _upstream(client, channel) and not closed:
-                back.join()
+                downstream.join()
         finally:
             with self._lock:
                 del self._channels[channel]
             link.shut(channel)
-            back.join()
-            self._hang_up(client)
+            downstream.join()
+            self._close_client(client)
 
-    def _hang_up(self, client: socket.socket) -> None:
+    def _close_client(self, client: socket.socket) -> None:
         with self._lock:
             self._sockets.discard(client)
         client.close()

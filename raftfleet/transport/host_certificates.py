@@ -17,7 +17,7 @@ from raftfleet.record import Record
 
 __all__ = ["HostCertificate"]
 
-_SMALLEST_AUTHORITY = 1024  # minimum size of an RSA CA key in bits, hard-coded in OpenSSH
+_MIN_CA_RSA_BITS = 1024  # minimum size of an RSA CA key in bits, hard-coded in OpenSSH
 
 
 class HostCertificate(Record, frozen=True):
@@ -36,10 +36,10 @@ class HostCertificate(Record, frozen=True):
 
         Raises ValueError if the certificate is truncated. ssh also disconnects in that case.
         """
-        shown = key.public_blob
-        if shown is None or "-cert-" not in shown.key_type:
+        public_blob = key.public_blob
+        if public_blob is None or "-cert-" not in public_blob.key_type:
             return None
-        message = paramiko.Message(shown.key_blob)
+        message = paramiko.Message(public_blob.key_blob)
         kind = message.get_text()
         for _ in range(2 if "ed25519" in kind else 3):  # the nonce and the key's parameters
             message.get_binary()
@@ -53,8 +53,8 @@ class HostCertificate(Record, frozen=True):
             message.get_binary()
         signer, signature = message.get_binary(), message.get_binary()
         if not signature or message.get_remainder():
-            raise ValueError("it is not complete")
-        text = f"{kind} {base64.b64encode(shown.key_blob).decode()}"
+            raise ValueError("it is truncated")
+        text = f"{kind} {base64.b64encode(public_blob.key_blob).decode()}"
         return cls(text, signer, paramiko.Message(signature).get_text())
 
     def problem(self, name: str, allowed: tuple[str, ...]) -> str | None:
@@ -64,36 +64,38 @@ class HostCertificate(Record, frozen=True):
         algorithms. Raises ValueError if the certificate is forged.
         """
         try:
-            shown = ssh.load_ssh_public_identity(self.text.encode())
-            assert isinstance(shown, ssh.SSHCertificate)  # noqa: S101 - implied by the key type
-            authority = shown.signature_key()
+            certificate = ssh.load_ssh_public_identity(self.text.encode())
+            assert isinstance(certificate, ssh.SSHCertificate)  # noqa: S101 - implied by the key type
+            authority = certificate.signature_key()
             if self.signed_with.startswith("sk-"):
                 return "it is signed with a security key, which is not supported"
-            if isinstance(authority, rsa.RSAPublicKey) and authority.key_size < _SMALLEST_AUTHORITY:
-                raise ValueError(f"its authority's key has only {authority.key_size} bits")
-            shown.verify_cert_signature()
+            if isinstance(authority, rsa.RSAPublicKey) and authority.key_size < _MIN_CA_RSA_BITS:
+                raise ValueError(f"its CA key has only {authority.key_size} bits")
+            certificate.verify_cert_signature()
         except InvalidSignature:
-            raise ValueError("its signature is wrong") from None
+            raise ValueError("its signature is invalid") from None
         except UnsupportedAlgorithm as error:
             return f"it cannot be read: {error}"
-        return self._refusal(shown, name, allowed)
+        return self._refusal(certificate, name, allowed)
 
     def _refusal(
-        self, shown: ssh.SSHCertificate, name: str, allowed: tuple[str, ...]
+        self, certificate: ssh.SSHCertificate, name: str, allowed: tuple[str, ...]
     ) -> str | None:
-        if shown.type is not ssh.SSHCertificateType.HOST:
-            return "it is a user's"
+        if certificate.type is not ssh.SSHCertificateType.HOST:
+            return "it is a user certificate, not a host certificate"
         now = time.time()
-        if now < shown.valid_after:
-            return f"it is not valid now, but from {_day(shown.valid_after)}"
-        if now >= shown.valid_before:
-            return f"it is not valid now: it ran out on {_day(shown.valid_before)}"
-        principals = [one.decode("utf-8", "replace") for one in shown.valid_principals]
+        if now < certificate.valid_after:
+            return f"it is not valid before {_format_time(certificate.valid_after)}"
+        if now >= certificate.valid_before:
+            return f"it expired on {_format_time(certificate.valid_before)}"
+        principals = [value.decode("utf-8", "replace") for value in certificate.valid_principals]
         if principals and name not in principals:
-            return f"it is for {', '.join(principals)} and not for {name}"
-        if shown.critical_options:
-            options = ", ".join(one.decode("utf-8", "replace") for one in shown.critical_options)
-            return f"it has options we do not know: {options}"
+            return f"it is valid for {', '.join(principals)} but not for {name}"
+        if certificate.critical_options:
+            options = ", ".join(
+                value.decode("utf-8", "replace") for value in certificate.critical_options
+            )
+            return f"it has unsupported critical options: {options}"
         if self.signed_with not in allowed:
             return (
                 f"it is signed with {self.signed_with}, which CASignatureAlgorithms does not allow"
@@ -101,5 +103,5 @@ class HostCertificate(Record, frozen=True):
         return None
 
 
-def _day(seconds: int) -> str:
+def _format_time(seconds: int) -> str:
     return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(min(seconds, 253402300799)))

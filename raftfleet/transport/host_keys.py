@@ -33,12 +33,12 @@ if TYPE_CHECKING:
 
     from raftfleet.transport.paramiko_fixes import FixedTransport
 
-__all__ = ["HostKeyPolicy", "Known", "KnownHosts", "known_as"]
+__all__ = ["HostKeyPolicy", "KnownHosts", "KnownHostsEntry", "known_as"]
 
 _lock = threading.Lock()
-_NEW_KEY = (
-    "whoever revoked it no longer trusts it: give the host a new key (ssh-keygen -A), or take the "
-    "line out if it is wrong"
+_REVOKED_HINT = (
+    "generate a new host key on the host (ssh-keygen -A), or remove the revocation if it is a "
+    "mistake"
 )
 _CERTIFICATE = "-cert-v01@openssh.com"
 
@@ -48,7 +48,7 @@ def known_as(address: str, port: int) -> str:
     return address if port == 22 else f"[{address}]:{port}"
 
 
-class Known(Record, frozen=True):
+class KnownHostsEntry(Record, frozen=True):
     """An entry of a known_hosts file: a public key and the file and line that contain it.
 
     ``marker`` is ``cert-authority`` for a CA key, ``revoked`` for a revoked key, and empty for an
@@ -75,36 +75,36 @@ class KnownHosts:
     @property
     def files(self) -> str:
         """The paths of all known_hosts files, as a comma-separated list for messages."""
-        return ", ".join(str(one) for one in (self.path, *self._also) if one is not None)
+        return ", ".join(str(file) for file in (self.path, *self._also) if file is not None)
 
-    def look_up(self, name: str) -> list[Known]:
+    def look_up(self, name: str) -> list[KnownHostsEntry]:
         """Return all known_hosts entries for a host. Malformed lines are skipped."""
-        files = [one for one in (self.path, *self._also) if one is not None]
-        return [known for file in files for known in self._look_into(file, name)]
+        files = [file for file in (self.path, *self._also) if file is not None]
+        return [known for file in files for known in self._entries_in(file, name)]
 
     @staticmethod
-    def _look_into(file: Path, name: str) -> Iterator[Known]:
+    def _entries_in(file: Path, name: str) -> Iterator[KnownHostsEntry]:
         for number, line in enumerate(lines_of(file, _bytes(file)), start=1):
             marker, rest = "", line
             if line.startswith("@"):
                 marker, rest = (*line[1:].split(maxsplit=1), "")[:2]
             names, _, shown = rest.replace("\t", " ").partition(" ")
-            if _names(names, name) and (key := public_key(shown)):
-                yield Known(file, number, key, marker)
+            if _field_matches(names, name) and (key := public_key(shown)):
+                yield KnownHostsEntry(file, number, key, marker)
 
-    def remember(self, name: str, key: paramiko.PKey) -> list[Known]:
+    def remember(self, name: str, key: paramiko.PKey) -> list[KnownHostsEntry]:
         """Record a host key unless the host already has one. Return the existing entries."""
         if self.path is None:
             return []
         try:
             with self._locked():
-                known = [one for one in self.look_up(name) if not one.marker]
+                known = [entry for entry in self.look_up(name) if not entry.marker]
                 if not known:
                     self._append(f"{name} {key.get_name()} {key.get_base64()}\n")
                 return known
         except OSError as error:
             raise UsageError(
-                f"{self.path}: cannot remember the key of {name}: {error.strerror}"
+                f"{self.path}: cannot record the host key of {name}: {error.strerror}"
             ) from error
 
     @contextlib.contextmanager
@@ -144,22 +144,22 @@ def _bytes(path: Path) -> bytes:
         raise UsageError(f"{path}: cannot read it: {error.strerror}") from error
 
 
-def _names(patterns: str, name: str) -> bool:
+def _field_matches(patterns: str, name: str) -> bool:
     """Return whether the host field of a known_hosts line matches a name.
 
     The field can hold plain names, hashed names and patterns.
     """
-    found = False
+    matched = False
     for pattern in patterns.split(","):
         if pattern.startswith("|1|"):
             with contextlib.suppress(Exception):
-                found = found or HostKeys.hash_host(name, pattern) == pattern
+                matched = matched or HostKeys.hash_host(name, pattern) == pattern
         elif pattern.startswith("!"):
             if _matches(name, pattern[1:]):
                 return False
         else:
-            found = found or _matches(name, pattern)
-    return found
+            matched = matched or _matches(name, pattern)
+    return matched
 
 
 def _matches(name: str, pattern: str) -> bool:
@@ -198,38 +198,38 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
     def prefer(self, make: Callable[..., FixedTransport]) -> Callable[..., FixedTransport]:
         """Wrap a paramiko transport factory so that it prefers the host's known key types."""
         known = [*self._look_up(), *self._without_port()]
-        types = {one.key.kind for one in known if not one.marker}
-        vouched = any(one.marker == "cert-authority" for one in known)
+        types = {entry.key.kind for entry in known if not entry.marker}
+        has_ca = any(entry.marker == "cert-authority" for entry in known)
 
-        def later(algorithm: str) -> bool:
+        def is_unknown_type(algorithm: str) -> bool:
             kind = algorithm.removesuffix(_CERTIFICATE)
-            if vouched and kind != algorithm:
+            if has_ca and kind != algorithm:
                 return False
             return ("ssh-rsa" if kind.startswith("rsa-") else kind) not in types
 
         # Like ssh, request a certificate even if no CA is known, because its signer may be revoked.
-        wanted = tuple(sorted(self._rules.algorithms, key=later))
+        wanted = tuple(sorted(self._rules.algorithms, key=is_unknown_type))
 
-        def making(*arguments: Any, **options: Any) -> FixedTransport:
+        def make_transport(*arguments: Any, **options: Any) -> FixedTransport:
             self._transport = make(*arguments, **options)
             self._transport.host_key_types = wanted
             return self._transport
 
-        return making
+        return make_transport
 
     def no_common_type(self) -> HostKeyError:
         """Return the error for a host that offers none of the accepted host key algorithms."""
         types = self._transport.host_key_types_offered if self._transport else ()
         return HostKeyError(
-            f"{self._host} has no host key of a type that we take; it offers {', '.join(types)}",
-            hint="HostKeyAlgorithms in ssh_config says which are taken (ssh -G); ssh-rsa, which is "
-            "SHA-1, is not supported: ssh-keygen -A on the host makes keys of today's types",
+            f"{self._host} has no host key of an accepted type. It offers {', '.join(types)}",
+            hint="see HostKeyAlgorithms in the output of ssh -G. ssh-rsa (SHA-1) is not supported: "
+            "run ssh-keygen -A on the host to generate current key types",
         )
 
-    def _look_up(self) -> list[Known]:
+    def _look_up(self) -> list[KnownHostsEntry]:
         return self._known_hosts.look_up(self._name)
 
-    def _without_port(self) -> list[Known]:
+    def _without_port(self) -> list[KnownHostsEntry]:
         """Return the entries recorded without a port number, which ssh uses as a fallback."""
         if self._address == self._name:
             return []
@@ -237,90 +237,92 @@ class HostKeyPolicy(paramiko.MissingHostKeyPolicy):
 
     def missing_host_key(self, client: Any, hostname: str, key: paramiko.PKey) -> None:  # noqa: ARG002
         """Accept a known key, a valid certificate or a new host's first key. Otherwise raise."""
-        if isinstance(key, paramiko.RSAKey) and key.get_bits() < self._rules.smallest_rsa:
+        if isinstance(key, paramiko.RSAKey) and key.get_bits() < self._rules.min_rsa_bits:
             raise HostKeyError(
-                f"{self._host} shows an RSA key of {key.get_bits()} bits, and RequiredRSASize is "
-                f"{self._rules.smallest_rsa}",
-                hint="make a longer one on the host: ssh-keygen -A",
+                f"{self._host} presented an RSA host key of {key.get_bits()} bits, but RequiredRSASize is "
+                f"{self._rules.min_rsa_bits}",
+                hint="generate a longer host key on the host with ssh-keygen -A",
             )
-        known, others = self._look_up(), self._without_port()
+        known, portless = self._look_up(), self._without_port()
         try:
             certificate = HostCertificate.of(key)
-            self._refuse_revoked(key, certificate, [*known, *others])
-            problem = self._problem(certificate, [*known, *others])
+            self._refuse_revoked(key, certificate, [*known, *portless])
+            problem = self._problem(certificate, [*known, *portless])
         except ValueError as error:
-            raise HostKeyError(f"{self._host} shows a forged certificate: {error}") from error
+            raise HostKeyError(f"{self._host} presented a forged certificate: {error}") from error
         if problem is None:
             return
-        remembered = [one for one in known if not one.marker]
-        elsewhere = [one for one in others if not one.marker]
-        if any(one.key.blob == key.asbytes() for one in remembered or elsewhere):
+        recorded = [entry for entry in known if not entry.marker]
+        recorded_without_port = [entry for entry in portless if not entry.marker]
+        if any(entry.key.blob == key.asbytes() for entry in recorded or recorded_without_port):
             return
-        if remembered:
-            raise self._changed(key, remembered)
-        self._meet(key, problem)
+        if recorded:
+            raise self._changed(key, recorded)
+        self._accept_new(key, problem)
 
     def _refuse_revoked(
-        self, key: paramiko.PKey, certificate: HostCertificate | None, known: list[Known]
+        self, key: paramiko.PKey, certificate: HostCertificate | None, known: list[KnownHostsEntry]
     ) -> None:
         """Raise HostKeyError if the host key, or the CA that signed it, is revoked."""
         signer = certificate.signer if certificate else None
         shown = f"{key.get_name()} {key.fingerprint}"
-        for one in known:
-            if one.marker == "revoked" and one.key.blob in {key.asbytes(), signer}:
+        for entry in known:
+            if entry.marker == "revoked" and entry.key.blob in {key.asbytes(), signer}:
                 what = (
                     "a host key"
-                    if one.key.blob == key.asbytes()
-                    else "a certificate by an authority"
+                    if entry.key.blob == key.asbytes()
+                    else "a certificate signed by a CA"
                 )
                 raise HostKeyError(
-                    f"{self._host} shows {what} that {one.file}, line {one.line}, revokes: {shown}",
-                    hint=_NEW_KEY,
+                    f"{self._host} presented {what} that {entry.file}, line {entry.line}, revokes: {shown}",
+                    hint=_REVOKED_HINT,
                 )
         if self._rules.revoked is None:
             return
         text = certificate.text if certificate else f"{key.get_name()} {key.get_base64()}"
         if place := revoked_by(self._rules.revoked, text, {key.asbytes(), signer or b""}):
             raise HostKeyError(
-                f"{self._host} shows a host key that {place} (RevokedHostKeys) revokes: {shown}",
-                hint=_NEW_KEY,
+                f"{self._host} presented a host key that {place} (RevokedHostKeys) revokes: {shown}",
+                hint=_REVOKED_HINT,
             )
 
-    def _problem(self, certificate: HostCertificate | None, known: list[Known]) -> str | None:
+    def _problem(
+        self, certificate: HostCertificate | None, known: list[KnownHostsEntry]
+    ) -> str | None:
         """Return why the certificate is rejected, None if it is valid, or "" if there is none."""
         if certificate is None:
             return ""
-        authorities = {one.key.blob for one in known if one.marker == "cert-authority"}
+        authorities = {entry.key.blob for entry in known if entry.marker == "cert-authority"}
         if certificate.signer not in authorities:
-            return "no authority we know has signed it"
+            return "it is not signed by a known @cert-authority"
         return certificate.problem(self._address, self._rules.signed_with)
 
-    def _meet(self, key: paramiko.PKey, problem: str | None) -> None:
+    def _accept_new(self, key: paramiko.PKey, problem: str | None) -> None:
         """Record the key of a new host, or raise HostKeyError if checking is strict."""
         shown = f"{self._name} {key.get_name()} {key.fingerprint}"
-        certificate = f"; its certificate does not help: {problem}" if problem else ""
+        certificate = f"; its certificate was rejected: {problem}" if problem else ""
         if self._strict:
             raise HostKeyError(
-                f"{self._host} shows a host key that is not in {self._known_hosts.files}: "
+                f"{self._host} presented a host key that is not in {self._known_hosts.files}: "
                 f"{shown}{certificate}",
-                hint="compare the fingerprint on the host (ssh-keygen -lf /etc/ssh/ssh_host_*.pub), "
+                hint="verify the fingerprint on the host (ssh-keygen -lf /etc/ssh/ssh_host_*.pub), "
                 "then connect once with StrictHostKeyChecking=accept-new",
             )
         known = self._known_hosts.remember(self._name, key)
-        if known and all(one.key.blob != key.asbytes() for one in known):
+        if known and all(entry.key.blob != key.asbytes() for entry in known):
             raise self._changed(key, known)
 
-    def _changed(self, key: paramiko.PKey, known: list[Known]) -> HostKeyError:
+    def _changed(self, key: paramiko.PKey, known: list[KnownHostsEntry]) -> HostKeyError:
         """Return the error for a host key that differs from the recorded key."""
-        files = dict.fromkeys(one.file for one in known)
+        files = dict.fromkeys(entry.file for entry in known)
         places = ", ".join(
-            f"{file}, line {', '.join(str(one.line) for one in known if one.file == file)}"
+            f"{file}, line {', '.join(str(entry.line) for entry in known if entry.file == file)}"
             for file in files
         )
         commands = "; ".join(f"ssh-keygen -f {file} -R '{self._name}'" for file in files)
         return HostKeyError(
-            f"{self._host} shows another host key than the one remembered in {places}: "
-            f"now {key.get_name()} {key.fingerprint}",
-            hint=f"somebody may be in between. If the host was set up anew, forget its old key: "
-            f"{commands}",
+            f"{self._host} presented a host key that differs from the key recorded in {places}. "
+            f"The new key is {key.get_name()} {key.fingerprint}",
+            hint="this could be a man-in-the-middle attack. If the host was reinstalled, remove its "
+            f"old key with: {commands}",
         )

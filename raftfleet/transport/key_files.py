@@ -25,9 +25,9 @@ __all__ = [
     "KeyFile",
     "PublicKey",
     "bare_key",
-    "certificates_beside",
-    "public_half",
+    "find_certificates",
     "public_key",
+    "read_public_key",
 ]
 
 _BEGIN = "-----BEGIN OPENSSH PRIVATE KEY-----"
@@ -70,47 +70,54 @@ class KeyFile(Record, frozen=True):
         try:
             return paramiko.PKey.from_path(self.path)
         except FileNotFoundError:
-            why, hint = "does not exist", "see ansible_ssh_private_key_file"
+            reason, hint = "does not exist", "check ansible_ssh_private_key_file"
         except OSError as error:
-            why, hint = f"cannot be read: {error.strerror}", None
+            reason, hint = f"cannot be read: {error.strerror}", None
         except Exception as error:  # noqa: BLE001 - paramiko raises many exception types
-            why, hint = self._why(error, agent=agent)
+            reason, hint = self._explain(error, agent=agent)
         if self.required:
-            raise AuthenticationError(f"{host}: the key file {self.path} {why}", hint=hint)
+            raise AuthenticationError(f"{host}: the key file {self.path} {reason}", hint=hint)
         if self.path.exists():
-            notes.append(f"{self.path} {why}")
+            notes.append(f"{self.path} {reason}")
         return None
 
-    def _why(self, error: Exception, *, agent: bool) -> tuple[str, str]:
+    def _explain(self, error: Exception, *, agent: bool) -> tuple[str, str]:
         if "password" in str(error).lower() or "passphrase" in str(error).lower():
             missing = "and the SSH agent does not hold it" if agent else "and there is no SSH agent"
             return f"needs a passphrase, {missing}", f"ssh-add {self.path}"
         if _public_text(self.path):
             private = self.path.with_suffix("") if self.path.suffix == ".pub" else self.path
-            return "holds only the public half, and no SSH agent the other", f"ssh-add {private}"
-        why, hint = (
-            f"holds no private key that can be read: {error}",
-            "see ansible_ssh_private_key_file",
+            return (
+                "contains only a public key, and no SSH agent holds the private key",
+                f"ssh-add {private}",
+            )
+        reason, hint = (
+            f"does not contain a readable private key: {error}",
+            "check ansible_ssh_private_key_file",
         )
         data = self.path.read_bytes()
         if not data.strip():
-            why = "is empty"
+            reason = "is empty"
         elif marked_encoding(data):
-            why = "begins with a byte order mark, which ssh does not take"
+            reason = "begins with a byte order mark, which ssh does not accept"
             hint = "save the key as plain ASCII text"
-        return why, hint
+        return reason, hint
 
 
-def public_half(path: Path) -> bytes | None:
+def read_public_key(path: Path) -> bytes | None:
     """Return the public key of a key file, read from the file itself or from FILE.pub.
 
     A private key in OpenSSH format stores its public key unencrypted, even if it has a passphrase
     (see PROTOCOL.key in OpenSSH).
     """
-    return _public_text(path) or _header(path) or _public_text(path.with_name(f"{path.name}.pub"))
+    return (
+        _public_text(path)
+        or _embedded_public_key(path)
+        or _public_text(path.with_name(f"{path.name}.pub"))
+    )
 
 
-def certificates_beside(
+def find_certificates(
     path: Path | None, named: tuple[Path, ...], blob: bytes
 ) -> Iterator[tuple[Path, PublicBlob]]:
     """Yield the certificates for a key that are in the ``named`` files or in FILE-cert.pub."""
@@ -118,9 +125,9 @@ def certificates_beside(
     beside = (stem.with_name(f"{stem.name}-cert.pub"),) if stem else ()
     for file in dict.fromkeys((*named, *beside)):
         with contextlib.suppress(OSError, ValueError, paramiko.SSHException, binascii.Error):
-            found = PublicBlob.from_file(str(file))
-            if bare_key(found.key_blob) == blob:
-                yield file, found
+            certificate = PublicBlob.from_file(str(file))
+            if bare_key(certificate.key_blob) == blob:
+                yield file, certificate
 
 
 def bare_key(certificate: bytes) -> bytes | None:
@@ -128,24 +135,24 @@ def bare_key(certificate: bytes) -> bytes | None:
     kind = paramiko.Message(certificate).get_text()
     text = f"{kind} ".encode() + base64.b64encode(certificate)
     try:
-        shown = serialization.load_ssh_public_identity(text)
+        identity = serialization.load_ssh_public_identity(text)
     except (ValueError, UnsupportedAlgorithm):
         return None
-    if not isinstance(shown, serialization.SSHCertificate):
+    if not isinstance(identity, serialization.SSHCertificate):
         return None
     form = serialization.PublicFormat.OpenSSH
-    public = shown.public_key().public_bytes(serialization.Encoding.OpenSSH, form)
+    public = identity.public_key().public_bytes(serialization.Encoding.OpenSSH, form)
     return base64.b64decode(public.split()[1])
 
 
 def _public_text(path: Path) -> bytes | None:
     with contextlib.suppress(OSError, UsageError):
-        found = public_key(decode(path, path.read_bytes()))
-        return found.blob if found else None
+        key = public_key(decode(path, path.read_bytes()))
+        return key.blob if key else None
     return None
 
 
-def _header(path: Path) -> bytes | None:
+def _embedded_public_key(path: Path) -> bytes | None:
     with contextlib.suppress(OSError, ValueError, binascii.Error):
         text = path.read_text("ascii").strip()
         if text.startswith(_BEGIN):

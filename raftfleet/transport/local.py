@@ -18,7 +18,7 @@ from typing import IO, TYPE_CHECKING
 
 from raftfleet.clock import Deadline, SystemClock
 from raftfleet.transport import shell
-from raftfleet.transport.capture import Capture, Framed
+from raftfleet.transport.capture import Capture, StartMarkerFilter
 from raftfleet.transport.commands import CommandTransport
 from raftfleet.transport.deadline_socket import left
 from raftfleet.transport.protocol import Command, Endpoint, Exited, Lost, Outcome, Signalled
@@ -76,7 +76,7 @@ class _Process:
         self._err = Capture()
         # The marker separates sudo's output from the command's, and shows that sudo succeeded.
         mark = shell.mark(secrets.token_hex(8))
-        self._framed = Framed(mark, self._err) if command.become else None
+        self._marker_filter = StartMarkerFilter(mark, self._err) if command.become else None
         prelude = f'echo "{mark.decode()}$$" >&2' if command.become else ""
         self._feed: Feed | None = feed
         self._piece = b""
@@ -100,28 +100,28 @@ class _Process:
         self._selector.register(self._wake, selectors.EVENT_READ, lambda: None)
         self._selector.register(self._exit, selectors.EVENT_READ, self._reap)
         self._watch(self._child.stdout, out)
-        self._watch(self._child.stderr, self._framed or self._err)
+        self._watch(self._child.stderr, self._marker_filter or self._err)
         self._outputs = 2
         self._left = False
         self._stdin = self._child.stdin
         if self._stdin is not None:
             os.set_blocking(self._stdin.fileno(), False)
             if feed is not None:
-                self._selector.register(self._stdin, selectors.EVENT_WRITE, self._feed_it)
+                self._selector.register(self._stdin, selectors.EVENT_WRITE, self._write_input)
 
     @property
-    def begun(self) -> bool:
+    def started(self) -> bool:
         """Whether the command is known to have started."""
-        return self._framed is None or self._framed.group is not None
+        return self._marker_filter is None or self._marker_filter.group is not None
 
     @property
-    def refusal(self) -> str:
+    def startup_output(self) -> str:
         """The last output of the shell or sudo, which explains why the command did not start."""
-        return self._noise.decode("utf-8", "replace").strip()[-500:]
+        return self._preamble.decode("utf-8", "replace").strip()[-500:]
 
     @property
-    def _noise(self) -> bytes:
-        return bytes(self._framed.noise) if self._framed else b""
+    def _preamble(self) -> bytes:
+        return bytes(self._marker_filter.preamble) if self._marker_filter else b""
 
     def _watch(self, pipe: IO[bytes] | None, sink: Sink) -> None:
         assert pipe is not None  # noqa: S101 - created with subprocess.PIPE
@@ -136,7 +136,7 @@ class _Process:
             self._selector.unregister(pipe)
             self._outputs -= 1
 
-    def _feed_it(self) -> None:
+    def _write_input(self) -> None:
         """Write as much input as the stdin pipe accepts without blocking."""
         assert self._stdin is not None  # noqa: S101 - only registered if it exists
         try:
@@ -183,7 +183,7 @@ class _Process:
             poller.register(self._stdin, select.POLLOUT)
             while data:
                 if not poller.poll(1000 * deadline.left):
-                    raise TimeoutError("the command does not read its input")
+                    raise TimeoutError("the command is not reading its input")
                 with contextlib.suppress(BlockingIOError):
                     data = data[os.write(self._stdin.fileno(), data) :]
 
@@ -192,7 +192,7 @@ class _Process:
         return {
             "stdout": stdout,
             "stderr": self._err.value(),
-            "preamble": self._noise,
+            "preamble": self._preamble,
             "truncated": truncated or self._err.truncated,
             "began": self._began,
             "ended": time.monotonic(),
@@ -203,7 +203,7 @@ class _Process:
         fields = self.fields(stdout, truncated=truncated)
         status = self._child.returncode
         if status is None:
-            return Lost(reason="we let go of the command", **fields)
+            return Lost(reason="the command was abandoned before it finished", **fields)
         if status < 0:
             with contextlib.suppress(ValueError):
                 name = signal.Signals(-status).name.removeprefix("SIG")
@@ -215,14 +215,14 @@ class _Process:
         """Kill the command's process group. Return whether it is confirmed to be gone."""
         if self._finished:  # the process group ID may have been reused
             return self._child.returncode is not None
-        said = Capture()
-        command = Command(shell.ending(self._child.pid), become=self._become)
-        ending = _Process(command, BytesFeed(b""), said)
+        output = Capture()
+        command = Command(shell.kill_script(self._child.pid), become=self._become)
+        ending = _Process(command, BytesFeed(b""), output)
         try:
             ending.drive(Deadline.after(END_TIMEOUT, _CLOCK))
         finally:
             ending.close()
-        return said.value() == b"gone\n"
+        return output.value() == b"gone\n"
 
     def close(self) -> None:
         """Close the pipes and kill the child if it is still running. Safe to call more than once."""

@@ -16,14 +16,14 @@ Concurrent calls occasionally fail with "AST constructor recursion depth mismatc
 """
 
 
-class _Plain(ast.NodeTransformer):
+class _AnnotationRemover(ast.NodeTransformer):
     """Removes type annotations and the imports that support them."""
 
     def visit_FunctionDef(self, node: ast.FunctionDef) -> ast.AST:
         node.returns = None
         arguments = node.args
-        for one in (*arguments.args, *arguments.kwonlyargs, *filter(None, [arguments.vararg])):
-            one.annotation = None
+        for argument in (*arguments.args, *arguments.kwonlyargs, *filter(None, [arguments.vararg])):
+            argument.annotation = None
         return self.generic_visit(node)
 
     def visit_AnnAssign(self, node: ast.AnnAssign) -> ast.AST:
@@ -39,4 +39,4 @@ def for_old_python(program: str) -> str:
     """Return a script's source without type annotations, so that Python 3.6 can run it."""
     with _PARSING:
         tree = ast.parse(program)
-    return ast.unparse(ast.fix_missing_locations(_Plain().visit(tree)))
+    return ast.unparse(ast.fix_missing_locations(_AnnotationRemover().visit(tree)))

@@ -16,8 +16,8 @@ __all__ = [
     "CONNECTION_VARIABLES",
     "HostKeyRules",
     "LocalOptions",
+    "SshConfigQuery",
     "SshOptions",
-    "SshQuestion",
     "add_defaults",
     "options_from_variables",
     "ssh_words",
@@ -30,7 +30,7 @@ class LocalOptions(Record, frozen=True, kw_only=True):
     """Options for a host that is the controller itself, which needs no connection."""
 
 
-class SshQuestion(Record, frozen=True):
+class SshConfigQuery(Record, frozen=True):
     """The host name and arguments with which ``ssh -G`` is run to resolve ssh_config.
 
     ``config`` is the file to read instead of ~/.ssh/config and /etc/ssh/ssh_config, or ``none``.
@@ -50,23 +50,23 @@ _SIGNATURES = (
 class HostKeyRules(Record, frozen=True, kw_only=True):
     """The ssh_config settings that restrict which host keys are accepted, with OpenSSH's defaults.
 
-    ``algorithms`` is HostKeyAlgorithms, ``signed_with`` is CASignatureAlgorithms, ``smallest_rsa``
+    ``algorithms`` is HostKeyAlgorithms, ``signed_with`` is CASignatureAlgorithms, ``min_rsa_bits``
     is RequiredRSASize in bits, and ``revoked`` is the RevokedHostKeys file.
     """
 
     algorithms: tuple[str, ...] = (
-        *(f"{one}-cert-v01@openssh.com" for one in _SIGNATURES),
+        *(f"{name}-cert-v01@openssh.com" for name in _SIGNATURES),
         *_SIGNATURES,
     )
     signed_with: tuple[str, ...] = _SIGNATURES
-    smallest_rsa: int = 1024
+    min_rsa_bits: int = 1024
     revoked: Path | None = None
 
 
 class SshOptions(Record, frozen=True, kw_only=True):
     """Options for connecting to a host over SSH.
 
-    If ``question`` is set, the other fields hold only the inventory's values, and `resolve` adds
+    If ``query`` is set, the other fields hold only the inventory's values, and `resolve` adds
     the settings from ssh_config. Otherwise ssh_config is not read.
     """
 
@@ -104,12 +104,12 @@ class SshOptions(Record, frozen=True, kw_only=True):
     bind_address: str | None = None
     jump: SshOptions | None = None
     proxy_command: str | None = None
-    question: SshQuestion | None = None
+    query: SshConfigQuery | None = None
 
     @property
     def name(self) -> str:
         """The host name as the user wrote it, before ssh_config is applied."""
-        return self.question.host if self.question else self.address
+        return self.query.host if self.query else self.address
 
     def __str__(self) -> str:
         address = f"[{self.address}]" if ":" in self.address else self.address
@@ -164,7 +164,7 @@ def options_from_variables(
     if kind not in {"ssh", "smart"}:
         raise UsageError(
             f"{host_name}: ansible_connection: {kind} is not supported",
-            hint="use ssh, or local for this machine",
+            hint="use ssh, or local to run on the controller",
         )
     read.refuse_unsupported()
     before, common, last = (read.arguments(name) for name in _ARGUMENTS)
@@ -177,18 +177,18 @@ def options_from_variables(
         address=address,
         key_file=Path(given.keys[0]).expanduser() if given.keys else None,
         known_hosts=_known_hosts(given, project_known_hosts),
-        trusted=tuple(Path(one).expanduser() for one in (given.known_hosts or ())[1:]),
-        question=SshQuestion(address, given.words, given.config),
+        trusted=tuple(Path(file).expanduser() for file in (given.known_hosts or ())[1:]),
+        query=SshConfigQuery(address, given.words, given.config),
     )
 
 
 def add_defaults(
-    variables: Mapping[str, object], otherwise: Mapping[str, object]
+    variables: Mapping[str, object], defaults: Mapping[str, object]
 ) -> dict[str, object]:
     """Return the variables plus each default that is not already set under any of its aliases."""
     names_set = {name for names in _ALIASES if any(map(variables.get, names)) for name in names}
     return {
-        **{name: value for name, value in otherwise.items() if name not in names_set},
+        **{name: value for name, value in defaults.items() if name not in names_set},
         **variables,
     }
 
@@ -236,16 +236,16 @@ class _Variables(Record, frozen=True):
             words += ["-o", f"ConnectTimeout={seconds}"]
         return Arguments(tuple(words))
 
-    def _number(self, what: str, most: int, *names: str) -> str | None:
+    def _number(self, what: str, maximum: int, *names: str) -> str | None:
         for name in names:
             value = self.text(name)
             if value is None:
                 continue
-            if value.isascii() and value.isdigit() and 0 < int(value) <= most:
+            if value.isascii() and value.isdigit() and 0 < int(value) <= maximum:
                 return value
             raise UsageError(
                 f"{self.host_name}: {name}: {value!r} is not {what}",
-                hint=f"a number from 1 to {most}",
+                hint=f"use a number from 1 to {maximum}",
             )
         return None
 
@@ -267,10 +267,10 @@ class _Variables(Record, frozen=True):
         for name in _SECRETS:
             if self.variables.get(name) is not None:
                 raise UsageError(
-                    f"{self.host_name}: {name}: logging in with a password, or a key that is not "
-                    "a file, is not supported",
-                    hint="use a key file (ansible_ssh_private_key_file) or an SSH agent, which "
-                    "takes keys with a passphrase too: ssh-add FILE",
+                    f"{self.host_name}: {name}: passwords, passphrases and inline private keys are "
+                    "not supported",
+                    hint="set ansible_ssh_private_key_file, or use an SSH agent. Load a key that has "
+                    "a passphrase with ssh-add FILE",
                 )
         known = {*CONNECTION_VARIABLES, *_IGNORED}
         for name in self.variables:
@@ -280,10 +280,10 @@ class _Variables(Record, frozen=True):
                 continue  # a fact gathered by Ansible
             if name == "ansible_ssh_executable" and Path(str(self.text(name))).name == "ssh":
                 continue
-            close = nearest(name, known)
+            suggestion = nearest(name, known)
             raise UsageError(
                 f"{self.host_name}: {name} is not supported",
-                hint=f"did you mean {close}?" if close else None,
+                hint=f"did you mean {suggestion}?" if suggestion else None,
             )
 
 
@@ -292,10 +292,10 @@ def ssh_words(options: SshOptions) -> list[str]:
 
     The user's options come first, because ssh uses the first value of a repeated option.
     """
-    question = options.question
-    words = [*question.arguments] if question else []
-    if question and question.config is not None:
-        words += ["-F", question.config]
+    query = options.query
+    words = [*query.arguments] if query else []
+    if query and query.config is not None:
+        words += ["-F", query.config]
     settings = {"StrictHostKeyChecking": "accept-new", "UpdateHostKeys": "no", "BatchMode": "yes"}
     if options.known_hosts is not None:
         settings["UserKnownHostsFile"] = f'"{options.known_hosts.absolute()}"'

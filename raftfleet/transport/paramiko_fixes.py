@@ -62,7 +62,7 @@ class FixedTransport(paramiko.Transport):
         self.disconnect_reason: str | None = None
         self.host_key_types: tuple[str, ...] = ()
         self.host_key_types_offered: tuple[str, ...] = ()
-        self._put_off: list[paramiko.Message] = []
+        self._deferred: list[paramiko.Message] = []
         self._handler_table: dict[int, Callable[..., Any]]
         self._handler_table = {
             **self._handler_table,
@@ -73,7 +73,7 @@ class FixedTransport(paramiko.Transport):
     @property
     def preferred_keys(self) -> tuple[str, ...]:
         """The host key algorithms to request, most preferred first."""
-        return tuple(one for one in self.host_key_types if one in self._key_info)
+        return tuple(name for name in self.host_key_types if name in self._key_info)
 
     def _really_parse_kex_init(self, *arguments: Any, **options: Any) -> dict[str, Any]:
         parsed: dict[str, Any] = super()._really_parse_kex_init(*arguments, **options)  # type: ignore[misc]
@@ -101,26 +101,26 @@ class FixedTransport(paramiko.Transport):
 
     def _send_user_message(self, data: paramiko.Message) -> None:
         if threading.current_thread() is self and not self.clear_to_send.is_set():
-            self._put_off.append(data)
+            self._deferred.append(data)
         else:
             super()._send_user_message(data)  # type: ignore[misc]
 
     def _new_keys(self, message: paramiko.Message) -> None:
         """Finish a key exchange and send the messages that were queued during it."""
         self._parse_newkeys(message)
-        put_off, self._put_off = self._put_off, []
-        for data in put_off:
+        deferred, self._deferred = self._deferred, []
+        for data in deferred:
             self._send_user_message(data)
 
     def _opened(self, message: paramiko.Message) -> None:
         """Handle a channel open confirmation, closing the channel if its caller has timed out."""
         start = message.packet.tell()
-        ours, theirs = message.get_int(), message.get_int()
+        local_id, remote_id = message.get_int(), message.get_int()
         message.packet.seek(start)
-        if self._channels.get(ours) is not None:
+        if self._channels.get(local_id) is not None:
             self._parse_channel_open_success(message)
         else:
-            self._send_user_message(_close_message(theirs))
+            self._send_user_message(_close_message(remote_id))
 
 
 def keep_alive(transport: FixedTransport, wire: Wire, seconds: float, unanswered: int) -> None:
@@ -131,18 +131,18 @@ def keep_alive(transport: FixedTransport, wire: Wire, seconds: float, unanswered
     """
     sent = 0.0
 
-    def ask() -> None:
+    def on_idle() -> None:
         # Only paramiko's own thread calls this, between two reads from the socket.
         nonlocal sent
         now = time.monotonic()
-        if wire.heard >= sent:
+        if wire.last_received >= sent:
             sent = now
         elif now - sent >= unanswered * seconds:
-            wire.abort(f"it answered none of {unanswered} keepalives, {seconds:g} s apart")
+            wire.abort(f"no reply to {unanswered} keepalives sent {seconds:g} s apart")
             return
         transport.send_keepalive()
 
-    transport.packetizer.set_keepalive(seconds, ask)
+    transport.packetizer.set_keepalive(seconds, on_idle)
     if seconds:
         wire.idle = min(IDLE, seconds / 2)  # paramiko checks its keepalive timer only between reads
 
@@ -156,26 +156,26 @@ def _close_message(number: int) -> paramiko.Message:
 
 def close_channel(channel: paramiko.Channel) -> None:
     """Close a channel, or acknowledge the server's close. Nothing may be sent on it afterwards."""
-    carrier: Any = channel.transport
+    transport: Any = channel.transport
     with channel.lock:
         owed, channel.owed = getattr(channel, "owed", False), False
     if owed:
-        carrier._send_user_message(_close_message(channel.remote_chanid))
-        carrier._unlink_channel(channel.chanid)
+        transport._send_user_message(_close_message(channel.remote_chanid))
+        transport._unlink_channel(channel.chanid)
     else:
         channel.close()
 
 
 def _closed(channel: paramiko.Channel, message: paramiko.Message) -> None:  # noqa: ARG001
     """Handle the server's channel close, leaving the acknowledgement to `close_channel`."""
-    carrier: Any = channel.transport
+    transport: Any = channel.transport
     with channel.lock:
         answered = channel.closed
         if not answered:
             channel.owed = True
             channel._set_closed()
     if answered:
-        carrier._unlink_channel(channel.chanid)
+        transport._unlink_channel(channel.chanid)
 
 
 def _request(channel: paramiko.Channel, message: paramiko.Message) -> None:

@@ -24,11 +24,11 @@ if TYPE_CHECKING:
 
 __all__ = ["Health", "concerns", "probe"]
 
-_TRIES = 5
+_SAMPLES = 5
 _TIMEOUT = 20.0
-_SECOND_SESSION = 1.5
+_SECOND_SESSION_TIMEOUT = 1.5
 _SLOW_SHELL = 0.03
-_CLOCK_OFF = 0.5
+_MAX_CLOCK_OFFSET = 0.5
 _TICK = 0.01
 
 # The login shell execs this process, so the process's age is the login shell's startup time.
@@ -38,7 +38,7 @@ _FACTS = r"""
 has() { if command -v "$1" >/dev/null 2>&1; then echo "has $1"; fi; }
 echo "user $(id -un)"
 echo "shell ${SHELL:-}"
-for one in python3 perl openssl setsid flock sudo; do has $one; done
+for name in python3 perl openssl setsid flock sudo; do has $name; done
 [ -d "${HOME:-}" ] && [ -w "$HOME" ] && echo "home $HOME"
 if t=$(mktemp /tmp/raftfleet-ping.XXXXXXXX 2>/dev/null); then
   printf '#!/bin/sh\nexit 0\n' >"$t" && chmod 700 "$t" && "$t" 2>/dev/null && echo "tmp runs"
@@ -90,13 +90,13 @@ def probe(transport: Transport, *, become: str | None) -> Health:
     transport.connect(timeout=_TIMEOUT)
     connect = time.monotonic() - began
     ages, times, preamble = [], [], b""
-    for _ in range(_TRIES):
+    for _ in range(_SAMPLES):
         outcome = _run(transport, _AGE)
         preamble = preamble or outcome.preamble
         times.append(outcome.ended - outcome.began)
         ages += list(_age(outcome))
-    said = [line.partition(" ") for line in _run(transport, _FACTS).out.splitlines()]
-    facts = {key: value for key, _, value in said}
+    fields = [line.partition(" ") for line in _run(transport, _FACTS).out.splitlines()]
+    facts = {key: value for key, _, value in fields}
     return Health(
         host=transport.host,
         connect=connect,
@@ -106,7 +106,7 @@ def probe(transport: Transport, *, become: str | None) -> Health:
         shell=facts.get("shell", ""),
         shell_cost=statistics.median(ages) if ages else 0.0,
         preamble=preamble.decode("utf-8", "replace"),
-        programs=frozenset(value for key, _, value in said if key == "has"),
+        programs=frozenset(value for key, _, value in fields if key == "has"),
         home="home" in facts,
         tmp_runs="tmp" in facts,
         clock=_clock(transport),
@@ -121,8 +121,8 @@ def _run(transport: Transport, line: str) -> Outcome:
     if isinstance(outcome, Exited):
         return outcome
     raise UnreachableError(
-        f"{transport.host} lets us in, but runs no command to its end within {_TIMEOUT:g} s",
-        hint="log in with ssh and look what its login shell does",
+        f"{transport.host} accepts the login, but a command did not finish within {_TIMEOUT:g} s",
+        hint="log in with ssh and check the login shell's startup files",
     )
 
 
@@ -138,7 +138,7 @@ def _one_session(transport: Transport) -> bool:
     with transport.open(Command("echo; exec sleep 60"), timeout=_TIMEOUT) as stream:
         next(stream.lines(timeout=_TIMEOUT), None)
         try:
-            return not transport.run(Command(":"), timeout=_SECOND_SESSION).ok
+            return not transport.run(Command(":"), timeout=_SECOND_SESSION_TIMEOUT).ok
         except UnreachableError as error:
             return "does not open a session" in error.message
 
@@ -149,10 +149,10 @@ def _clock(transport: Transport) -> tuple[float, float] | None:
     outcome = _run(transport, "date +%s.%N")
     received = time.time()
     try:
-        theirs = float(outcome.out)
+        host_time = float(outcome.out)
     except ValueError:  # this date command does not support %N
         return None
-    return theirs - received, theirs - sent
+    return host_time - received, host_time - sent
 
 
 def _become_fails(transport: Transport, user: str) -> str:
@@ -161,7 +161,7 @@ def _become_fails(transport: Transport, user: str) -> str:
     except TaskError as error:
         return str(error)
     became = outcome.out.strip()
-    return "" if became == user else f"sudo made us {became or 'nobody'} instead"
+    return "" if became == user else f"sudo switched to {became or 'an unknown user'}, not {user}"
 
 
 def concerns(health: Health) -> Iterator[str]:
@@ -169,26 +169,30 @@ def concerns(health: Health) -> Iterator[str]:
     cost = health.shell_cost
     if cost > _SLOW_SHELL:
         where = (
-            "~/.bashrc runs under sshd" if health.shell.endswith("/bash") else "see what it reads"
+            "bash reads ~/.bashrc for every SSH command"
+            if health.shell.endswith("/bash")
+            else "check its startup files"
         )
-        yield f"login shell costs {cost * 1e3:.0f} ms a command: {where}"
+        yield f"the login shell adds {cost * 1e3:.0f} ms to every command: {where}"
     if health.preamble.strip():
         first = health.preamble.strip().splitlines()[0]
-        yield f"its login shell prints before every command (it is left out): {first[:100]}"
+        yield f"the login shell prints text before every command, which is ignored: {first[:100]}"
     if not health.programs & {"python3", "perl"}:
-        yield "neither python3 nor perl: the instant of an exit is known to 10 ms only"
+        yield "neither python3 nor perl is installed, so process exits are timed only to 10 ms"
     if "setsid" not in health.programs or "flock" not in health.programs:
-        yield "no setsid or flock (util-linux): nodes cannot be started here"
+        yield "setsid or flock is missing, so nodes cannot be started: install util-linux"
     if not health.home:
-        yield f"{health.user or 'the user'} has no home directory that can be written to"
+        yield f"{health.user or 'the user'} has no writable home directory"
     if not health.tmp_runs:
-        yield "nothing can be run from /tmp (noexec, or full); raftfleet itself needs not to"
+        yield "cannot run programs from /tmp (noexec or full), so `script` tasks need an `executable`"
     if health.one_session:
-        yield "MaxSessions is 1: commands wait for each other, and none can be ended early"
-    if health.clock and (health.clock[0] > _CLOCK_OFF or health.clock[1] < -_CLOCK_OFF):
+        yield "MaxSessions is 1: commands run one at a time and cannot be killed on timeout"
+    if health.clock and (
+        health.clock[0] > _MAX_CLOCK_OFFSET or health.clock[1] < -_MAX_CLOCK_OFFSET
+    ):
         ahead = sum(health.clock) / 2
         side = "ahead of" if ahead > 0 else "behind"
-        yield f"its wall clock is {abs(ahead):.1f} s {side} ours"
+        yield f"the wall clock is {abs(ahead):.1f} s {side} the controller's"
     if health.become_fails:
         yield health.become_fails
     yield from health.lacks

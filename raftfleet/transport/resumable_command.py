@@ -26,10 +26,10 @@ from raftfleet.transport.retry import attempts, interrupted
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = ["Records"]
+__all__ = ["ResumableRunner"]
 
 _CLOCK = SystemClock()
-_KEPT = 600  # seconds that a record is kept, much longer than any command is retried
+_RETENTION = 600  # seconds that a record is kept, much longer than any command is retried
 _AGE = 1  # seconds that the host must have been up before the first attempt
 
 # $1 is the command line. The rf_ prefix keeps these variables apart from the command's.
@@ -41,7 +41,7 @@ else rf_root=/var/tmp/raftfleet-$(id -u)
 fi
 rf_root=$rf_root/commands rf_mine=$rf_root/$rf_token
 [ -d "$rf_root" ] || (umask 077; mkdir -p -- "$rf_root") || exit 125
-[ -O "$rf_root" ] || { echo "$rf_root belongs to somebody else" >&2; exit 125; }
+[ -O "$rf_root" ] || { echo "$rf_root is owned by another user" >&2; exit 125; }
 
 rf_now() { read -r rf_up _ </proc/uptime; rf_up=${rf_up%.*}; }
 rf_stat() { { read -r rf_line <"/proc/$1/stat"; } 2>/dev/null || return 1; set -- ${rf_line##*) }; rf_group=$3 rf_start=${20}; }
@@ -96,12 +96,12 @@ exit "$rf_status"
 """
 
 _REASONS = {
-    "restarted": "the host was restarted meanwhile",
-    "ended": "it was ended together with its connection, and nobody kept how",
+    "restarted": "the host restarted while the connection was down",
+    "ended": "the command died with its connection, and no exit status was recorded",
 }
 
 
-class Records:
+class ResumableRunner:
     """Runs resumable commands on one host. Threads can share an instance."""
 
     def __init__(self, run: Callable[[Command, float, bytes], Outcome]) -> None:
@@ -150,14 +150,14 @@ def _is_final(outcome: Lost) -> bool:
 
 def _recorded(command: Command, token: str, size: int, since: float, forget: str) -> Command:
     """Wrap a command in the script that records its result or waits for an earlier run."""
-    given = {
+    variables = {
         "token": token,
         "size": size,
         "since": int(since) + _AGE if since else 0,
         "forget": forget,
-        "kept": _KEPT,
+        "kept": _RETENTION,
     }
-    head = " ".join(f"rf_{name}={value}" for name, value in given.items())
+    head = " ".join(f"rf_{name}={value}" for name, value in variables.items())
     line = f"{head}\nset -- {quote(command.line)}{_SCRIPT}"
     return replace(command, line=line, resumable=False)
 
@@ -174,6 +174,6 @@ def _read_result(outcome: Outcome, token: str) -> Outcome:
     if isinstance(outcome, Exited) and outcome.status == 125:
         word, _, reason = outcome.err.strip().rpartition(" ")
         if word == f"rf-{token}":
-            why = _REASONS.get(reason, "the connection broke")
-            return Lost(reason=why, began=outcome.began, ended=outcome.ended)
+            description = _REASONS.get(reason, "the connection broke")
+            return Lost(reason=description, began=outcome.began, ended=outcome.ended)
     return outcome

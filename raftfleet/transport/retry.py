@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 __all__ = ["ATTEMPTS", "CLOSED", "attempts", "interrupted"]
 
 ATTEMPTS = 8
-_SLOWEST = 20  # the backoff stops growing at this attempt
-CLOSED = "the connection was closed from here"
+_MAX_BACKOFF_ATTEMPT = 20  # the backoff stops growing at this attempt
+CLOSED = "the connection was closed by raftfleet"
 
 
 def attempts(deadline: Deadline, *, patient: bool = False) -> Iterator[int]:
@@ -30,7 +30,7 @@ def attempts(deadline: Deadline, *, patient: bool = False) -> Iterator[int]:
     for attempt in itertools.count(1) if patient else range(1, ATTEMPTS + 1):
         yield attempt
         # Add jitter so that hosts behind one failed router are not all retried at the same moment.
-        pause = random.uniform(0.05, 0.15) * min(attempt, _SLOWEST)  # noqa: S311 - not a secret
+        pause = random.uniform(0.05, 0.15) * min(attempt, _MAX_BACKOFF_ATTEMPT)  # noqa: S311 - not a secret
         if deadline.left <= pause:
             return
         time.sleep(pause)

@@ -31,7 +31,7 @@ def revoked_by(path: Path, shown: str, blobs: set[bytes]) -> str | None:
     except OSError as error:
         raise UsageError(
             f"{path}: cannot read the revoked host keys: {error.strerror}",
-            hint="see RevokedHostKeys in ssh_config",
+            hint="check RevokedHostKeys in ssh_config",
         ) from error
     if data.startswith(_BINARY):
         return str(path) if _in_binary_list(path, shown) else None
@@ -42,7 +42,7 @@ def revoked_by(path: Path, shown: str, blobs: set[bytes]) -> str | None:
         if key is None:
             raise UsageError(
                 f"{path}, line {number}: this is not a public key",
-                hint="RevokedHostKeys takes one key a line: ssh-ed25519 AAAA...",
+                hint="RevokedHostKeys expects one key per line: ssh-ed25519 AAAA...",
             )
         if key.blob in blobs:
             return f"{path}, line {number},"
@@ -56,7 +56,7 @@ def _in_binary_list(path: Path, shown: str) -> bool:
         file.flush()
         command = ["ssh-keygen", "-Q", "-f", str(path), file.name]
         try:
-            done = subprocess.run(
+            result = subprocess.run(
                 command,
                 capture_output=True,
                 check=False,
@@ -66,8 +66,10 @@ def _in_binary_list(path: Path, shown: str) -> bool:
             )
         except (OSError, subprocess.TimeoutExpired) as error:
             raise UsageError(
-                f"{path}: ssh-keygen, which reads this list, did not: {error}"
+                f"{path}: cannot run ssh-keygen to read this revocation list: {error}"
             ) from error
-    if done.returncode not in {0, 1}:
-        raise UsageError(f"{path}: {done.stderr.strip()}", hint=f"see: {' '.join(command[:4])}")
-    return done.returncode == 1
+    if result.returncode not in {0, 1}:
+        raise UsageError(
+            f"{path}: {result.stderr.strip()}", hint=f"to reproduce, run: {' '.join(command[:4])}"
+        )
+    return result.returncode == 1

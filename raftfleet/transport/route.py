@@ -52,10 +52,10 @@ def open_wire(
     if options.jump is None:
         return dial(options.address, options.port, deadline, options.family, options.bind_address)
     if options.jump in jumps:
-        names = " via ".join(one.name for one in (*jumps, options.jump))
+        names = " via ".join(jump.name for jump in (*jumps, options.jump))
         raise UsageError(
-            f"{host}: its jump hosts form a circle: {names}",
-            hint="see ProxyJump of these in ssh_config: ssh -G",
+            f"{host}: its jump hosts form a loop: {names}",
+            hint="check ProxyJump of these hosts with ssh -G HOST",
         )
     return _through(host, options, options.jump, deadline, connect, jumps)
 
@@ -68,31 +68,31 @@ def _through(
     connect: Connect,
     jumps: Jumps,
 ) -> Wire:
-    hop = _hop(jump)
+    hop = _jump_connection(jump)
     name = jump.name
-    link = hop.borrow(deadline, connect, jumps)
+    link = hop.acquire(deadline, connect, jumps)
     try:
         channel = link.tunnel(options.address, options.port, deadline)
     except BaseException as error:
-        hop.give_back()
+        hop.release()
         if isinstance(error, Broken):
             raise ConnectionError(f"the connection to {name} was lost: {error}") from error
         if isinstance(error, TimeoutError):
-            raise TimeoutError(f"{name} did not reach it in time") from error
+            raise TimeoutError(f"{name} timed out connecting to it") from error
         if isinstance(error, Refused):
             prohibited = "prohibited" in str(error).lower()
             raise UnreachableError(
                 f"{host} ({options}) cannot be reached from {name}: {str(error).lower()}",
-                hint=f"AllowTcpForwarding and PermitOpen in the sshd_config of {name} forbid it"
+                hint=f"check AllowTcpForwarding and PermitOpen in the sshd_config of {name}"
                 if prohibited
-                else f"does the machine run, and sshd on it? {name} looks the address up and "
-                "connects to it, so both must be right as seen from there",
+                else "check that the host is up and sshd is running. The address must be "
+                f"resolvable and reachable from {name}",
             ) from error
         raise
-    return _TunnelWire(name, link, channel, hop.give_back)
+    return _TunnelWire(name, link, channel, hop.release)
 
 
-class _Hop:
+class _JumpConnection:
     """A shared, reference-counted SSH connection to a jump host."""
 
     def __init__(self, options: SshOptions) -> None:
@@ -100,11 +100,11 @@ class _Hop:
         self._changed = threading.Condition()
         self._link: SshConnection | None = None
         self._users = 0
-        self._making = False
+        self._connecting = False
         self._attempts = 0
-        self._problem: Exception | None = None
+        self._error: Exception | None = None
 
-    def borrow(self, deadline: Deadline, connect: Connect, jumps: Jumps) -> SshConnection:
+    def acquire(self, deadline: Deadline, connect: Connect, jumps: Jumps) -> SshConnection:
         """Take a reference to the connection, opening it if necessary.
 
         If connecting fails, all waiting callers get the same error. If it times out, callers with a
@@ -115,50 +115,52 @@ class _Hop:
         try:
             return self._live(deadline, connect, jumps)
         except BaseException:
-            self.give_back()
+            self.release()
             raise
 
     def _live(self, deadline: Deadline, connect: Connect, jumps: Jumps) -> SshConnection:
         with self._changed:
             while self._link is None or not self._link.alive:
-                if not self._making:
-                    self._making = True
+                if not self._connecting:
+                    self._connecting = True
                     break
                 attempt = self._attempts
                 if not self._changed.wait_for(
                     lambda: self._attempts != attempt,  # noqa: B023 - called within this iteration
                     deadline.left,
                 ):
-                    raise TimeoutError(f"{self._options.name} was still being connected to")
-                if self._problem is not None:
-                    raise self._problem
+                    raise TimeoutError(
+                        f"timed out waiting for the connection to {self._options.name}"
+                    )
+                if self._error is not None:
+                    raise self._error
             else:
                 return self._link
             lost, self._link = self._link, None
-        return self._make(lost, deadline, connect, jumps)
+        return self._reconnect(lost, deadline, connect, jumps)
 
-    def _make(
+    def _reconnect(
         self, lost: SshConnection | None, deadline: Deadline, connect: Connect, jumps: Jumps
     ) -> SshConnection:
-        link, problem = None, None
+        link, failure = None, None
         try:
             if lost is not None:
-                lost.close("it stopped answering")
+                lost.close("the host stopped responding")
             link = connect(self._options.name, self._options, deadline, (*jumps, self._options))
         except BaseException as error:
             if isinstance(error, Exception) and not deadline.passed:
-                problem = error
+                failure = error
             raise
         else:
             return link
         finally:
             with self._changed:
-                self._link, self._problem = link, problem
-                self._making = False
+                self._link, self._error = link, failure
+                self._connecting = False
                 self._attempts += 1
                 self._changed.notify_all()
 
-    def give_back(self) -> None:
+    def release(self) -> None:
         """Release a reference to the connection. Releasing the last reference closes it."""
         with _lock, self._changed:
             self._users -= 1
@@ -172,12 +174,12 @@ class _Hop:
 
 
 _lock = threading.Lock()
-_hops: dict[SshOptions, _Hop] = {}
+_hops: dict[SshOptions, _JumpConnection] = {}
 
 
-def _hop(options: SshOptions) -> _Hop:
+def _jump_connection(options: SshOptions) -> _JumpConnection:
     with _lock:
-        return _hops.setdefault(options, _Hop(options))
+        return _hops.setdefault(options, _JumpConnection(options))
 
 
 class _TunnelWire(Wire):
@@ -188,53 +190,53 @@ class _TunnelWire(Wire):
         name: str,
         link: SshConnection,
         channel: paramiko.Channel,
-        give_back: Callable[[], None],
+        release: Callable[[], None],
     ) -> None:
-        ours, self._theirs = socket.socketpair()
-        super().__init__(ours)
+        local_end, self._relay_socket = socket.socketpair()
+        super().__init__(local_end)
         self._name = name
         self._link = link
         self._channel = channel
-        self._give_back = give_back
+        self._release = release
         self._closing = threading.Lock()
-        self._over = False
+        self._released = False
         self._threads = [
             threading.Thread(target=work, name=f"through {name}", daemon=True)
-            for work in (self._out, self._back)
+            for work in (self._relay_outbound, self._relay_inbound)
         ]
         for thread in self._threads:
             thread.start()
 
-    def _out(self) -> None:
+    def _relay_outbound(self) -> None:
         with contextlib.suppress(OSError, EOFError):
-            while data := self._theirs.recv(_BLOCK):
+            while data := self._relay_socket.recv(_BLOCK):
                 self._channel.sendall(data)
         # No deadline here, because abandoning one host must not abort the shared connection.
         with contextlib.suppress(Exception):
             close_channel(self._channel)
 
-    def _back(self) -> None:
+    def _relay_inbound(self) -> None:
         with contextlib.suppress(OSError, EOFError):
             while data := self._channel.recv(_BLOCK):
-                self._theirs.sendall(data)
+                self._relay_socket.sendall(data)
         if not self._link.alive:
             self.abort(f"the connection to {self._name} was lost: {self._link.reason}")
         with contextlib.suppress(OSError):
-            self._theirs.shutdown(socket.SHUT_RDWR)
+            self._relay_socket.shutdown(socket.SHUT_RDWR)
 
     def close(self) -> None:
         """Close the channel and release the connection to the jump host."""
         super().close()
         with self._closing:
-            if self._over:
+            if self._released:
                 return
-            self._over = True
+            self._released = True
             with contextlib.suppress(OSError):
-                self._theirs.shutdown(socket.SHUT_RDWR)
-            self._give_back()
+                self._relay_socket.shutdown(socket.SHUT_RDWR)
+            self._release()
             for thread in self._threads:
                 thread.join(_END_TIMEOUT)
-            self._theirs.close()
+            self._relay_socket.close()
 
 
 class CommandWire(Wire):
@@ -245,15 +247,15 @@ class CommandWire(Wire):
     """
 
     def __init__(self, command: str) -> None:
-        ours, theirs = socket.socketpair()
-        super().__init__(ours)
+        local_end, child_end = socket.socketpair()
+        super().__init__(local_end)
         self._closing = threading.Lock()
         self._errors = tempfile.TemporaryFile()  # noqa: SIM115 - closed in close()
         try:
             self._process = subprocess.Popen(
                 [os.environ.get("SHELL") or "/bin/sh", "-c", f"exec {command}"],
-                stdin=theirs.fileno(),
-                stdout=theirs.fileno(),
+                stdin=child_end.fileno(),
+                stdout=child_end.fileno(),
                 stderr=self._errors,
                 start_new_session=True,
             )
@@ -262,7 +264,7 @@ class CommandWire(Wire):
             super().close()
             raise
         finally:
-            theirs.close()
+            child_end.close()
 
     def close(self) -> None:
         """Close the socket, and kill the ProxyCommand if it does not exit by itself."""
@@ -284,7 +286,7 @@ class CommandWire(Wire):
             with contextlib.suppress(subprocess.TimeoutExpired):
                 self._process.wait(_END_TIMEOUT)
         self._errors.seek(0)
-        said = self._errors.read().decode("utf-8", "replace").split("\n")
+        stderr_lines = self._errors.read().decode("utf-8", "replace").split("\n")
         self._errors.close()
-        lines = [line.strip() for line in said if line.strip()]
+        lines = [line.strip() for line in stderr_lines if line.strip()]
         self.last_output = "; ".join(lines[-3:]) or f"status {self._process.returncode}"

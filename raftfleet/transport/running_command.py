@@ -87,12 +87,12 @@ class Running(Protocol):
     """A started command. One thread performs its I/O, and any thread can kill or close it."""
 
     @property
-    def begun(self) -> bool:
+    def started(self) -> bool:
         """Whether the command is known to have started."""
         ...
 
     @property
-    def refusal(self) -> str:
+    def startup_output(self) -> str:
         """The last output of the shell or sudo, which explains why the command did not start."""
         ...
 

@@ -22,21 +22,23 @@ if TYPE_CHECKING:
     from raftfleet.transport.protocol import Command
 
 __all__ = [
-    "ending",
+    "compare_script",
+    "download_script",
     "environment_line",
-    "fetching",
     "inner",
+    "kill_script",
     "login_line",
     "mark",
-    "same",
     "script",
-    "sending",
+    "upload_script",
 ]
 
 CANNOT_ENTER = 125  # the exit status of env --chdir, timeout and chroot for their own failures
 PART_GONE = 75  # EX_TEMPFAIL in sysexits.h, meaning that the caller should retry
 PART_TIMEOUT = 15  # seconds that a partial file is kept for the next attempt
-LONGEST = 120_000  # bytes; Linux refuses a single argument beyond 128 KiB (MAX_ARG_STRLEN)
+MAX_COMMAND_BYTES = (
+    120_000  # bytes; Linux refuses a single argument beyond 128 KiB (MAX_ARG_STRLEN)
+)
 # openssl is seven times as fast as sha256sum on CPUs with SHA extensions, but may be missing.
 _HASH = "hash() { openssl dgst -sha256 -r 2>/dev/null || sha256sum; }"
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*\Z")
@@ -51,11 +53,11 @@ def inner(command: Command, prelude: str = "") -> str:
     every user on the host can read sudo's arguments. `environment_line` supplies it on stdin.
     """
     _check(command)
-    if len(command.line.encode("utf-8", "surrogateescape")) > LONGEST:
+    if len(command.line.encode("utf-8", "surrogateescape")) > MAX_COMMAND_BYTES:
         raise _too_long(command.line)
     parts = [_READ_ENVIRONMENT] if command.env else []
     if command.cwd is not None:
-        parts.append(_entering(command.cwd))
+        parts.append(_change_directory(command.cwd))
     run = "; ".join([*([prelude] if prelude else []), *parts, 'exec /bin/sh -c "$1"'])
     if command.become is None:
         return run
@@ -72,14 +74,14 @@ def inner(command: Command, prelude: str = "") -> str:
 def script(command: Command) -> str:
     """Return a standalone script that runs a command with its environment and working directory."""
     _check(command)
-    entering = [_entering(command.cwd)] if command.cwd is not None else []
+    entering = [_change_directory(command.cwd)] if command.cwd is not None else []
     return "\n".join([*_exports(command), *entering, command.line, ""])
 
 
 def _check(command: Command) -> None:
     for name, value in command.env.items():
         if not _NAME.match(name):
-            raise UsageError(f"{name!r} is not a name for an environment variable")
+            raise UsageError(f"{name!r} is not a valid environment variable name")
         if "\0" in value:
             raise UsageError(f"the environment variable {name} contains a NUL character")
     if "\0" in command.line:
@@ -102,10 +104,10 @@ def _exports(command: Command) -> list[str]:
     return [f"export {name}={quote(value)}" for name, value in command.env.items()]
 
 
-def _entering(folder: PurePosixPath) -> str:
-    where = quote(_path(folder))
-    complaint = quote(f"cannot enter {folder}: no such directory, or not allowed")
-    return f"cd -P -- {where} 2>/dev/null || {{ echo {complaint} >&2; exit {CANNOT_ENTER}; }}"
+def _change_directory(directory: PurePosixPath) -> str:
+    where = quote(_path(directory))
+    error = quote(f"cannot enter {directory}: no such directory, or not allowed")
+    return f"cd -P -- {where} 2>/dev/null || {{ echo {error} >&2; exit {CANNOT_ENTER}; }}"
 
 
 def _path(path: PurePosixPath) -> str:
@@ -125,13 +127,11 @@ def login_line(command: Command, token: str) -> bytes:
     The process group ID is read from /proc because the login shell may have forked. The marker is
     printed after sudo, so a command that sudo rejects counts as not started.
     """
-    say = f'echo "rf""-{token} ${{4:-$$}}"'
-    prelude = (
-        f'read -r s </proc/$$/stat; set -- "$1" ${{s#*) }}; {say}; {say} >&2; set -- "$1"; unset s'
-    )
+    print_marker = f'echo "rf""-{token} ${{4:-$$}}"'
+    prelude = f'read -r s </proc/$$/stat; set -- "$1" ${{s#*) }}; {print_marker}; {print_marker} >&2; set -- "$1"; unset s'
     line = _for_any_shell(inner(command, prelude), command.line)
     encoded = line.encode("utf-8", "surrogateescape")
-    if len(encoded) > LONGEST:
+    if len(encoded) > MAX_COMMAND_BYTES:
         raise _too_long(line)
     return encoded
 
@@ -139,7 +139,7 @@ def login_line(command: Command, token: str) -> bytes:
 def _too_long(line: str) -> UsageError:
     return UsageError(
         f"a command of {len(line.encode('utf-8', 'surrogateescape'))} bytes is too long for one argument",
-        hint="send it as a file and run that",
+        hint="put the command in a file and run it with the script module",
     )
 
 
@@ -158,10 +158,10 @@ def _for_any_shell(script: str, line: str) -> str:
 
 
 def _octal(text: str) -> str:
-    return _QUOTED_RISKY.sub(lambda found: f"\\0{ord(found.group()):03o}", text)
+    return _QUOTED_RISKY.sub(lambda match: f"\\0{ord(match.group()):03o}", text)
 
 
-def ending(group: int) -> str:
+def kill_script(group: int) -> str:
     """Return a script that kills a process group and prints ``gone``, or ``alive`` on failure.
 
     SIGCONT is sent too, because a stopped process does not handle SIGTERM. Zombies count as gone,
@@ -170,7 +170,7 @@ def ending(group: int) -> str:
     system call per byte.
     """
     if group <= 1:
-        raise ValueError(f"{group} is no process group to end")
+        raise ValueError(f"{group} is not a process group that can be killed")
     return f"""
 g={group}
 alive() {{
@@ -197,7 +197,7 @@ echo alive
 """
 
 
-def same(
+def compare_script(
     target: PurePosixPath, *, size: int, digest: str, mode: int, name: str | None = None
 ) -> str:
     """Return a script that compares a file on the host with a size and a digest.
@@ -221,7 +221,7 @@ echo "differs $n"
 """
 
 
-def sending(
+def upload_script(
     target: PurePosixPath,
     *,
     size: int,
@@ -253,7 +253,7 @@ export LC_ALL=C
 {_HASH}
 t={quote(_path(target))} p=$t.part.{name}.{attempt}
 drop() {{ rm -f -- "$p"; exit 1; }}
-wrong() {{ echo "what arrived is not what was sent" >&2; exit 1; }}
+wrong() {{ echo "the uploaded file has the wrong size or checksum" >&2; exit 1; }}
 trap drop HUP INT TERM PIPE
 umask 077
 {earlier if offset else ""}
@@ -272,7 +272,7 @@ for o in "$t".part.*; do [ ! -e "$o" ] || [ -z "$(find "$o" -mmin +10 2>/dev/nul
 """
 
 
-def fetching(source: PurePosixPath, *, offset: int) -> str:
+def download_script(source: PurePosixPath, *, offset: int) -> str:
     """Return a command that writes a file to stdout, starting at byte ``offset``."""
     path = quote(_path(source))
     return f"export LC_ALL=C; exec tail -c +{offset + 1} -- {path}"

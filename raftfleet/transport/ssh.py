@@ -19,7 +19,7 @@ from raftfleet.errors import ForwardingError, UnreachableError
 from raftfleet.transport.commands import CommandTransport
 from raftfleet.transport.connect import connect
 from raftfleet.transport.forward import Forwarder
-from raftfleet.transport.resumable_command import Records
+from raftfleet.transport.resumable_command import ResumableRunner
 from raftfleet.transport.retry import CLOSED
 from raftfleet.transport.running_command import Broken, Prohibited, Refused
 from raftfleet.transport.ssh_command import SshCommand
@@ -47,14 +47,14 @@ class SshTransport(CommandTransport):
         self._options = options
         self._lock = threading.Lock()
         self._link: SshConnection | None = None
-        self._closings = 0
+        self._close_count = 0
         self._forwarders: set[Forwarder] = set()
-        self._records = Records(self._run_once)
+        self._records = ResumableRunner(self._run_once)
 
     def run(self, command: Command, *, timeout: float, stdin: bytes = b"") -> Outcome:
         """Run a command and wait for it. A resumable command survives a broken connection."""
-        how = self._records.run if command.resumable else super().run
-        return how(command, timeout=timeout, stdin=stdin)
+        run = self._records.run if command.resumable else super().run
+        return run(command, timeout=timeout, stdin=stdin)
 
     def _run_once(self, command: Command, timeout: float, stdin: bytes) -> Outcome:
         return super().run(command, timeout=timeout, stdin=stdin)
@@ -69,16 +69,16 @@ class SshTransport(CommandTransport):
     def _connected(self, deadline: Deadline) -> SshConnection:
         """Return the open connection, reconnecting if it was lost."""
         if not self._lock.acquire(timeout=deadline.left):
-            raise UnreachableError(f"{self._host}: the connection was still being made")
+            raise UnreachableError(f"{self._host}: timed out waiting for the connection to open")
         try:
             if self._link is not None and self._link.alive:
                 return self._link
-            self._drop("it stopped answering")
-            closings = self._closings
+            self._drop("the host stopped responding")
+            close_count = self._close_count
             link = connect(self._host, self._options, deadline)
-            if closings != self._closings:
-                link.close("closed while it was being made")
-                raise UnreachableError(f"{self._host}: closed while the connection was being made")
+            if close_count != self._close_count:
+                link.close("closed while connecting")
+                raise UnreachableError(f"{self._host}: the transport was closed while connecting")
             self._link = link
             return link
         finally:
@@ -90,16 +90,16 @@ class SshTransport(CommandTransport):
             link.close(reason)
 
     def _begin(self, command: Command, feed: Feed | None, out: Sink, deadline: Deadline) -> Running:
-        exchange = self._session(command, out, deadline)
+        ssh_command = self._session(command, out, deadline)
         try:
-            exchange.start(feed, deadline)
+            ssh_command.start(feed, deadline)
         except Refused as error:
-            exchange.close()
+            ssh_command.close()
             raise self._no_session(error) from error
         except BaseException:
-            exchange.close()
+            ssh_command.close()
             raise
-        return exchange
+        return ssh_command
 
     def _session(self, command: Command, out: Sink, deadline: Deadline) -> SshCommand:
         """Open a session, reconnecting if necessary. This is safe because nothing has run yet."""
@@ -115,12 +115,12 @@ class SshTransport(CommandTransport):
                     raise TimeoutError(str(error)) from error
                 lost = str(error)
                 link.wire.abort(lost)  # paramiko's thread may not have noticed yet
-        raise UnreachableError(f"{self._host}: connection lost again and again: {lost}")
+        raise UnreachableError(f"{self._host}: the connection was lost repeatedly: {lost}")
 
     def _no_session(self, error: Refused) -> UnreachableError:
         return UnreachableError(
             f"{self._host} does not open a session: {error}",
-            hint="see MaxSessions and PermitOpen in its sshd_config",
+            hint="check MaxSessions in the host's sshd_config",
         )
 
     def forward(self, host: str, port: int, *, timeout: float) -> Endpoint:
@@ -153,8 +153,8 @@ class SshTransport(CommandTransport):
         except Prohibited as error:
             raise ForwardingError(
                 f"the sshd of {self._host} does not forward connections to {host}:{port}: {error}",
-                hint="allow it in its sshd_config (AllowTcpForwarding, PermitOpen, "
-                "DisableForwarding), or reach the node without it: api_via: direct",
+                hint="allow forwarding in the host's sshd_config (AllowTcpForwarding, PermitOpen, "
+                "DisableForwarding), or set `api_via: direct` to connect without SSH",
             ) from error
         except Refused as error:
             raise ConnectionRefusedError(errno.ECONNREFUSED, str(error)) from error
@@ -163,7 +163,7 @@ class SshTransport(CommandTransport):
 
     def close(self) -> None:
         """Kill all running commands and close the connection. A later call reconnects."""
-        self._closings += 1
+        self._close_count += 1
         for forwarder in list(self._forwarders):
             forwarder.close()
         self._end_all()

@@ -13,7 +13,7 @@ __all__ = ["Arguments", "read_arguments"]
 
 
 # These options are passed to ssh -G, and raftfleet applies the resulting values.
-_FOLLOWED = (
+_APPLIED = (
     "AddressFamily", "BindAddress", "CASignatureAlgorithms", "CanonicalDomains",
     "CanonicalizeFallbackLocal", "CanonicalizeHostname", "CanonicalizeMaxDots",
     "CanonicalizePermittedCNAMEs", "CertificateFile", "ConnectTimeout", "GlobalKnownHostsFile",
@@ -38,8 +38,8 @@ _IGNORED = (
 )  # fmt: skip
 
 _SWITCHES = "46CTaknqvx"
-_VALUED = {"-F", "-J", "-b", "-c", "-i", "-l", "-m", "-o", "-p"}
-_TWICE = {"ForwardAgent": "no", "PubkeyAuthentication": "yes", "PermitLocalCommand": "no"}
+_FLAGS_WITH_VALUE = {"-F", "-J", "-b", "-c", "-i", "-l", "-m", "-o", "-p"}
+_FIXED_VALUES = {"ForwardAgent": "no", "PubkeyAuthentication": "yes", "PermitLocalCommand": "no"}
 _YES_NO = {"true": "yes", "false": "no"}
 
 
@@ -68,7 +68,7 @@ class Arguments(Record, frozen=True):
 def read_arguments(where: str, text: str) -> Arguments:
     """Parse ssh command-line arguments. Raise `UsageError` for an unsupported argument."""
     try:
-        flags = _SWITCHES + "".join(f"{flag[1]}:" for flag in sorted(_VALUED))
+        flags = _SWITCHES + "".join(f"{flag[1]}:" for flag in sorted(_FLAGS_WITH_VALUE))
         pairs, rest = getopt.getopt(shlex.split(text), flags)
     except (getopt.GetoptError, ValueError) as error:
         raise UsageError(f"{where}: {error}", hint=_supported()) from None
@@ -81,7 +81,7 @@ def read_arguments(where: str, text: str) -> Arguments:
 
 
 def _flag(where: str, flag: str, value: str) -> Arguments:
-    words = (flag, value) if flag in _VALUED else (flag,)
+    words = (flag, value) if flag in _FLAGS_WITH_VALUE else (flag,)
     if flag == "-p":
         _check("Port", f"{where}: -p", value)
     if flag == "-F":
@@ -95,16 +95,16 @@ def _flag(where: str, flag: str, value: str) -> Arguments:
 def _keyword(where: str, text: str) -> Arguments:
     # ssh accepts Name=Value, Name Value and Name = Value.
     name, value = (*re.split(r"\s*=\s*|\s+", text.strip(), maxsplit=1), "")[:2]
-    known = {one.lower(): one for one in (*_FOLLOWED, *_IGNORED, *_TWICE)}
+    known = {option.lower(): option for option in (*_APPLIED, *_IGNORED, *_FIXED_VALUES)}
     keyword = known.get(name.lower())
     if keyword is None:
-        close = nearest(name.lower(), known)
-        meant = f"did you mean {known[close]}? " if close else ""
+        suggestion = nearest(name.lower(), known)
+        meant = f"did you mean {known[suggestion]}? " if suggestion else ""
         raise UsageError(f"{where}: -o {name} is not supported", hint=meant + _supported())
     if not value:
         raise UsageError(f"{where}: -o {keyword} has no value")
     _check(keyword, f"{where}: -o {keyword}", value)
-    if keyword in _IGNORED or keyword in _TWICE:
+    if keyword in _IGNORED or keyword in _FIXED_VALUES:
         return Arguments()
     words = ("-o", f"{keyword}={value}")
     files = _files(f"{where}: -o {keyword}", value) if keyword.endswith("File") else ()
@@ -117,15 +117,17 @@ def _check(keyword: str, where: str, value: str) -> None:
     """Validate an option's value here, because ssh's own error would not name the variable."""
     low = value.lower()
     if keyword == "Port" and not (value.isascii() and value.isdigit() and 0 < int(value) < 65536):
-        raise UsageError(f"{where}: {value!r} is not a port", hint="a number from 1 to 65535")
+        raise UsageError(f"{where}: {value!r} is not a port", hint="use a number from 1 to 65535")
     if keyword == "ConnectTimeout" and not (value.isascii() and value.isdigit() and int(value)):
         raise UsageError(f"{where}: {value!r} is not a number of seconds")
     # In OpenSSH, `no` and `off` also accept a changed key with a warning. raftfleet never does.
     accepted = {"yes", "true", "no", "false", "off", "accept-new"}
     if keyword == "StrictHostKeyChecking" and low not in accepted:
         raise UsageError(f"{where}: {value!r} is not supported", hint="use yes or accept-new")
-    if keyword in _TWICE and _YES_NO.get(low, low) != _TWICE[keyword]:
-        raise UsageError(f"{where}: {value!r} is not supported", hint=f"use {_TWICE[keyword]}")
+    if keyword in _FIXED_VALUES and _YES_NO.get(low, low) != _FIXED_VALUES[keyword]:
+        raise UsageError(
+            f"{where}: {value!r} is not supported", hint=f"use {_FIXED_VALUES[keyword]}"
+        )
 
 
 def _files(where: str, value: str) -> tuple[str, ...]:
@@ -136,4 +138,4 @@ def _files(where: str, value: str) -> tuple[str, ...]:
 
 
 def _supported() -> str:
-    return f"supported: {', '.join(sorted(_VALUED))}, -o with {', '.join(_FOLLOWED)}"
+    return f"supported: {', '.join(sorted(_FLAGS_WITH_VALUE))}, -o with {', '.join(_APPLIED)}"

@@ -17,7 +17,7 @@ import paramiko
 
 from raftfleet.clock import Deadline, SystemClock
 from raftfleet.transport import shell
-from raftfleet.transport.capture import Capture, Framed
+from raftfleet.transport.capture import Capture, StartMarkerFilter
 from raftfleet.transport.protocol import Command, Exited, Lost, Outcome, Signalled
 from raftfleet.transport.running_command import SILENCE, Broken, BytesFeed, OutcomeFields, Refused
 from raftfleet.transport.ssh_connection import GRACE
@@ -35,12 +35,16 @@ RESPONSE_TIMEOUT = 2.0  # seconds for the host to start the script that kills a 
 END_TIMEOUT = 5.0  # seconds for that script: SIGTERM, 0.5 s, SIGKILL, plus a margin for a busy host
 T = TypeVar("T")
 _CLOCK = SystemClock()
-_READ = 2 * 1024 * 1024  # read a whole window, because a partial read copies the rest of the buffer
-_NOT_YET = -1  # paramiko's exit status when none has been received
+_READ_SIZE = (
+    2 * 1024 * 1024
+)  # read a whole window, because a partial read copies the rest of the buffer
+_NO_EXIT_STATUS = -1  # paramiko's exit status when none has been received
 
 
-_FULL = 0.005  # seconds to wait before retrying a send when the window is full
-_BURST = 0.1  # seconds to wait for delayed output once the connection responds again
+_SEND_RETRY_DELAY = 0.005  # seconds to wait before retrying a send when the window is full
+_DELAYED_OUTPUT_TIMEOUT = (
+    0.1  # seconds to wait for delayed output once the connection responds again
+)
 
 
 class _Wakeup(threading.Event):
@@ -71,11 +75,11 @@ class SshCommand:
         self._line = shell.login_line(command, token)
         self._become = command.become
         self._may_leave = command.may_leave_children
-        self._left = False
+        self._detached = False
         self._link = link
         self._spare = spare
         self._err = Capture()
-        self._streams = [Framed(shell.mark(token), sink) for sink in (out, self._err)]
+        self._streams = [StartMarkerFilter(shell.mark(token), sink) for sink in (out, self._err)]
         self._began = time.monotonic()
         self._wakeup = _Wakeup()
         self._feed: Feed | None = None
@@ -97,12 +101,12 @@ class SshCommand:
         self._feed = feed
 
     @property
-    def begun(self) -> bool:
+    def started(self) -> bool:
         """Whether the command is known to have started."""
         return self._streams[0].group is not None
 
     @property
-    def refusal(self) -> str:
+    def startup_output(self) -> str:
         """The last output of the shell or sudo, which explains why the command did not start."""
         output = self.fields(b"", truncated=False)["preamble"]
         return output.decode("utf-8", "replace").strip()[-500:]
@@ -111,7 +115,7 @@ class SshCommand:
     def finished(self) -> bool:
         """Whether the command has ended and all of its output has been read."""
         channel = self._channel
-        if self._left:
+        if self._detached:
             return True
         # The buffers are checked last, so that output which arrives in between is not missed.
         ended = channel.closed or (channel.eof_received and channel.status_event.is_set())
@@ -128,10 +132,10 @@ class SshCommand:
                     break
                 if deadline.passed:
                     return False
-                self._listen(deadline)
+                self._wait_for_activity(deadline)
             return True
 
-    def _listen(self, deadline: Deadline) -> None:
+    def _wait_for_activity(self, deadline: Deadline) -> None:
         """Wait for channel activity, and detect when only background children keep it open."""
         timeout = SILENCE if self._may_leave else math.inf
         woken = self._wakeup.wait(min(deadline.left, timeout))
@@ -139,24 +143,24 @@ class SshCommand:
         if exited and not woken and not deadline.passed:
             # The silence may be a stalled connection. If so, the delayed output arrives with the
             # reply to a keepalive.
-            self._left = self._link.answers() and not self._wakeup.wait(_BURST)
+            self._detached = self._link.answers() and not self._wakeup.wait(_DELAYED_OUTPUT_TIMEOUT)
 
     def _receive(self) -> None:
         channel, (out, err) = self._channel, self._streams
         while channel.recv_ready():
-            out.feed(self._guarded(lambda: channel.recv(_READ), b""))
+            out.feed(self._guarded(lambda: channel.recv(_READ_SIZE), b""))
         while channel.recv_stderr_ready():
-            err.feed(self._guarded(lambda: channel.recv_stderr(_READ), b""))
+            err.feed(self._guarded(lambda: channel.recv_stderr(_READ_SIZE), b""))
 
-    def _guarded(self, use: Callable[[], T], otherwise: T) -> T:
+    def _guarded(self, use: Callable[[], T], fallback: T) -> T:
         """Call a channel operation. Return a fallback on error, and abort on a protocol error."""
         try:
             return use()
         except OSError:
-            return otherwise  # the window is full, or the command does not read all its input
+            return fallback  # the window is full, or the command does not read all its input
         except (EOFError, paramiko.SSHException) as error:
             self._link.wire.abort(str(error) or "the connection broke")
-            return otherwise
+            return fallback
 
     def _send(self, deadline: Deadline) -> None:
         """Send input until the window is full or output is waiting to be read."""
@@ -187,19 +191,19 @@ class SshCommand:
                         link.reason if not link.alive else "the command ended"
                     )
                 if deadline.passed:
-                    raise TimeoutError("the command does not read its input")
+                    raise TimeoutError("the command is not reading its input")
                 piece = data
                 sent = self._guarded(lambda: channel.send(piece), 0)  # noqa: B023 - called directly
                 data = data[sent:]
                 if not sent:
-                    time.sleep(_FULL)
+                    time.sleep(_SEND_RETRY_DELAY)
 
     def fields(self, stdout: bytes, *, truncated: bool) -> OutcomeFields:
         """Return the current values of the fields that all `Outcome` types share."""
         return {
             "stdout": stdout,
             "stderr": self._err.value(),
-            "preamble": b"".join(bytes(stream.noise) for stream in self._streams),
+            "preamble": b"".join(bytes(stream.preamble) for stream in self._streams),
             "truncated": truncated or self._err.truncated,
             "began": self._began,
             "ended": time.monotonic(),
@@ -214,7 +218,7 @@ class SshCommand:
         signal: str | None = getattr(channel, "exit_signal", None)
         if signal is not None:
             return Signalled(signal=signal, **fields)
-        if channel.exit_status == _NOT_YET:
+        if channel.exit_status == _NO_EXIT_STATUS:
             return Lost(reason="the channel was closed without an exit status", **fields)
         return Exited(status=channel.exit_status, **fields)
 
@@ -240,21 +244,21 @@ class SshCommand:
 
     def _end_group(self, group: int) -> bool:
         output = Capture()
-        command = Command(shell.ending(group), become=self._become)
+        command = Command(shell.kill_script(group), become=self._become)
         try:
             self._run_ending(command, output)
         except (Broken, Refused, TimeoutError) as error:
-            self._link.wire.abort(str(error) or "it did not answer in time")
+            self._link.wire.abort(str(error) or "the host did not answer in time")
         return output.value() == b"gone\n"
 
     def _run_ending(self, command: Command, output: Capture) -> None:
         """Run the kill script. Raise TimeoutError early if the host does not respond at all."""
         deadline = Deadline.after(END_TIMEOUT, _CLOCK)
-        sign = Deadline.after(RESPONSE_TIMEOUT, _CLOCK)
-        ending = SshCommand(self._link, command, output, sign, spare=True)
+        response_deadline = Deadline.after(RESPONSE_TIMEOUT, _CLOCK)
+        ending = SshCommand(self._link, command, output, response_deadline, spare=True)
         try:
-            ending.start(BytesFeed(b""), sign)
+            ending.start(BytesFeed(b""), response_deadline)
             if not ending.drive(deadline):
-                raise TimeoutError("it took too long to end a command")
+                raise TimeoutError("timed out killing a command")
         finally:
             ending.close()

@@ -24,14 +24,14 @@ from msgspec.structs import replace
 from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import UnreachableError, UsageError
 from raftfleet.record import Record
-from raftfleet.transport.options import HostKeyRules, SshOptions, SshQuestion
+from raftfleet.transport.options import HostKeyRules, SshConfigQuery, SshOptions
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
-    Answer = Mapping[str, tuple[str, ...]]
+    Settings = Mapping[str, tuple[str, ...]]
 
-__all__ = ["ask", "ask_ahead", "command", "destination", "home", "hops", "resolve"]
+__all__ = ["ask", "command", "destination", "home", "hops", "prefetch_config", "resolve"]
 
 
 _DEFAULT_KEYS = {f"~/.ssh/id_{kind}" for kind in ("rsa", "ecdsa", "ecdsa_sk", "ed25519")} | {
@@ -54,27 +54,27 @@ def resolve(host: str, options: SshOptions, deadline: Deadline) -> SshOptions:
     The output of ``ssh -G`` is cached for the life of the process. Raises `UsageError` if the
     configuration is invalid or unsupported, and `UnreachableError` if ssh times out.
     """
-    if options.question is None:
+    if options.query is None:
         return options
-    answer = ask(host, options.question, deadline)
+    settings = ask(host, options.query, deadline)
     for keyword, harmless in _UNSUPPORTED.items():
-        for value in answer.get(keyword, ()):
+        for value in settings.get(keyword, ()):
             if value.lower() not in harmless:
                 raise UsageError(
-                    f"{host}: ssh_config says {keyword} {value}, which is not supported",
-                    hint=f"see: {' '.join(command(options.question))}",
+                    f"{host}: ssh_config sets {keyword} {value}, which is not supported",
+                    hint=f"to see the effective settings, run: {' '.join(command(options.query))}",
                 )
-    return _Reader(host, options, answer).read()
+    return _Reader(host, options, settings).read()
 
 
-def ask_ahead(host: str, options: SshOptions) -> None:
+def prefetch_config(host: str, options: SshOptions) -> None:
     """Run ``ssh -G`` in the background to fill the cache. `resolve` reports any error later."""
-    if (question := options.question) is None:
+    if (query := options.query) is None:
         return
 
     def work() -> None:
         with suppress(UsageError, UnreachableError):
-            ask(host, question, Deadline.after(options.connect_timeout, SystemClock()))
+            ask(host, query, Deadline.after(options.connect_timeout, SystemClock()))
 
     threading.Thread(target=work, name="ask ssh", daemon=True).start()
 
@@ -94,46 +94,46 @@ class _Reader(Record, frozen=True):
 
     host: str
     options: SshOptions
-    answer: Answer
+    settings: Settings
 
-    def one(self, keyword: str) -> str | None:
+    def setting(self, keyword: str) -> str | None:
         """Return the value of a keyword, or None if it is not set."""
-        value = self.answer.get(keyword, ("",))[0]
+        value = self.settings.get(keyword, ("",))[0]
         return None if value.lower() in _NOT_GIVEN else value
 
     def read(self) -> SshOptions:
-        given, question = self.options, self.options.question
-        assert question is not None  # noqa: S101 - checked by resolve
+        given, query = self.options, self.options.query
+        assert query is not None  # noqa: S101 - checked by resolve
         identities = self._identities()
         known_hosts, trusted = self._known_hosts()
-        timeout, alive = self.one("connecttimeout"), self.one("serveraliveinterval")
+        timeout, alive = self.setting("connecttimeout"), self.setting("serveraliveinterval")
         options = replace(
             given,
-            address=(self.one("hostname") or given.address).removeprefix("[").removesuffix("]"),
-            port=int(self.one("port") or 22),
-            user=self.one("user"),
-            strict=self.one("stricthostkeychecking") in {"true", "yes"},
+            address=(self.setting("hostname") or given.address).removeprefix("[").removesuffix("]"),
+            port=int(self.setting("port") or 22),
+            user=self.setting("user"),
+            strict=self.setting("stricthostkeychecking") in {"true", "yes"},
             identities=identities,
-            identities_only=self.one("identitiesonly") == "yes" or given.key_file is not None,
+            identities_only=self.setting("identitiesonly") == "yes" or given.key_file is not None,
             known_hosts=known_hosts,
             trusted=trusted,
-            host_key_alias=self.one("hostkeyalias"),
+            host_key_alias=self.setting("hostkeyalias"),
             host_key_rules=self._host_key_rules(),
-            family=self.one("addressfamily") or "any",
-            bind_address=self.one("bindaddress"),
+            family=self.setting("addressfamily") or "any",
+            bind_address=self.setting("bindaddress"),
             connect_timeout=float(timeout) if timeout else given.connect_timeout,
             keepalive=float(alive) if alive else given.keepalive,
-            unanswered=int(self.one("serveralivecountmax") or given.unanswered),
-            question=None,
+            unanswered=int(self.setting("serveralivecountmax") or given.unanswered),
+            query=None,
         )
-        expand = _Tokens(self.host, question.host, options, self.one("proxyjump") or "").expand
+        expand = _Tokens(self.host, query.host, options, self.setting("proxyjump") or "").expand
         key_file = given.key_file and Path(expand(str(given.key_file)))
         return replace(
             options,
             key_file=key_file,
-            identities=tuple(_file(expand(str(one))) for one in identities),
+            identities=tuple(_file(expand(str(path))) for path in identities),
             certificates=tuple(
-                _file(expand(one)) for one in self.answer.get("certificatefile", ())
+                _file(expand(path)) for path in self.settings.get("certificatefile", ())
             ),
             agent=self._agent(expand),
             proxy_command=self._proxy_command(expand),
@@ -141,49 +141,49 @@ class _Reader(Record, frozen=True):
         )
 
     def _identities(self) -> tuple[Path, ...]:
-        files = self.answer.get("identityfile", ())
+        files = self.settings.get("identityfile", ())
         if set(files) <= _DEFAULT_KEYS and len(files) > 3:
             return ()
-        return tuple(Path(one) for one in files if one.lower() != "none")
+        return tuple(Path(file) for file in files if file.lower() != "none")
 
     def _known_hosts(self) -> tuple[Path | None, tuple[Path, ...]]:
         """Return the known_hosts file for new keys, and the additional read-only files.
 
         By default new keys are recorded in the project's file, and OpenSSH's files are only read.
         """
-        users = self.answer.get("userknownhostsfile", ("",))[0].split()
-        usual = [f"{home()}/.ssh/known_hosts", f"{home()}/.ssh/known_hosts2"]
-        machines = self.answer.get("globalknownhostsfile", ("",))[0].split()
+        user_files = self.settings.get("userknownhostsfile", ("",))[0].split()
+        defaults = [f"{home()}/.ssh/known_hosts", f"{home()}/.ssh/known_hosts2"]
+        global_files = self.settings.get("globalknownhostsfile", ("",))[0].split()
         known_hosts, trusted = self.options.known_hosts, self.options.trusted
-        question = self.options.question
-        chosen = question is not None and any(
-            word.lower().startswith("userknownhostsfile") for word in question.arguments
+        query = self.options.query
+        chosen = query is not None and any(
+            word.lower().startswith("userknownhostsfile") for word in query.arguments
         )
-        if not chosen and users == usual:
-            trusted = tuple(_file(one) for one in users)
-        elif not chosen and users:
-            none = users[0].lower() in {"none", "/dev/null"}
-            known_hosts = None if none else _file(users[0])
-            trusted = tuple(_file(one) for one in users[1:])
-        return known_hosts, (*trusted, *(_file(one) for one in machines if one != "none"))
+        if not chosen and user_files == defaults:
+            trusted = tuple(_file(file) for file in user_files)
+        elif not chosen and user_files:
+            none = user_files[0].lower() in {"none", "/dev/null"}
+            known_hosts = None if none else _file(user_files[0])
+            trusted = tuple(_file(file) for file in user_files[1:])
+        return known_hosts, (*trusted, *(_file(file) for file in global_files if file != "none"))
 
     def _host_key_rules(self) -> HostKeyRules:
-        usual = HostKeyRules()
-        revoked = self.one("revokedhostkeys")
+        defaults = HostKeyRules()
+        revoked = self.setting("revokedhostkeys")
         return HostKeyRules(
-            algorithms=self._algorithms("hostkeyalgorithms") or usual.algorithms,
-            signed_with=self._algorithms("casignaturealgorithms") or usual.signed_with,
-            smallest_rsa=int(self.one("requiredrsasize") or usual.smallest_rsa),
+            algorithms=self._algorithms("hostkeyalgorithms") or defaults.algorithms,
+            signed_with=self._algorithms("casignaturealgorithms") or defaults.signed_with,
+            min_rsa_bits=int(self.setting("requiredrsasize") or defaults.min_rsa_bits),
             revoked=_file(revoked) if revoked else None,
         )
 
     def _algorithms(self, keyword: str) -> tuple[str, ...]:
         """Return an algorithm list without the sk-* algorithms, which paramiko cannot verify."""
-        names = (self.one(keyword) or "").split(",")
-        return tuple(one for one in names if one and not one.startswith("sk-"))
+        names = (self.setting(keyword) or "").split(",")
+        return tuple(name for name in names if name and not name.startswith("sk-"))
 
     def _agent(self, expand: Callable[[str], str]) -> str | None:
-        value = self.answer.get("identityagent", ("SSH_AUTH_SOCK",))[0]
+        value = self.settings.get("identityagent", ("SSH_AUTH_SOCK",))[0]
         if value.lower() == "none":
             return "none"
         if value == "SSH_AUTH_SOCK":
@@ -193,7 +193,7 @@ class _Reader(Record, frozen=True):
         return str(_file(expand(value)))
 
     def _proxy_command(self, expand: Callable[[str], str]) -> str | None:
-        value = self.one("proxycommand")
+        value = self.setting("proxycommand")
         return expand(value) if value else None
 
     def _jump(self, expand: Callable[[str], str]) -> SshOptions | None:
@@ -202,10 +202,10 @@ class _Reader(Record, frozen=True):
         As in ssh, the target's options do not apply to the jump host. Only the configuration file
         is passed on.
         """
-        value = self.one("proxyjump")
+        value = self.setting("proxyjump")
         if value is None:
             return None
-        assert self.options.question is not None  # noqa: S101 - checked by resolve
+        assert self.options.query is not None  # noqa: S101 - checked by resolve
         *before, last = expand(value).split(",")
         user, address, port = destination(last, f"{self.host}: ProxyJump: ")
         arguments: list[str] = []
@@ -215,8 +215,8 @@ class _Reader(Record, frozen=True):
             arguments += ["-l", user]
         if port:
             arguments += ["-p", port]
-        question = SshQuestion(address, tuple(arguments), self.options.question.config)
-        return SshOptions(address=address, known_hosts=self.options.known_hosts, question=question)
+        query = SshConfigQuery(address, tuple(arguments), self.options.query.config)
+        return SshOptions(address=address, known_hosts=self.options.known_hosts, query=query)
 
 
 _DESTINATION = re.compile(
@@ -230,13 +230,13 @@ def destination(text: str, setting: str) -> tuple[str | None, str, str | None]:
 
     Raises `UsageError` with ``setting`` as the prefix of its message.
     """
-    found = _DESTINATION.fullmatch(text.strip())
-    if found is None:
+    match = _DESTINATION.fullmatch(text.strip())
+    if match is None:
         raise UsageError(
-            f"{setting}{text!r} is no [user@]host[:port]",
-            hint="an IPv6 address with a port is written [::1]:22",
+            f"{setting}{text!r} is not of the form [user@]host[:port]",
+            hint="write an IPv6 address with a port as [::1]:22",
         )
-    return found["user"], found["bracketed"] or found["plain"], found["port"]
+    return match["user"], match["bracketed"] or match["plain"], match["port"]
 
 
 def _file(text: str) -> Path:
@@ -269,26 +269,28 @@ class _Tokens:
 
     def expand(self, text: str) -> str:
         """Expand tokens such as ``%h``, and environment variables written as ``${NAME}``."""
-        return re.sub(r"%(.?)|\$\{(\w+)\}", self._one, text)
+        return re.sub(r"%(.?)|\$\{(\w+)\}", self._replacement, text)
 
-    def _one(self, found: re.Match[str]) -> str:
-        if found[2]:
-            if found[2] in os.environ:
-                return os.environ[found[2]]
-            raise UsageError(f"{self._host}: ssh_config: ${{{found[2]}}} is not in the environment")
-        if found[1] in self._values:
-            return self._values[found[1]]
-        raise UsageError(f"{self._host}: ssh_config: the token %{found[1]} is not supported")
+    def _replacement(self, match: re.Match[str]) -> str:
+        if match[2]:
+            if match[2] in os.environ:
+                return os.environ[match[2]]
+            raise UsageError(
+                f"{self._host}: ssh_config: ${{{match[2]}}} is not set in the environment"
+            )
+        if match[1] in self._values:
+            return self._values[match[1]]
+        raise UsageError(f"{self._host}: ssh_config: the token %{match[1]} is not supported")
 
 
-_ANYBODY = "raftfleet-any-host"
-_ORDINARY = re.compile(r"[A-Za-z0-9._:-]+(%[A-Za-z0-9._-]+)?")
+_PLACEHOLDER_HOST = "raftfleet-any-host"
+_PLAIN_HOST_NAME = re.compile(r"[A-Za-z0-9._:-]+(%[A-Za-z0-9._-]+)?")
 _LINE = re.compile(r"\s*([A-Za-z0-9]+)(?:\s*=\s*|\s+)(.*?)\s*")
-_TELLS_APART = {"match", "hostname", "proxyjump", "canonicalizehostname", "canonicaldomains"}
-_DEEPEST = 16  # OpenSSH's limit on nested Include directives
+_HOST_SPECIFIC = {"match", "hostname", "proxyjump", "canonicalizehostname", "canonicaldomains"}
+_MAX_INCLUDE_DEPTH = 16  # OpenSSH's limit on nested Include directives
 
-_asking: dict[SshQuestion, threading.Lock] = {}
-_answers: dict[SshQuestion, Answer] = {}
+_query_locks: dict[SshConfigQuery, threading.Lock] = {}
+_cache: dict[SshConfigQuery, Settings] = {}
 _lock = threading.Lock()
 
 
@@ -298,42 +300,42 @@ def home() -> str:
     return pwd.getpwuid(os.getuid()).pw_dir
 
 
-def command(question: SshQuestion) -> list[str]:
+def command(query: SshConfigQuery) -> list[str]:
     """Return the ``ssh -G`` command line that prints a host's configuration."""
     # -F replaces both the user's and the system-wide configuration file.
-    config = [] if question.config is None else ["-F", question.config]
-    return ["ssh", "-G", "-T", *config, *question.arguments, "--", question.host]
+    config = [] if query.config is None else ["-F", query.config]
+    return ["ssh", "-G", "-T", *config, *query.arguments, "--", query.host]
 
 
-def ask(host: str, question: SshQuestion, deadline: Deadline) -> Answer:
+def ask(host: str, query: SshConfigQuery, deadline: Deadline) -> Settings:
     """Return a host's settings as printed by ``ssh -G``, keyed by lowercase keyword.
 
     Raises `UsageError` if ssh is missing or rejects its configuration, and `UnreachableError` if it
     times out.
     """
-    if not _same_for_all(question):
-        return _ask_once(host, question, deadline)
-    anybody = SshQuestion(_ANYBODY, question.arguments, question.config)
-    return {**_ask_once(host, anybody, deadline), "hostname": (question.host.lower(),)}
+    if not _same_for_all(query):
+        return _ask_once(host, query, deadline)
+    generic = SshConfigQuery(_PLACEHOLDER_HOST, query.arguments, query.config)
+    return {**_ask_once(host, generic, deadline), "hostname": (query.host.lower(),)}
 
 
-def _ask_once(host: str, question: SshQuestion, deadline: Deadline) -> Answer:
+def _ask_once(host: str, query: SshConfigQuery, deadline: Deadline) -> Settings:
     with _lock:
-        asking = _asking.setdefault(question, threading.Lock())
-    if not asking.acquire(timeout=deadline.left):
+        query_lock = _query_locks.setdefault(query, threading.Lock())
+    if not query_lock.acquire(timeout=deadline.left):
         raise UnreachableError(f"{host}: ssh -G did not answer in time")
     try:
-        if question not in _answers:
-            _answers[question] = _ask(host, question, deadline)
-        return _answers[question]
+        if query not in _cache:
+            _cache[query] = _ask(host, query, deadline)
+        return _cache[query]
     finally:
-        asking.release()
+        query_lock.release()
 
 
-def _ask(host: str, question: SshQuestion, deadline: Deadline) -> Answer:
+def _ask(host: str, query: SshConfigQuery, deadline: Deadline) -> Settings:
     try:
-        done = subprocess.run(
-            command(question),
+        result = subprocess.run(
+            command(query),
             stdin=subprocess.DEVNULL,
             capture_output=True,
             timeout=max(deadline.left, 0.001),
@@ -341,37 +343,41 @@ def _ask(host: str, question: SshQuestion, deadline: Deadline) -> Answer:
         )
     except FileNotFoundError:
         raise UsageError(
-            f"{host}: the program ssh, which is asked what ssh_config says, is not installed",
+            f"{host}: ssh is not installed, but it is needed to read ssh_config",
             hint="on Debian: apt-get install openssh-client",
         ) from None
     except subprocess.TimeoutExpired:
         raise UnreachableError(
-            f"{host}: ssh -G {question.host} did not answer in time",
-            hint="a command of Match exec in ssh_config, or a name to be made canonical, takes long",
+            f"{host}: ssh -G {query.host} did not answer in time",
+            hint="check ssh_config for a slow Match exec command or CanonicalizeHostname lookup",
         ) from None
-    if done.returncode != 0:
-        said = "; ".join(done.stderr.decode("utf-8", "replace").split("\n")).strip("; \r")
+    if result.returncode != 0:
+        stderr = "; ".join(result.stderr.decode("utf-8", "replace").split("\n")).strip("; \r")
         raise UsageError(
-            f"{host}: ssh does not take its configuration: {said.replace(chr(13), '')}",
-            hint=f"see: {' '.join(command(question))}",
+            f"{host}: ssh rejected its configuration: {stderr.replace(chr(13), '')}",
+            hint=f"to reproduce, run: {' '.join(command(query))}",
         )
-    answer: dict[str, tuple[str, ...]] = {}
-    for line in done.stdout.decode("utf-8", "surrogateescape").splitlines():
+    settings: dict[str, tuple[str, ...]] = {}
+    for line in result.stdout.decode("utf-8", "surrogateescape").splitlines():
         keyword, _, value = line.partition(" ")
-        answer[keyword.lower()] = (*answer.get(keyword.lower(), ()), value)
-    return answer
+        settings[keyword.lower()] = (*settings.get(keyword.lower(), ()), value)
+    return settings
 
 
-def _same_for_all(question: SshQuestion) -> bool:
+def _same_for_all(query: SshConfigQuery) -> bool:
     """Return whether ``ssh -G`` is certain to print the same settings for every host."""
-    arguments = " ".join(question.arguments).lower()
-    if "%" in arguments or "-j" in arguments or any(one in arguments for one in _TELLS_APART):
+    arguments = " ".join(query.arguments).lower()
+    if (
+        "%" in arguments
+        or "-j" in arguments
+        or any(keyword in arguments for keyword in _HOST_SPECIFIC)
+    ):
         return False
-    return _ORDINARY.fullmatch(question.host) is not None and _tells_nobody_apart(question.config)
+    return _PLAIN_HOST_NAME.fullmatch(query.host) is not None and _is_host_independent(query.config)
 
 
 @functools.cache
-def _tells_nobody_apart(config: str | None) -> bool:
+def _is_host_independent(config: str | None) -> bool:
     """Return whether the ssh configuration has no host-specific settings."""
     if config == "none":
         return True
@@ -379,7 +385,7 @@ def _tells_nobody_apart(config: str | None) -> bool:
     if config is not None:
         files = [Path(config)]
     for keyword, value in (line for file in files for line in _lines(file, 0)):
-        if keyword in _TELLS_APART or "%" in value or (keyword == "host" and value != "*"):
+        if keyword in _HOST_SPECIFIC or "%" in value or (keyword == "host" and value != "*"):
             return False
     return True
 
@@ -396,18 +402,20 @@ def _lines(file: Path, depth: int) -> Iterator[tuple[str, str]]:
     except OSError:
         text = "Match unreadable"
     for line in text.splitlines():
-        found = _LINE.fullmatch(line)
-        if found is None:
+        match = _LINE.fullmatch(line)
+        if match is None:
             continue
-        keyword, value = found[1].lower(), found[2]
+        keyword, value = match[1].lower(), match[2]
         yield keyword, value
         if keyword == "include":
-            if depth >= _DEEPEST or any(sign in value for sign in "%$\"'~"):
+            if depth >= _MAX_INCLUDE_DEPTH or any(sign in value for sign in "%$\"'~"):
                 yield "match", value
                 continue
-            folder = Path("/etc/ssh") if file.is_relative_to("/etc/ssh") else Path(home(), ".ssh")
+            directory = (
+                Path("/etc/ssh") if file.is_relative_to("/etc/ssh") else Path(home(), ".ssh")
+            )
             for pattern in value.split():
                 inside = Path(pattern).relative_to("/") if pattern.startswith("/") else pattern
-                root = Path("/") if pattern.startswith("/") else folder
-                for one in sorted(root.glob(str(inside))):
-                    yield from _lines(one, depth + 1)
+                root = Path("/") if pattern.startswith("/") else directory
+                for included in sorted(root.glob(str(inside))):
+                    yield from _lines(included, depth + 1)

@@ -100,8 +100,8 @@ class SshConnection:
         """The reason why the connection was closed or lost."""
         if self.wire.reason:
             return self.wire.reason
-        problem = self._transport.get_exception()
-        return str(problem) if problem and str(problem) else "the host closed the connection"
+        error = self._transport.get_exception()
+        return str(error) if error and str(error) else "the host closed the connection"
 
     def session(self, deadline: Deadline, *, spare: bool = False) -> paramiko.Channel:
         """Open a session channel, which the caller must close with `release`.
@@ -110,13 +110,13 @@ class SshConnection:
         `TimeoutError` at the deadline, `Broken` or `Refused`.
         """
         if not spare and not self._sessions.acquire(timeout=deadline.left):
-            raise TimeoutError(f"{SESSIONS} commands run on this connection already")
+            raise TimeoutError(f"{SESSIONS} commands are already running on this connection")
         with self._freed:
             self._in_use += 1
         try:
             return self._session(deadline)
         except BaseException:
-            self._count_out(spare=spare)
+            self._free_slot(spare=spare)
             raise
 
     def _session(self, deadline: Deadline) -> paramiko.Channel:
@@ -124,7 +124,7 @@ class SshConnection:
 
         If no other session is open, a refusal is probably permanent and is retried only briefly.
         """
-        alone = Deadline.after(SESSION_RETRY_SECONDS, deadline.clock)
+        retry_deadline = Deadline.after(SESSION_RETRY_SECONDS, deadline.clock)
         pause = 0.005
         while True:
             try:
@@ -132,8 +132,8 @@ class SshConnection:
             except Refused:
                 with self._freed:
                     if self._in_use > 1:
-                        alone = Deadline.after(SESSION_RETRY_SECONDS, deadline.clock)
-                    if deadline.passed or alone.passed:
+                        retry_deadline = Deadline.after(SESSION_RETRY_SECONDS, deadline.clock)
+                    if deadline.passed or retry_deadline.passed:
                         raise
                     self._freed.wait(min(pause, deadline.left))
                 pause = min(pause * 2, 0.2)
@@ -143,9 +143,9 @@ class SshConnection:
         try:
             self.shut(channel)
         finally:
-            self._count_out(spare=spare)
+            self._free_slot(spare=spare)
 
-    def _count_out(self, *, spare: bool) -> None:
+    def _free_slot(self, *, spare: bool) -> None:
         with self._freed:
             self._in_use -= 1
             self._freed.notify_all()
@@ -180,9 +180,9 @@ class SshConnection:
         to the tunnel's target.
         """
         source = None if target is None else ("127.0.0.1", 0)
-        soon = Deadline.after(SILENCE, deadline.clock)
-        in_turn = kind == "session" and soon.at < deadline.at
-        for until in (soon, deadline) if in_turn else (deadline,):
+        silence_deadline = Deadline.after(SILENCE, deadline.clock)
+        detect_silence = kind == "session" and silence_deadline.at < deadline.at
+        for until in (silence_deadline, deadline) if detect_silence else (deadline,):
             sent = time.monotonic()
             try:
                 with self._translated(until):
@@ -191,11 +191,11 @@ class SshConnection:
             except TimeoutError:
                 # A jump host that is waiting for the next host still replies to keepalives.
                 if target is None or not self.answers():
-                    self.wire.misses(sent)
+                    self.wire.mark_unanswered(sent)
                 if until is deadline:
                     raise
-                if self.wire.heard < sent:
-                    reason = f"nothing was heard for {SILENCE:g} s"
+                if self.wire.last_received < sent:
+                    reason = f"no data was received for {SILENCE:g} s"
                     self.wire.abort(reason)
                     raise Broken(reason) from None
         raise AssertionError  # pragma: no cover - the last iteration returns or raises
@@ -203,14 +203,14 @@ class SshConnection:
     def answers(self) -> bool:
         """Return whether the host has sent data recently or replies to a keepalive."""
         sent = time.monotonic()
-        if sent - self.wire.heard < GRACE:
+        if sent - self.wire.last_received < GRACE:
             return True
         with contextlib.suppress(EOFError, OSError, paramiko.SSHException):
             with self.wire.limit(sent + GRACE):
                 self._transport.send_keepalive()
-            while self.wire.heard < sent and time.monotonic() < sent + GRACE:
+            while self.wire.last_received < sent and time.monotonic() < sent + GRACE:
                 time.sleep(0.01)
-        return self.wire.heard >= sent
+        return self.wire.last_received >= sent
 
     @contextlib.contextmanager
     def _translated(self, deadline: Deadline) -> Iterator[None]:

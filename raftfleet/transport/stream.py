@@ -103,7 +103,9 @@ class CommandStream:
                 self._outcome = self._settle()
             else:
                 fields = self._running.fields(self._lines.unread(), truncated=False)
-                self._outcome = Lost(reason="we let go of the command", **fields)
+                self._outcome = Lost(
+                    reason="the command was abandoned before it finished", **fields
+                )
         finally:
             self._reading.release()
 

@@ -21,7 +21,7 @@ def decode(path: Path, data: bytes) -> str:
     """
     if marked_encoding(data) not in {None, "utf-8-sig"} or b"\0" in data[:200]:
         raise UsageError(
-            f"{path}: this is UTF-16 or no text at all, which ssh does not read",
+            f"{path}: the file is UTF-16 or binary, which ssh cannot read",
             hint="save the file as UTF-8",
         )
     return data.decode("utf-8-sig", "replace")

@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 __all__ = ["TlsTunnel"]
 
 _BLOCK = 64 * 1024
-_MOMENT = 0.01
-_OURS_REFUSED = re.compile("ALERT_.*CERTIFICATE|ALERT_UNKNOWN_CA")
+_SHORT_TIMEOUT = 0.01
+_CLIENT_CERTIFICATE_ALERT = re.compile("ALERT_.*CERTIFICATE|ALERT_UNKNOWN_CA")
 
 
 class TlsTunnel:
@@ -48,10 +48,10 @@ class TlsTunnel:
             inner.close()
             expired = "expired" in error.verify_message
             raise CertificateError(
-                f"{what}: its certificate is not to be trusted: {error.verify_message}",
-                hint="renew it on the host, or look at the clock of this machine"
+                f"{what}: its certificate is not trusted: {error.verify_message}",
+                hint="renew the certificate on the host, or check the controller's clock"
                 if expired
-                else "api_ca_file names the CA that signed it, api_server_name whom it is for",
+                else "set api_ca_file to the issuing CA, and api_server_name to a name in the certificate",
             ) from None
         except BaseException:
             inner.close()
@@ -62,7 +62,7 @@ class TlsTunnel:
         until = time.monotonic() + timeout
         while True:
             try:
-                done = step()
+                result = step()
             except ssl.SSLWantReadError:
                 self._flush(until)
                 self._incoming_from(self._inner.recv(_BLOCK, timeout=left(until)))
@@ -70,19 +70,19 @@ class TlsTunnel:
                 # Send any pending TLS alert, so that the peer can log the reason.
                 with contextlib.suppress(OSError):
                     self._flush(until)
-                if _OURS_REFUSED.search(error.reason or ""):
+                if _CLIENT_CERTIFICATE_ALERT.search(error.reason or ""):
                     raise self._refused(error) from None
                 raise
             else:
                 self._flush(until)
-                return done
+                return result
 
     def _refused(self, error: ssl.SSLError) -> CertificateError:
         """Return the error for a server that rejected our client certificate or requires one."""
         alert = error.reason.partition("ALERT_")[2].replace("_", " ").lower()
         return CertificateError(
-            f"{self._what}: the node does not accept us: {alert}",
-            hint="api_cert_file and api_key_file name a certificate for clients that it knows",
+            f"{self._what}: the node requires a valid client certificate: {alert}",
+            hint="set api_cert_file and api_key_file to a client certificate that the node trusts",
         )
 
     def _flush(self, until: float) -> None:
@@ -102,7 +102,7 @@ class TlsTunnel:
         except ConnectionError:
             # A TLS alert that explains why the server closed the connection may be waiting.
             with contextlib.suppress(OSError):
-                self.recv(1, timeout=_MOMENT)
+                self.recv(1, timeout=_SHORT_TIMEOUT)
             raise
 
     def recv(self, size: int, *, timeout: float) -> bytes:
@@ -121,7 +121,7 @@ class TlsTunnel:
             except ssl.SSLWantReadError:
                 if not self._inner.pending:
                     return False
-                self._incoming_from(self._inner.recv(_BLOCK, timeout=_MOMENT))
+                self._incoming_from(self._inner.recv(_BLOCK, timeout=_SHORT_TIMEOUT))
             except OSError:
                 return True
             else:

@@ -36,11 +36,11 @@ class Source(Record, frozen=True):
         if isinstance(source, bytes):
             return cls(len(source), hashlib.sha256(source).hexdigest(), None, source)
         try:
-            found = source.stat()
-            digest = _digest(source, found.st_size, found.st_mtime_ns, found.st_ino)
+            stat = source.stat()
+            digest = _digest(source, stat.st_size, stat.st_mtime_ns, stat.st_ino)
         except OSError as error:
             raise TaskError(f"cannot read {source}: {error.strerror}") from error
-        return cls(found.st_size, digest, source, b"")
+        return cls(stat.st_size, digest, source, b"")
 
     @contextlib.contextmanager
     def reading(self, progress: Progress | None, offset: int = 0) -> Iterator[FileFeed]:

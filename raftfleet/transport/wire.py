@@ -33,7 +33,7 @@ UNACKNOWLEDGED_MS = 30_000
 # The poll interval in seconds while no call is waiting. A new deadline is always at least this far
 # away, so it is not missed.
 IDLE = 1.0
-_READ = 65536  # bytes; the largest SSH packet is 32 KiB plus its header
+_READ_SIZE = 65536  # bytes; the largest SSH packet is 32 KiB plus its header
 
 
 class Wire:
@@ -51,7 +51,7 @@ class Wire:
         self._arrival = select.poll()
         self._arrival.register(sock, select.POLLIN)
         self.idle = IDLE
-        self.heard = time.monotonic()
+        self.last_received = time.monotonic()
         self.reason: str | None = None
         self.last_output: str | None = None
 
@@ -69,9 +69,9 @@ class Wire:
                 del self._limits[key]
                 self._earliest = min(self._limits.values(), default=math.inf)
 
-    def misses(self, sent: float) -> None:
+    def mark_unanswered(self, sent: float) -> None:
         """Record that the request sent at monotonic time ``sent`` received no reply."""
-        self._silent_since = max(sent, self.heard)
+        self._silent_since = max(sent, self.last_received)
 
     @property
     def silence(self) -> float:
@@ -101,7 +101,7 @@ class Wire:
         if self._quiet and not self._limits:
             self._arrival.poll(self.idle * 1000)
         try:
-            data = self._socket.recv(_READ)
+            data = self._socket.recv(_READ_SIZE)
         except TimeoutError:
             self._quiet = True
             self._check()
@@ -112,15 +112,15 @@ class Wire:
             # 40 ms unless we acknowledge the first immediately. The kernel resets TCP_QUICKACK, so
             # set it after every read.
             self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
-        self.heard = time.monotonic()
+        self.last_received = time.monotonic()
         self._silent_since = None
-        if self.heard > self._earliest:
+        if self.last_received > self._earliest:
             self._check()
         return data
 
     def _check(self) -> None:
         if time.monotonic() > self._earliest:
-            self.abort("it did not answer in time")
+            self.abort("the host did not answer in time")
         if self.reason is not None:
             # paramiko expects every socket error to have an errno.
             raise ConnectionAbortedError(errno.ECONNABORTED, self.reason)
@@ -165,11 +165,13 @@ def dial(
 
     ``family`` is ``any``, ``inet`` or ``inet6``. ``bind_address`` is the local source address.
     """
-    problem: OSError = TimeoutError("no connection in time")
-    for found, kind, protocol, _, endpoint in _resolve(address, port, deadline, _FAMILIES[family]):
+    last_error: OSError = TimeoutError("the connection timed out")
+    for address_family, kind, protocol, _, endpoint in _resolve(
+        address, port, deadline, _FAMILIES[family]
+    ):
         if deadline.passed:
             break
-        sock = socket.socket(found, kind, protocol)
+        sock = socket.socket(address_family, kind, protocol)
         try:
             sock.settimeout(max(deadline.left, 0.001))
             if bind_address is not None:
@@ -177,13 +179,13 @@ def dial(
             sock.connect(endpoint)
         except OSError as error:
             sock.close()
-            problem = error
+            last_error = error
             continue
         # Without this, each command waits 40 ms for a delayed ACK (Nagle's algorithm).
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, UNACKNOWLEDGED_MS)
         return Wire(sock)
-    raise problem
+    raise last_error
 
 
 def _resolve(
@@ -196,19 +198,19 @@ def _resolve(
     with contextlib.suppress(socket.gaierror):
         numeric = socket.AI_NUMERICHOST
         return socket.getaddrinfo(name, port, family=family, type=stream, flags=numeric)
-    answers: queue.SimpleQueue[list[tuple[Any, Any, int, str, Any]] | OSError] = queue.SimpleQueue()
+    results: queue.SimpleQueue[list[tuple[Any, Any, int, str, Any]] | OSError] = queue.SimpleQueue()
 
     def look_up() -> None:
         try:
-            answers.put(socket.getaddrinfo(name, port, family=family, type=stream))
+            results.put(socket.getaddrinfo(name, port, family=family, type=stream))
         except OSError as error:
-            answers.put(error)
+            results.put(error)
 
     threading.Thread(target=look_up, name=f"look up {address}", daemon=True).start()
     try:
-        answer = answers.get(timeout=deadline.left)
+        result = results.get(timeout=deadline.left)
     except queue.Empty:
         raise TimeoutError(f"the name {address} was not resolved in time") from None
-    if isinstance(answer, OSError):
-        raise answer
-    return answer
+    if isinstance(result, OSError):
+        raise result
+    return result

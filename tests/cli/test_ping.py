@@ -77,9 +77,10 @@ def test_hosts_that_answer_are_measured(
     # What hosts say is shown, and never obeyed by the terminal.
     assert "\x1b" not in said
     assert (
-        r"odd: its login shell prints before every command (it is left out): Hello \x1b[31m" in said
+        r"odd: the login shell prints text before every command, which is ignored: Hello \x1b[31m"
+        in said
     )
-    assert "odd: login shell costs 2" in said
+    assert "odd: the login shell adds 2" in said
     assert not list(place.glob("runs*"))
 
 
@@ -110,7 +111,7 @@ def test_a_pattern_without_a_host_is_wrong_usage(
             "n2: ansible_ssh_common_args: -o ProxyJmp is not supported",
         ),
         ("ansible_port: {{ 70000 }}", "n2: ansible_port: '70000' is not a port"),
-        ("ansible_password: c0rrect", "n2: ansible_password: logging in with a password"),
+        ("ansible_password: c0rrect", "n2: ansible_password: passwords"),
         ("ansible_connection: winrm", "n2: ansible_connection: winrm is not supported"),
     ],
 )
@@ -185,6 +186,7 @@ def test_every_concern_is_a_sentence_with_its_consequence() -> None:
         become_fails="n1: cannot become root: sudo: a password is required",
     )
     said = list(concerns(health))
-    assert said[0] == "login shell costs 97 ms a command: ~/.bashrc runs under sshd"
-    assert "its wall clock is 3.0 s behind ours" in said
+    assert "97 ms" in said[0]
+    assert "~/.bashrc" in said[0]
+    assert "the wall clock is 3.0 s behind the controller's" in said
     assert len(said) == 9

@@ -385,8 +385,8 @@ def test_connection_options_count_unless_inventory_or_play_say_otherwise(
     def seen(name: str, variables: dict[str, object], **more: Any) -> LocalOptions:
         options = options_from_variables(name, variables, **more)
         assert isinstance(options, SshOptions)
-        assert options.question is not None
-        asked.append(options.question.arguments)
+        assert options.query is not None
+        asked.append(options.query.arguments)
         return LocalOptions()
 
     monkeypatch.setattr(connections, "options_from_variables", seen)

@@ -226,7 +226,7 @@ def test_a_drill_under_tls_through_ssh(five: tuple[Sandbox, Fleet], tmp_path: Pa
     other = with_variables(plain, "other", *words, "api_server_name: other.example")
     output = other.run("drill", "a-remove", "-i", other.inventory)
     assert output.code not in {0, 250}, output.text
-    assert "certificate is not to be trusted: Hostname mismatch" in output.text, output.text
+    assert "certificate is not trusted: Hostname mismatch" in output.text, output.text
 
 
 def test_hosts_are_reached_over_ipv6_and_the_broker_over_ipv4(five: tuple[Sandbox, Fleet]) -> None:

@@ -69,7 +69,7 @@ def test_a_silent_host_is_named_with_its_address(project: FleetProject) -> None:
     dead = project.fakes["gone"] = Dead()
     ran = project.run("status").check(4)
     dead.over.set()
-    assert "others were faster (127.0.0.1)" in ran.err
+    assert "other hosts have connected (127.0.0.1)" in ran.err
 
 
 def test_heal_asks_a_host_that_cannot_be_reached_only_once(project: FleetProject) -> None:

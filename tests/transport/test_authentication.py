@@ -11,7 +11,7 @@ import pytest
 
 from raftfleet.errors import AuthenticationError, UnreachableError
 from raftfleet.transport import Command
-from raftfleet.transport.key_files import public_half
+from raftfleet.transport.key_files import read_public_key
 from tests.transport.agent import Agent
 from tests.transport.sshd import Sshd, missing, new_key
 
@@ -103,7 +103,7 @@ def test_a_passphrase_nobody_knows_is_asked_for_with_the_command(
     with pytest.raises(AuthenticationError, match="and the SSH agent does not hold it") as info:
         let_in(ssh(key_file=key))
     assert info.value.hint == f"ssh-add {key}"
-    with pytest.raises(AuthenticationError, match="holds only the public half") as info:
+    with pytest.raises(AuthenticationError, match="contains only a public key") as info:
         let_in(ssh(key_file=key.with_suffix(".pub")))
     assert info.value.hint == f"ssh-add {key}"
     agent.add(key, passphrase="secret")
@@ -126,7 +126,7 @@ def test_more_keys_than_the_server_takes_are_said_to_be(
         agent.add(new_key(sshd.folder / f"other{number}"))
     agent.add(sshd.key_file)
     with pytest.raises(
-        AuthenticationError, match="it ended the connection: Too many authentication failures"
+        AuthenticationError, match="the server disconnected: Too many authentication failures"
     ) as info:
         let_in(ssh(key_file=None))
     assert "MaxAuthTries" in str(info.value)
@@ -153,7 +153,7 @@ def test_another_agent_may_be_named(
     assert let_in(ssh(key_file=None, agent=str(agent.socket)))
     with pytest.raises(AuthenticationError, match="no key to try"):
         let_in(ssh(key_file=None, agent="none"))
-    with pytest.raises(AuthenticationError, match="agent at /nowhere was not asked: No such file"):
+    with pytest.raises(AuthenticationError, match="agent at /nowhere: No such file"):
         let_in(ssh(key_file=None, agent="/nowhere"))
 
 
@@ -255,11 +255,11 @@ def test_a_certificate_for_somebody_else_is_refused_by_name(
 def test_the_public_half_is_found_without_the_passphrase(tmp_path: Path) -> None:
     for kind in ("ed25519", "rsa", "ecdsa"):
         key = lock(new_key(tmp_path / kind, kind))
-        public = public_half(key.with_suffix(".pub"))
+        public = read_public_key(key.with_suffix(".pub"))
         assert public is not None
-        assert public_half(key) == public
+        assert read_public_key(key) == public
         key.with_suffix(".pub").unlink()
-        assert public_half(key) == public
+        assert read_public_key(key) == public
     (tmp_path / "nonsense").write_text("-----BEGIN OPENSSH PRIVATE KEY-----\n!\n")
-    assert public_half(tmp_path / "nonsense") is None
-    assert public_half(tmp_path / "absent") is None
+    assert read_public_key(tmp_path / "nonsense") is None
+    assert read_public_key(tmp_path / "absent") is None

@@ -199,7 +199,7 @@ def test_a_host_that_is_gone_does_not_cost_the_others_their_bastion(
     assert isinstance(there, SshTransport)
     before = there._link
     for _ in range(2):
-        with pytest.raises(UnreachableError, match="n2 did not reach it in time"):
+        with pytest.raises(UnreachableError, match="n2 timed out connecting to it"):
             reach("gone", ansible_host="n3", ansible_port=2299).connect(timeout=1.5)
     assert name_of(there) == "n3"
     assert there._link is before

@@ -15,7 +15,7 @@ import pytest
 
 from raftfleet.errors import TaskError, UnreachableError
 from raftfleet.transport import Command, Exited, Lost, TimedOut
-from raftfleet.transport.resumable_command import Records
+from raftfleet.transport.resumable_command import ResumableRunner
 from tests.transport.lab import concurrently
 from tests.transport.proxy import Proxy
 
@@ -98,7 +98,7 @@ def test_a_connection_that_dies_under_a_command_is_noticed_by_keepalives(
     began = time.monotonic()
     outcome = transport.run(Command("sleep 600"), timeout=TIMEOUT)
     assert isinstance(outcome, Lost)
-    assert "answered none of 3 keepalives" in outcome.reason
+    assert "no reply to 3 keepalives" in outcome.reason
     assert time.monotonic() - began < 10
     assert transport.run(TRUE, timeout=TIMEOUT).ok
 
@@ -206,7 +206,7 @@ def test_a_command_that_dies_with_its_connection_is_lost_and_said_to_be(
     line = counting(folder, "sleep 1; kill -s KILL 0")
     outcome = transport.run(Command(line, resumable=True), timeout=TIMEOUT)
     assert isinstance(outcome, Lost)
-    assert "ended together with its connection" in outcome.reason
+    assert "died with its connection" in outcome.reason
     assert begun(folder) == 1
 
 
@@ -222,7 +222,7 @@ def test_a_record_that_went_with_a_restart_is_not_taken_for_a_command_never_begu
     line = counting(folder, f"{forget}; sleep 1")
     outcome = transport.run(Command(line, resumable=True), timeout=TIMEOUT)
     assert isinstance(outcome, Lost)
-    assert "restarted meanwhile" in outcome.reason
+    assert "host restarted" in outcome.reason
     assert begun(folder) == 1
 
 
@@ -401,8 +401,8 @@ def test_a_patient_command_outlasts_a_long_outage(monkeypatch: pytest.MonkeyPatc
         return Exited(status=0)
 
     patient = Command("upgrade", resumable=True, patient=True)
-    assert Records(run).run(patient, timeout=TIMEOUT).ok
+    assert ResumableRunner(run).run(patient, timeout=TIMEOUT).ok
     assert len({re.search("rf_token=[0-9a-f]+", line)[0] for line in sent}) == 1  # type: ignore[index]
     sent.clear()
     with pytest.raises(UnreachableError):
-        Records(run).run(Command("upgrade", resumable=True), timeout=TIMEOUT)
+        ResumableRunner(run).run(Command("upgrade", resumable=True), timeout=TIMEOUT)

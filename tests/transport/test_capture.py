@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftfleet.transport.capture import LONGEST_LINE, Capture, Framed, Lines
+from raftfleet.transport.capture import LONGEST_LINE, Capture, Lines, StartMarkerFilter
 
 PIECES = st.lists(st.binary(max_size=40), max_size=20)
 
@@ -60,37 +60,39 @@ def test_lines_nobody_reads_do_not_fill_the_memory() -> None:
 
 
 @given(
-    noise=st.binary(max_size=60).filter(lambda noise: b"rf-t " not in noise),
+    preamble=st.binary(max_size=60).filter(lambda preamble: b"rf-t " not in preamble),
     output=st.binary(max_size=60),
     cuts=st.lists(st.integers(0, 140), max_size=6),
 )
-def test_only_what_follows_the_mark_is_output(noise: bytes, output: bytes, cuts: list[int]) -> None:
-    said = noise + b"rf-t 4711\n" + output
+def test_only_what_follows_the_mark_is_output(
+    preamble: bytes, output: bytes, cuts: list[int]
+) -> None:
+    said = preamble + b"rf-t 4711\n" + output
     capture = Capture()
-    framed = Framed(b"rf-t ", capture)
+    framed = StartMarkerFilter(b"rf-t ", capture)
     edges = [0, *sorted(cuts), len(said)]
     for begin, end in itertools.pairwise(edges):
         framed.feed(said[begin:end])
     assert framed.group == 4711
     assert capture.value() == output
-    assert bytes(framed.noise) == noise
+    assert bytes(framed.preamble) == preamble
 
 
 @pytest.mark.parametrize("said", [b"", b"nothing of ours", b"rf-t 47"])
 def test_without_the_mark_nothing_is_output(said: bytes) -> None:
     capture = Capture()
-    framed = Framed(b"rf-t ", capture)
+    framed = StartMarkerFilter(b"rf-t ", capture)
     framed.feed(said)
     assert framed.group is None
     assert capture.value() == b""
-    assert bytes(framed.noise) == said
+    assert bytes(framed.preamble) == said
 
 
 def test_endless_noise_is_not_kept_and_does_not_hide_the_mark() -> None:
     capture = Capture()
-    framed = Framed(b"rf-t ", capture)
+    framed = StartMarkerFilter(b"rf-t ", capture)
     for _ in range(100):
         framed.feed(b"x" * 10_000)
-    assert len(framed.noise) <= 65536
+    assert len(framed.preamble) <= 65536
     framed.feed(b"rf-t 1\nout")
     assert capture.value() == b"out"

@@ -55,7 +55,9 @@ def test_hosts_that_meet_for_the_first_time_at_once_write_one_line(
 
 
 def test_strict_refuses_an_unknown_host_key(sshd: Sshd, ssh: MakeTransport) -> None:
-    with pytest.raises(HostKeyError, match=r"h1 shows a host key that is not in .*SHA256:") as info:
+    with pytest.raises(
+        HostKeyError, match=r"h1 presented a host key that is not in .*SHA256:"
+    ) as info:
         ssh(strict=True).connect(timeout=TIMEOUT)
     assert info.value.hint
     assert "accept-new" in info.value.hint
@@ -91,7 +93,7 @@ def test_a_changed_key_of_another_kind_is_refused_too(
 ) -> None:
     other = new_key(tmp_path / "ecdsa_key", "ecdsa").with_suffix(".pub").read_text()
     sshd.known_hosts.write_text(f"[127.0.0.1]:{sshd.port} {other}")
-    with pytest.raises(HostKeyError, match="another host key"):
+    with pytest.raises(HostKeyError, match="host key that differs"):
         ssh().connect(timeout=TIMEOUT)
 
 
@@ -120,7 +122,7 @@ def test_a_missing_key_file_is_named(ssh: MakeTransport, tmp_path: Path) -> None
 @pytest.mark.parametrize(
     ("text", "encoding", "why"),
     [
-        ("not a key\n", "ascii", "holds no private key"),
+        ("not a key\n", "ascii", "does not contain a readable private key"),
         ("", "ascii", "is empty"),
         ("-----BEGIN OPENSSH PRIVATE KEY-----\n", "utf-8-sig", "begins with a byte order mark"),
         ("-----BEGIN OPENSSH PRIVATE KEY-----\n", "utf-16", "begins with a byte order mark"),
@@ -147,7 +149,9 @@ def test_a_wrong_key_is_named_with_what_was_tried(
     ssh: MakeTransport, tmp_path: Path, kind: str
 ) -> None:
     key = new_key(tmp_path / "wrong", kind)
-    with pytest.raises(AuthenticationError, match=rf"h1 \(.*\) did not let us in; tried {key} \("):
+    with pytest.raises(
+        AuthenticationError, match=rf"h1 \(.*\) rejected the SSH login; tried {key} \("
+    ):
         ssh(key_file=key).run(TRUE, timeout=TIMEOUT)
 
 
@@ -245,7 +249,9 @@ def test_a_refused_connection_names_host_and_address(ssh: MakeTransport) -> None
 
 
 def test_a_name_nobody_knows_is_said_to_be_one(ssh: MakeTransport) -> None:
-    with pytest.raises(UnreachableError, match=r"the name no-such-host\.invalid is not known"):
+    with pytest.raises(
+        UnreachableError, match=r"cannot resolve the host name no-such-host\.invalid"
+    ):
         ssh(address="no-such-host.invalid").run(TRUE, timeout=TIMEOUT)
 
 

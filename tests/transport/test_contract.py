@@ -152,7 +152,7 @@ def test_the_environment_takes_any_character(lab: Lab) -> None:
 
 @pytest.mark.parametrize("name", ["A B", "", "1A", "A=B", "A;id"])
 def test_a_name_that_no_shell_knows_is_refused(lab: Lab, name: str) -> None:
-    with pytest.raises(UsageError, match="not a name for an environment variable"):
+    with pytest.raises(UsageError, match="not a valid environment variable name"):
         lab.transport.run(Command("true", env={name: "x"}), timeout=TIMEOUT)
 
 
@@ -344,7 +344,7 @@ def test_a_command_that_keeps_its_input_answers_whenever_it_is_sent_some(lab: La
             stream.send(text + b"\n", timeout=TIMEOUT)
             assert next(iter(stream.lines(timeout=TIMEOUT))) == text
         assert isinstance(stream.outcome(timeout=0.1), TimedOut)
-    with pytest.raises(OSError, match=r"closed|ended|read its input|connection"):
+    with pytest.raises(OSError, match=r"closed|ended|reading its input|connection"):
         stream.send(b"three\n", timeout=SHORT)
 
 

@@ -97,15 +97,15 @@ def test_an_authority_for_other_hosts_does_not(
 ) -> None:
     vouched.certify("-n", "127.0.0.1")
     vouched.knows("@cert-authority", "*.example,!127.0.0.1", vouched.authority)
-    with pytest.raises(HostKeyError, match=r"h1 shows a host key that is not in"):
+    with pytest.raises(HostKeyError, match=r"h1 presented a host key that is not in"):
         enter()
 
 
 @pytest.mark.parametrize(
     ("words", "why"),
     [
-        (["-n", "h9"], "it is for h9 and not for 127.0.0.1"),
-        (["-n", "127.0.0.1", "-V", "20200101:20200102"], "it is not valid now"),
+        (["-n", "h9"], "it is valid for h9 but not for 127.0.0.1"),
+        (["-n", "127.0.0.1", "-V", "20200101:20200102"], "it expired"),
     ],
 )
 def test_a_certificate_that_proves_nothing_says_why(
@@ -113,7 +113,7 @@ def test_a_certificate_that_proves_nothing_says_why(
 ) -> None:
     vouched.certify(*words)
     vouched.knows("@cert-authority", "*", vouched.authority)
-    with pytest.raises(HostKeyError, match=f"its certificate does not help: {why}"):
+    with pytest.raises(HostKeyError, match=f"its certificate was rejected: {why}"):
         enter()
 
 
@@ -122,7 +122,7 @@ def test_a_certificate_of_another_authority_is_refused(
 ) -> None:
     vouched.certify("-n", "127.0.0.1", authority=vouched.other)
     vouched.knows("@cert-authority", "*", vouched.authority)
-    with pytest.raises(HostKeyError, match="no authority we know has signed it"):
+    with pytest.raises(HostKeyError, match="not signed by a known @cert-authority"):
         enter()
 
 
@@ -151,7 +151,7 @@ def test_a_revoked_authority_vouches_for_nobody(
     vouched.certify("-n", "127.0.0.1")
     vouched.knows("@cert-authority", "*", vouched.authority)
     vouched.knows("@revoked", "*", vouched.authority)
-    with pytest.raises(HostKeyError, match=r"an authority that .* line 2, revokes"):
+    with pytest.raises(HostKeyError, match=r"a CA that .* line 2, revokes"):
         enter()
 
 
@@ -167,7 +167,7 @@ def test_other_files_are_looked_at_and_left_alone(
     trusted.write_text("")
     vouched.knows("", f"[127.0.0.1]:{server.port}", vouched.other)
     before = trusted.read_text()
-    with pytest.raises(HostKeyError, match=f"another host key .* {trusted}, line 1"):
+    with pytest.raises(HostKeyError, match=f"host key that differs .* {trusted}, line 1"):
         ssh(**here, trusted=(trusted,)).connect(timeout=TIMEOUT)
     assert trusted.read_text() == before
     assert not own.exists()

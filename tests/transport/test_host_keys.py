@@ -12,7 +12,7 @@ import pytest
 
 from raftfleet.errors import HostKeyError, UsageError
 from raftfleet.transport.host_keys import HostKeyPolicy, KnownHosts, known_as
-from raftfleet.transport.key_files import public_half
+from raftfleet.transport.key_files import read_public_key
 from tests.inventory.test_files_as_saved import SAVED
 from tests.transport.sshd import new_key
 
@@ -79,7 +79,9 @@ def test_a_key_remembered_meanwhile_is_compared(path: Path, keys: list[paramiko.
     policy = HostKeyPolicy("n1", "h", KnownHosts(path), strict=False)
     KnownHosts(path).remember("h", keys[0])
     policy.missing_host_key(None, "h", keys[0])
-    with pytest.raises(HostKeyError, match=f"n1 shows another host key .* {path}, line 1"):
+    with pytest.raises(
+        HostKeyError, match=f"n1 presented a host key that differs .* {path}, line 1"
+    ):
         policy.missing_host_key(None, "h", keys[1])
     assert path.read_text() == line("h", keys[0])
 
@@ -109,7 +111,7 @@ def test_processes_that_write_at_once_lose_nothing(path: Path, tmp_path: Path) -
 
 def test_a_file_that_cannot_be_written_is_named(tmp_path: Path, keys: list[paramiko.PKey]) -> None:
     (tmp_path / "file").touch()
-    with pytest.raises(UsageError, match=f"{tmp_path}/file/known_hosts: cannot remember"):
+    with pytest.raises(UsageError, match=f"{tmp_path}/file/known_hosts: cannot record"):
         KnownHosts(tmp_path / "file" / "known_hosts").remember("h", keys[0])
 
 
@@ -141,9 +143,7 @@ def test_an_encoding_that_ssh_does_not_read_is_named(
 ) -> None:
     path.parent.mkdir()
     path.write_bytes(SAVED[way](line("h", keys[0])))
-    with pytest.raises(
-        UsageError, match=r"known_hosts: this is UTF-16 .* ssh does not read"
-    ) as caught:
+    with pytest.raises(UsageError, match=r"known_hosts: the file is UTF-16") as caught:
         KnownHosts(path).look_up("h")
     assert caught.value.hint == "save the file as UTF-8"
 
@@ -153,4 +153,4 @@ def test_a_public_keys_comment_may_have_umlauts(tmp_path: Path, encoding: str) -
     public = new_key(tmp_path / "key").with_suffix(".pub")
     kind, encoded, _ = public.read_text().split(maxsplit=2)
     public.write_bytes(f"{kind} {encoded} Jürgen@Büro\n".encode(encoding))
-    assert public_half(public) == base64.b64decode(encoded)
+    assert read_public_key(public) == base64.b64decode(encoded)

@@ -57,7 +57,7 @@ YES = "StrictHostKeyChecking yes\n"
 NEW = "StrictHostKeyChecking accept-new\n"
 LIST = f"{YES}RevokedHostKeys {{folder}}/revoked"
 UNKNOWN = "is not in .*known_hosts"
-CHANGED = "another host key than the one remembered in .*known_hosts, line 1"
+CHANGED = "differs from the key recorded in .*known_hosts, line 1"
 
 KEYS = [
     is_("a known key", KNOWN, None),
@@ -84,7 +84,7 @@ KEYS = [
     is_("HostKeyAlgorithms without its type", KNOWN, "it offers ssh-ed25519",
         config="HostKeyAlgorithms rsa-sha2-512"),
     is_("an RSA key", KNOWN, None, host_key="rsa"),
-    is_("an RSA key that is too short", KNOWN, "1024 bits, and RequiredRSASize is 2048",
+    is_("an RSA key that is too short", KNOWN, "1024 bits, but RequiredRSASize is 2048",
         host_key="short", config="RequiredRSASize 2048"),
 ]  # fmt: skip
 REVOKED = [
@@ -100,12 +100,12 @@ REVOKED = [
         ssh_differs="a revoked key is refused whatever StrictHostKeyChecking says"),
     is_("a revoked key with a certificate", CA + "@revoked * {key}\n", "line 2, revokes",
         signed=FOR_IT),
-    is_("a revoked authority", CA + "@revoked * {ca}\n", "an authority that .*line 2, revokes",
+    is_("a revoked authority", CA + "@revoked * {ca}\n", "a CA that .*line 2, revokes",
         signed=FOR_IT, config=NEW),
     is_("a revoked authority, the key is known", KNOWN + "@revoked * {ca}\n",
-        "an authority that .*line 2, revokes", signed=FOR_IT),
+        "a CA that .*line 2, revokes", signed=FOR_IT),
     is_("a revoked authority of which nothing else is known", "@revoked * {ca}\n",
-        "an authority that .*line 1, revokes", signed=FOR_IT, config=NEW),
+        "a CA that .*line 1, revokes", signed=FOR_IT, config=NEW),
     is_("RevokedHostKeys", KNOWN, "revoked, line 3, .*revokes", config=LIST,
         revoked="# lost in May\n\n{key}\n"),
     is_("RevokedHostKeys with another", KNOWN, None, config=LIST, revoked="{other}\n"),
@@ -128,22 +128,22 @@ CERTIFICATES = [
     is_("an authority for other hosts", "@cert-authority *.example {ca}\n", UNKNOWN, signed=FOR_IT),
     is_("an authority for all but this host", "@cert-authority *,!127.0.0.1,!{host} {ca}\n", UNKNOWN,
         signed=FOR_IT),
-    is_("another authority", "@cert-authority * {other}\n", "no authority we know", signed=FOR_IT),
-    is_("a certificate for another host", CA, "it is for h9 and not for 127.0.0.1", signed="-n h9"),
+    is_("another authority", "@cert-authority * {other}\n", "not signed by a known", signed=FOR_IT),
+    is_("a certificate for another host", CA, "it is valid for h9 but not for 127.0.0.1", signed="-n h9"),
     is_("a certificate for another host, the key is known", CA + KNOWN, None, signed="-n h9"),
     is_("a certificate for another host, the key may be remembered", CA, None, signed="-n h9",
         config=NEW),
-    is_("a certificate for a pattern", CA, r"it is for 127\.\* and not", signed="-n 127.*"),
+    is_("a certificate for a pattern", CA, r"valid for 127\.\* but not", signed="-n 127.*"),
     is_("a certificate for every host", CA, None, signed=""),
     is_("a certificate for the alias", CA, None, signed="-n vault",
         config=f"{YES}HostKeyAlias vault"),
-    is_("a certificate for the address, not the alias", CA, "and not for vault", signed=FOR_IT,
+    is_("a certificate for the address, not the alias", CA, "but not for vault", signed=FOR_IT,
         config=f"{YES}HostKeyAlias vault"),
-    is_("an expired certificate", CA, "not valid now: it ran out on 2020-01-02",
+    is_("an expired certificate", CA, "expired on 2020-01-02",
         signed=f"{FOR_IT} -V 20200101Z:20200102Z"),
-    is_("a certificate that is not valid yet", CA, "not valid now, but from 2090-01-01",
+    is_("a certificate that is not valid yet", CA, "not valid before 2090-01-01",
         signed=f"{FOR_IT} -V 20900101Z:20910101Z"),
-    is_("an unknown critical option", CA, "options we do not know: x@example.com",
+    is_("an unknown critical option", CA, "unsupported critical options: x@example.com",
         signed=f"{FOR_IT} -O critical:x@example.com=1"),
     is_("an unknown extension", CA, None, signed=f"{FOR_IT} -O extension:x@example.com=1"),
     is_("signed with RSA", CA, None, signed=FOR_IT, authority="rsa"),

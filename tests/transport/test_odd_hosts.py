@@ -137,7 +137,7 @@ def test_what_bashrc_prints_is_left_out_and_named_by_ping(odd: Odd) -> None:
     works(transport, PurePosixPath("/home") / name)
     health = probe(transport, become=None)
     assert health.preamble.splitlines()[0].startswith("Welcome")
-    assert [one for one in concerns(health) if "prints before every command" in one]
+    assert [one for one in concerns(health) if "prints text before" in one]
 
 
 def test_a_slow_login_shell_is_measured_and_named(odd: Odd) -> None:
@@ -145,8 +145,8 @@ def test_a_slow_login_shell_is_measured_and_named(odd: Odd) -> None:
     quick = probe(odd.transport(odd.user()), become=None)
     assert slow.shell_cost >= 0.29
     assert quick.shell_cost < slow.shell_cost - 0.2
-    (said,) = [one for one in concerns(slow) if "login shell costs" in one]
-    assert said.endswith("ms a command: ~/.bashrc runs under sshd")
+    (said,) = [one for one in concerns(slow) if "login shell adds" in one]
+    assert said.endswith("bash reads ~/.bashrc for every SSH command")
     assert said.split()[3].isdecimal()
     assert slow.command >= slow.shell_cost - 0.02
 
@@ -304,7 +304,7 @@ def test_a_folder_for_records_that_is_somebody_elses_is_not_used(odd: Odd) -> No
     outcome = odd.transport(name).run(Command("true", resumable=True), timeout=TIMEOUT)
     assert isinstance(outcome, Exited)
     assert outcome.status == 125
-    assert "belongs to somebody else" in outcome.err
+    assert "is owned by another user" in outcome.err
 
 
 def test_nothing_is_run_from_a_noexec_tmp(odd: Odd) -> None:

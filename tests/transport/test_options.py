@@ -147,9 +147,9 @@ def test_the_last_jump_is_asked_for_and_told_of_those_before(
 ) -> None:
     found = arguments(text).jump
     assert found is not None
-    assert found.question is not None
-    assert (found.question.host, found.question.arguments) == jump
-    assert found.question.config == "none"
+    assert found.query is not None
+    assert (found.query.host, found.query.arguments) == jump
+    assert found.query.config == "none"
     assert found.known_hosts == KNOWN
 
 
@@ -254,7 +254,7 @@ def test_an_ipv6_address_is_shown_in_brackets() -> None:
 
 
 def test_what_ssh_does_not_understand_is_said_in_its_words() -> None:
-    with pytest.raises(UsageError, match=r"n1: ssh does not take its configuration: .*-J"):
+    with pytest.raises(UsageError, match=r"n1: ssh rejected its configuration: .*-J"):
         arguments("-J a -J b")
     with pytest.raises(UsageError, match=r"n1: .* Invalid -J argument"):
         arguments("-J ::1")
@@ -264,7 +264,7 @@ def test_without_ssh_there_is_an_error_that_says_what_to_install(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setenv("PATH", "/nowhere")
-    with pytest.raises(UsageError, match=r"n1: the program ssh, .* is not installed") as info:
+    with pytest.raises(UsageError, match=r"n1: ssh is not installed") as info:
         arguments("-o ConnectTimeout=1234")
     assert "openssh-client" in str(info.value)
 

@@ -125,7 +125,7 @@ def test_every_host_key_on_the_way_is_remembered_and_checked(
     assert names == [f"[127.0.0.1]:{server.port}" for server in (servers[1], servers[0])]
     other = new_key(tmp_path / "other").with_suffix(".pub").read_text()
     (tmp_path / "known_hosts").write_text(f"[127.0.0.1]:{servers[1].port} {other}")
-    with pytest.raises(HostKeyError, match="target via b1: b1 shows another host key"):
+    with pytest.raises(HostKeyError, match="target via b1: b1 presented a host key that differs"):
         reach(args="-J b1").connect(timeout=TIMEOUT)
 
 
@@ -192,7 +192,7 @@ def test_a_jump_that_does_not_let_us_in_has_keys_of_its_own(
         )
     )
     right = str(servers[0].key_file)
-    with pytest.raises(AuthenticationError, match=r"target via b1: b1 \(.*\) did not let") as info:
+    with pytest.raises(AuthenticationError, match=r"target via b1: b1 \(.*\) rejected") as info:
         reach(args="-J b1", ansible_ssh_private_key_file=right).connect(timeout=TIMEOUT)
     assert "Host b1" in str(info.value)
 
@@ -219,7 +219,7 @@ def test_a_jump_that_forbids_it_is_said_to(tmp_path: Path, reach: Reach, config:
 
 def test_jumps_in_a_circle_end(reach: Reach, config: Path) -> None:
     config.write_text(f"Host b1\n  ProxyJump b2\nHost b2\n  ProxyJump b1\n{config.read_text()}")
-    with pytest.raises(UsageError, match="form a circle: b1 via b2 via b1"):
+    with pytest.raises(UsageError, match="form a loop: b1 via b2 via b1"):
         reach(args="-J b1").connect(timeout=TIMEOUT)
 
 
@@ -294,11 +294,11 @@ def test_a_command_carries_the_connection_and_ends_with_it(
 
 def test_a_command_that_fails_is_quoted(reach: Reach) -> None:
     with pytest.raises(
-        UnreachableError, match=r"ProxyCommand ended: no way to 127\.0\.0\.1"
+        UnreachableError, match=r"ProxyCommand exited: no way to 127\.0\.0\.1"
     ) as info:
         reach(args="-o 'ProxyCommand=sh -c \"echo no way to %h >&2\"'").connect(timeout=TIMEOUT)
-    assert "it runs: sh -c" in str(info.value)
-    with pytest.raises(UnreachableError, match=r"ProxyCommand ended: .*not found"):
+    assert "ProxyCommand: sh -c" in str(info.value)
+    with pytest.raises(UnreachableError, match=r"ProxyCommand exited: .*not found"):
         reach(args="-o ProxyCommand=no-such-program").connect(timeout=TIMEOUT)
 
 

@@ -85,12 +85,12 @@ def test_a_nul_character_is_refused(command: Command) -> None:
 
 @pytest.mark.parametrize("group", [-5, 0, 1])
 def test_no_group_but_a_commands_is_ever_ended(group: int) -> None:
-    with pytest.raises(ValueError, match="no process group"):
-        shell.ending(group)
+    with pytest.raises(ValueError, match="not a process group"):
+        shell.kill_script(group)
 
 
 def end(group: int) -> bytes:
-    line = ["/bin/sh", "-c", shell.ending(group)]
+    line = ["/bin/sh", "-c", shell.kill_script(group)]
     return subprocess.run(line, capture_output=True, check=True).stdout
 
 
@@ -138,7 +138,7 @@ def test_a_zombie_counts_as_gone() -> None:
 
 def test_what_cannot_be_ended_is_said_to_be_alive(tmp_path: Path) -> None:
     # A kill that does nothing imitates a process that is stuck in the kernel.
-    script = "kill() { :; }\n" + shell.ending(os.getpgrp())
+    script = "kill() { :; }\n" + shell.kill_script(os.getpgrp())
     done = subprocess.run(["/bin/sh", "-c", script], capture_output=True, check=True, cwd=tmp_path)
     assert done.stdout == b"alive\n"
 
@@ -146,15 +146,15 @@ def test_what_cannot_be_ended_is_said_to_be_alive(tmp_path: Path) -> None:
 def test_paths_are_never_taken_for_options(tmp_path: Path) -> None:
     target = PurePosixPath("-f")
     for line in (
-        shell.sending(
+        shell.upload_script(
             target,
             size=0,
             digest="e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855",
             mode=0o600,
             name="x",
         ),
-        shell.same(target, size=0, digest="x", mode=0o600),
-        shell.fetching(target, offset=0),
+        shell.compare_script(target, size=0, digest="x", mode=0o600),
+        shell.download_script(target, offset=0),
     ):
         subprocess.run(
             ["/bin/sh", "-c", line], cwd=tmp_path, check=True, input=b"", capture_output=True
@@ -185,7 +185,7 @@ def test_a_script_has_the_command_with_all_that_belongs_to_it(tmp_path: Path) ->
     text = shell.script(Command('echo "$A,$B,$(pwd)"', cwd=PurePosixPath(tmp_path), env=env))
     done = subprocess.run(["/bin/sh"], input=text, capture_output=True, text=True, check=True)
     assert done.stdout == f"it's\na=b,,{tmp_path}\n"
-    with pytest.raises(UsageError, match="'A B' is not a name"):
+    with pytest.raises(UsageError, match="'A B' is not a valid"):
         shell.script(Command("true", env={"A B": ""}))
 
 
@@ -201,6 +201,8 @@ def test_a_host_without_openssl_hashes_all_the_same(
     (tmp_path / "empty").touch()
     digest = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
     for expected, wanted in ((b"same\n", digest), (b"differs 0\n", digest.upper())):
-        line = shell.same(PurePosixPath(tmp_path / "empty"), size=0, digest=wanted, mode=0o600)
+        line = shell.compare_script(
+            PurePosixPath(tmp_path / "empty"), size=0, digest=wanted, mode=0o600
+        )
         done = subprocess.run(["/bin/sh", "-c", line], capture_output=True, check=True)
         assert done.stdout == expected

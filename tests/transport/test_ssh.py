@@ -300,7 +300,7 @@ def test_a_source_that_grows_while_it_is_sent_is_not_put_in_place(
         with source.open("ab") as file:
             file.write(b"x" * 32704) if done < 5_000_000 else None
 
-    with pytest.raises(TaskError, match="what arrived is not what was sent"):
+    with pytest.raises(TaskError, match="wrong size or checksum"):
         ssh().put(source, PurePosixPath(folder / "f"), mode=0o644, timeout=60, progress=grow)
     assert list(folder.iterdir()) == []
 
@@ -309,7 +309,7 @@ def test_a_folder_that_is_missing_or_in_the_way_is_named(ssh: MakeTransport, fol
     transport = ssh()
     with pytest.raises(TaskError, match=f"h1: cannot send {folder}/no/file") as info:
         transport.put(b"x", PurePosixPath(folder / "no/file"), mode=0o644, timeout=TIMEOUT)
-    assert info.value.hint == "create the folder first"
+    assert info.value.hint == "create the parent directory first"
     with pytest.raises(TaskError, match=f"h1: cannot send {folder} .*overwrite directory"):
         transport.put(b"x", PurePosixPath(folder), mode=0o644, timeout=TIMEOUT)
     assert list(folder.iterdir()) == []

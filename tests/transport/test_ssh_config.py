@@ -25,7 +25,7 @@ from tests.transport.lab import concurrently
 from tests.transport.sshd import new_key
 
 if TYPE_CHECKING:
-    from raftfleet.transport.options import SshQuestion
+    from raftfleet.transport.options import SshConfigQuery
     from tests.transport.sshd import Sshd
 
 TIMEOUT = 30.0
@@ -191,7 +191,7 @@ def test_a_jump_is_asked_for_with_its_own_settings(config: Path) -> None:
         ("KnownHostsCommand /bin/keys", "knownhostscommand /bin/keys, which is not supported"),
         ("PubkeyAuthentication no", "pubkeyauthentication"),
         ("IdentityFile /a/%C", "the token %C is not supported"),
-        ("IdentityFile ${RAFTFLEET_ABSENT}/a", r"\$\{RAFTFLEET_ABSENT\} is not in the env"),
+        ("IdentityFile ${RAFTFLEET_ABSENT}/a", r"\$\{RAFTFLEET_ABSENT\} is not set"),
         ("Hostnam n1", "config.* line 1: Bad configuration option: hostnam"),
         ("Host *\n  ProxyJump n1", "jumphost loop via n1"),
     ],
@@ -234,7 +234,7 @@ def questions(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     asked: list[str] = []
     real = ssh_config._ask
 
-    def ask(host: str, question: SshQuestion, deadline: Deadline) -> ssh_config.Answer:
+    def ask(host: str, question: SshConfigQuery, deadline: Deadline) -> ssh_config.Settings:
         asked.append(question.host)
         return real(host, question, deadline)
 

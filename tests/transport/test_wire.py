@@ -98,10 +98,10 @@ def test_silence_counts_from_the_last_byte_after_a_miss(pair: tuple[Wire, socket
     line, theirs = pair
     assert line.silence == 0.0
     asked = time.monotonic()
-    line.misses(asked - 100)
+    line.mark_unanswered(asked - 100)
     assert 0.0 <= line.silence < 100  # counted from when the wire was made
-    line.heard = asked - 50
-    line.misses(asked - 100)
+    line.last_received = asked - 50
+    line.mark_unanswered(asked - 100)
     assert 50 <= line.silence < 100
     theirs.sendall(b"x")
     line.recv(1)

@@ -287,7 +287,9 @@ def test_a_node_that_does_not_accept_our_certificate_is_named(
     ours = {"api_cert_file": "stranger/ca.pem", "api_key_file": "stranger/key.pem"}
     for files in ({}, ours):
         one = access(wants_certificate, **secured(tmp_path, **files))
-        with pytest.raises(CertificateError, match=r"n1: the status port .* does not accept us"):
+        with pytest.raises(
+            CertificateError, match=r"n1: the status port .* requires a valid client certificate"
+        ):
             get(one)
 
 

@@ -259,7 +259,7 @@ class TestTls:
                 return bench.run("uri", url=f"{web.url}/x", **more)
 
             refused = ask()
-            assert (refused.values["status"], "not to be trusted" in refused.msg) == (-1, True)
+            assert (refused.values["status"], "not trusted" in refused.msg) == (-1, True)
             assert web.seen == []
             assert ask(ca_path=f"{tmp_path}/ca.pem").status is Status.OK
             assert ask(validate_certs=False).status is Status.OK
