@@ -1,15 +1,16 @@
-"""Test hosts on this machine: namespaces, each with an sshd, address, disk and clocks of its own.
+"""Test hosts built from Linux namespaces, each with its own sshd, address, disk and clocks.
 
-``up`` makes them, ``down`` removes them, and both may be killed at any moment: ``down`` removes
-everything that is left. Hosts outlive the process that made them. They share only the kernel of the
-machine and the files of its operating system. Their monotonic and boot clocks are months ahead of
-ours, and none of them may set the wall clock.
+``up`` creates the hosts and ``down`` removes them. Either can be killed at any point, and a later
+``down`` still removes everything. Hosts outlive the process that created them. They share only the
+kernel and the operating system's files with this machine. Their monotonic and boot clocks are
+months ahead of this machine's, and they are not permitted to set the wall clock.
 
-Root makes hosts on the machine; an ordinary user makes them inside a user namespace, where the
-kernel allows that, and ``join`` moves a process to where such hosts can be reached.
+For root, hosts are created directly on this machine. For an unprivileged user they are created
+inside a user namespace, and a process must call ``join`` to reach them.
 
-They are made for testing and do not stop malicious software. Do not install or upgrade packages on
-the machine while hosts are up: what they see of a changed file is undefined.
+The hosts are for testing and are not a security boundary. Do not install or upgrade packages on
+this machine while hosts are up, because overlayfs behaviour is undefined when a lower layer
+changes.
 """
 
 from __future__ import annotations

@@ -1,28 +1,28 @@
 #!/bin/sh
-# Turns a fresh set of namespaces into a host. Runs as the first process inside them.
+# Sets up a sandbox host inside new namespaces. Runs as PID 1 there.
 #
-#   build.sh FOLDER NAME DISK_MB INIT ADDRESS/PREFIX...
+#   build.sh DIRECTORY NAME DISK_MB INIT ADDRESS/PREFIX...
 #
-# INIT is plain (serve.sh is the first process) or systemd. FOLDER holds seed/ (files of this host), disk/ (an empty mount point) and, one level up, tree.sh
-# (how the file tree is laid) and what that needs. Every mount made here lives in this host's own mount
-# namespace: the machine never sees it, and it is gone with the last process of the host.
+# INIT is plain (serve.sh becomes PID 1) or systemd. DIRECTORY contains seed/ (this host's files) and disk/ (an empty
+# mount point). Its parent contains tree.sh, which builds the root file system, and that script's inputs. All mounts are
+# made in the host's own mount namespace. They are invisible to the machine and disappear with the host's last process.
 set -eu
 umask 022
 folder=$1 name=$2 disk_mb=$3 init=$4
 shift 4
 
-# /proc is still the machine's, so this is our number as the machine counts.
+# /proc is still the machine's, so this prints our PID in the machine's PID namespace.
 read -r pid _ </proc/self/stat
 echo "$pid"
 exec >&2
 
-# The maker answers once it has written that number down and plugged our cable in. End of file
-# means that it died: nothing has been made yet, so leaving is all there is to do.
+# The creating process sends "go" after it has recorded the PID and attached our veth interface. EOF means that it died.
+# Nothing has been created yet, so we can simply exit.
 read -r word || exit 1
 [ "$word" = go ]
 exec </dev/null
 
-# Whatever a host writes goes to memory of a fixed size.
+# Everything that the host writes goes to a tmpfs of a fixed size.
 mount -t tmpfs -o "size=${disk_mb}m,mode=0755" raftfleet "$folder/disk"
 cd "$folder/disk"
 . "$folder/../tree.sh"
@@ -35,8 +35,7 @@ mount -t devpts -o newinstance,ptmxmode=0666,mode=0620,gid=5 devpts dev/pts
 mkdir run/sshd run/lock
 [ "$init" = plain ] || . "$folder/../init.sh"
 
-# The kernel's switches have no namespace apart from those of the network: a host that may write
-# them changes the machine.
+# Only the network sysctls are namespaced. Make the rest read-only, or the host could change the machine's settings.
 hostname "$name"
 mount --bind proc/sys proc/sys
 mount --bind proc/sys/net proc/sys/net
@@ -46,11 +45,11 @@ if [ -e proc/sysrq-trigger ]; then
     mount -o remount,bind,ro proc/sysrq-trigger
 fi
 
-# A first ARP request that gets lost costs 30 ms instead of a second.
+# Retry a lost ARP request after 30 ms instead of one second.
 echo 30 >proc/sys/net/ipv4/neigh/eth0/retrans_time_ms
 {
     echo "link set lo up"
-    # Without nodad an IPv6 address is of no use for its first second.
+    # Without nodad, duplicate address detection makes an IPv6 address unusable for a second.
     for address; do
         case $address in
         *:*) echo "addr add $address dev eth0 nodad" ;;
@@ -64,19 +63,17 @@ pivot_root . mnt
 cd /
 umount -l /mnt
 
-# From here on no process of this host may set the clock (the wall clock has no namespace), load
-# modules, make device nodes or reboot. The first process must drop these rights too: otherwise a
-# process that may trace it could get them back.
+# Drop the capabilities to set the wall clock (which is not namespaced), load modules, create device nodes and reboot.
+# PID 1 must drop them too, or another process could regain them by tracing it.
 dropped=-sys_time,-sys_boot,-sys_module,-sys_rawio,-mknod,-syslog
 dropped=$dropped,-mac_admin,-mac_override,-wake_alarm
 if [ "$init" = systemd ]; then
-    # As on a machine, what is mounted or unmounted is so for units with a view of their own (PrivateTmp=), too.
+    # As on a real machine, propagate mounts and unmounts to units with a private mount namespace (PrivateTmp=).
     mount --make-rshared /
-    # It learns from the environment that it is in a container, and leaves hardware alone.
+    # This variable makes systemd run in container mode and leave the hardware alone.
     export container=raftfleet
     set -- /lib/systemd/systemd --system --show-status=false --log-level=notice
-    # In a container it reads its own command line for the kernel's. Neither of these matters where
-    # the machine has control groups of version 2 alone.
+    # In a container, systemd reads kernel options from its own command line. These two are needed only with cgroup v1.
     [ -e /sys/fs/cgroup/cgroup.controllers ] ||
         set -- "$@" systemd.unified_cgroup_hierarchy=0 systemd.legacy_systemd_cgroup_controller=1
 else

@@ -1,8 +1,8 @@
-"""Control groups for hosts whose first process is systemd: one each.
+"""Create and remove the cgroup of each sandbox host that runs systemd.
 
-They have the name of the host's network interface, so they are found without any record. Where the
-machine has cgroups of version 2 they lie in the one hierarchy, else in the named one that systemd
-keeps for itself; in both cases a host sees its own group as the root.
+A cgroup is named after its host's network interface, so it can be found without the state file. It
+is created in the unified hierarchy with cgroup v2, and in systemd's named hierarchy with cgroup v1.
+The host sees its own cgroup as the root.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ _ENTER = 'echo $$ >"$0/cgroup.procs" && exec "$@"'
 
 
 def hierarchy() -> Path | None:
-    """Return where systemd hosts get their groups, or None where this machine has no such place."""
+    """Return the root of the cgroup hierarchy for systemd hosts, or None if there is none."""
     if (_ROOT / "cgroup.controllers").exists():
         return _ROOT
     named = _ROOT / "systemd"
@@ -37,7 +37,7 @@ def hierarchy() -> Path | None:
 
 
 def lacking() -> Iterator[tuple[str, str]]:
-    """Yield which control groups systemd needs and this machine lacks, and how to get them."""
+    """Yield (problem, remedy) if this machine has no writable cgroup hierarchy for systemd."""
     place = hierarchy()
     if place is None:
         yield (
@@ -49,7 +49,7 @@ def lacking() -> Iterator[tuple[str, str]]:
 
 
 def make(sandbox: Sandbox) -> None:
-    """Make the groups of all hosts."""
+    """Create a cgroup for each host of a sandbox."""
     place = hierarchy()
     if place is None:
         raise SandboxError("; ".join(problem for problem, _ in lacking()))
@@ -61,12 +61,12 @@ def make(sandbox: Sandbox) -> None:
 
 
 def entering(host: SandboxHost) -> tuple[str, ...]:
-    """Return the words to write before a command so that it runs in its host's group."""
+    """Return the command prefix that runs a command in a host's cgroup."""
     return ("sh", "-c", _ENTER, str((hierarchy() or _ROOT) / host.link))
 
 
 def remove(name: str) -> list[str]:
-    """Remove the groups of a sandbox whose processes have ended; return their names."""
+    """Remove the cgroups of a sandbox whose processes have exited, and return their names."""
     place = hierarchy()
     found = sorted(place.glob(f"{link_prefix(name)}-*")) if place else []
 
@@ -79,7 +79,7 @@ def remove(name: str) -> list[str]:
 
 
 def _removed(group: Path) -> bool:
-    """Remove a group with those below it, the innermost first; false while a process is in one."""
+    """Remove a cgroup and its descendants. Return False if any still contains a process."""
     for folder, _, _ in os.walk(group, topdown=False):
         with suppress(FileNotFoundError):
             try:

@@ -1,10 +1,10 @@
-# Lays the file tree of a host made by an ordinary user. Read by build.sh, which has the host's
-# memory in the working directory.
+# Builds the root file system of a rootless sandbox host. Sourced by build.sh, with the host's tmpfs as the working
+# directory.
 #
-# Inside a user namespace the kernel makes no overlay of /, and the machine's files belong to nobody
-# there: not even the host's root may change one or add a neighbour to it. So the programs come as
-# they are, to be read only, /etc as a copy that belongs to the host, and /var and the rest empty.
-cp -R --no-dereference --preserve=mode,timestamps,links /etc . 2>/dev/null || : # not ours to read
+# A user namespace cannot mount an overlay of /. The machine's files also have an unmapped owner there, so even the
+# host's root cannot modify them or create files next to them. Binaries and libraries are therefore bind-mounted
+# read-only, /etc is copied, and /var and the other directories start empty.
+cp -R --no-dereference --preserve=mode,timestamps,links /etc . 2>/dev/null || :  # skip unreadable files
 rm -rf etc/nologin etc/ssh/sshrc etc/ssh/ssh_host_*
 for top in bin lib lib32 lib64 libx32 sbin usr; do
     if [ -L "/$top" ]; then

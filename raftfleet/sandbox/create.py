@@ -1,4 +1,4 @@
-"""``up``: make the hosts of a sandbox."""
+"""Create the hosts of a sandbox, for ``raftfleet sandbox up``."""
 
 from __future__ import annotations
 
@@ -35,12 +35,14 @@ def up(
     init: Init = Init.PLAIN,
     progress: Callable[[str], None] = lambda _: None,
 ) -> Sandbox:
-    """Make hosts n1, n2, ... and return them once each one's sshd answers.
+    """Create hosts n1, n2, ... and return the sandbox once every host's sshd responds.
 
-    ``disk_mb`` bounds what each host can write, in memory. ``init`` is what the first process of
-    each host is; an ordinary user's cannot be systemd. ``progress`` is called before each step.
-    First, the remains of an ``up`` that was killed are removed. Raises SandboxError when the
-    sandbox is up already, or this machine cannot run it; nothing is left behind then.
+    ``disk_mb`` is the size of each host's in-memory disk. ``init`` selects the hosts' PID 1, and
+    systemd requires root. ``progress`` is called before each step. Any residue of an interrupted
+    ``up`` is removed first.
+
+    Raises SandboxError, leaving nothing behind, if the sandbox is already up or this machine cannot
+    run it.
     """
     check_request(name, hosts, disk_mb)
     if init is Init.SYSTEMD:
@@ -60,7 +62,7 @@ def up(
 
 
 def _up_rootless(name: str, hosts: int, disk_mb: int, progress: Callable[[str], None]) -> Sandbox:
-    """Make an ordinary user's sandbox: a keeper, and inside its namespaces the hosts."""
+    """Create a rootless sandbox: first its user namespace, then the hosts inside it."""
     require_user_namespaces()
     with rootless.turn() as lock:
         old = state.read(name)
@@ -89,7 +91,7 @@ def _up_already(sandbox: Sandbox) -> SandboxError:
 def running(
     name: str, hosts: int = 3, *, disk_mb: int = 512, init: Init = Init.PLAIN
 ) -> Iterator[Sandbox]:
-    """Make a sandbox that exists during a ``with`` block."""
+    """Create a sandbox for the duration of a ``with`` block."""
     sandbox = up(name, hosts, disk_mb=disk_mb, init=init)
     try:
         yield sandbox
@@ -98,9 +100,9 @@ def running(
 
 
 def _make_room(name: str) -> None:
-    """Remove what is left of an earlier sandbox of this name; SandboxError if it still runs."""
+    """Remove the residue of an earlier sandbox with this name, or raise if it is still up."""
     if name not in state.registered():
-        if network.links(name) or strays(name):  # its folder was deleted by hand
+        if network.links(name) or strays(name):  # its state directory was deleted by hand
             down(name)
         return
     with state.locked(name) as lock:
@@ -115,7 +117,7 @@ def _make_room(name: str) -> None:
 
 
 def _claim(name: str, hosts: int, disk_mb: int, init: Init) -> tuple[Sandbox, int]:
-    """Record a sandbox with a free subnet; return it with the lock of its folder."""
+    """Reserve a name and a free subnet. Return the sandbox and its directory lock."""
     with state.register() as keep:
         state.sweep()
         if name in state.registered():
@@ -132,7 +134,7 @@ def _claim(name: str, hosts: int, disk_mb: int, init: Init) -> tuple[Sandbox, in
 
 
 def _make(sandbox: Sandbox, lock: int, progress: Callable[[str], None]) -> Sandbox:
-    """Make everything the record names, in an order that ``down`` can undo from any point."""
+    """Create the sandbox's resources, in an order that ``down`` can undo from any point."""
     progress("files")
     hide(sandbox.directory / "hidden", sandbox.init)
     for host in sandbox.hosts:

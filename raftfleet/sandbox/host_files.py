@@ -1,10 +1,12 @@
-"""The files of a host: those made for it, and those of the machine that it must not see.
+"""Prepare the files of a sandbox host, and hide the machine's own files from it.
 
-A host made by root is the machine's root file system below two thin layers. ``hidden`` hides
-everything that does not belong to the operating system (homes, temporary files, data, the checkout
-raftfleet runs from), so that a path of the controller used on a host fails as it would on any other
-host. ``seed`` adds the files of this host. A host made by an ordinary user has the same seed over
-copies of what it may see (copies.sh): no layers, nothing to hide.
+When root creates a host, its file system is an overlay of two layers on the machine's root file
+system. The ``hidden`` layer hides everything outside the operating system, such as home
+directories, data and the raftfleet checkout. A controller path that is used on a host by mistake
+therefore fails, as it would on a real host. The ``seed`` layer adds the host's own files.
+
+A rootless host has no overlay. It gets the same seed on top of copies and bind mounts (see
+copies.sh).
 """
 
 from __future__ import annotations
@@ -23,7 +25,7 @@ if TYPE_CHECKING:
 __all__ = ["HOST_KEY", "SYSTEM", "hide", "host_folder", "plant"]
 
 SYSTEM = frozenset({"bin", "etc", "lib", "lib32", "lib64", "libx32", "sbin", "usr", "var"})
-"""Top-level names that hosts share with the machine; all others are hidden."""
+"""The top-level directories that hosts share with the machine. All others are hidden."""
 
 HOST_KEY = Path("etc/ssh/ssh_host_ed25519_key")
 
@@ -57,8 +59,8 @@ _LINKS = {
     "dev/stdout": "/proc/self/fd/1",
     "dev/stderr": "/proc/self/fd/2",
 }
-# No PAM: it would read the machine's limits, modules and message of the day. The limits on sessions
-# and connections stay sshd's defaults, as on real hosts.
+# PAM is disabled because it would use the machine's limits, modules and MOTD. MaxSessions and
+# MaxStartups keep sshd's defaults, as on real hosts.
 _SSHD_CONFIG = f"""\
 Port 22
 AddressFamily any
@@ -74,14 +76,14 @@ Subsystem sftp internal-sftp
 
 
 def host_folder(sandbox: Sandbox, host: SandboxHost) -> Path:
-    """Return the folder on the machine from which a host is built."""
+    """Return the directory on the machine that holds a host's seed files and log."""
     return sandbox.directory / host.name
 
 
 def hide(folder: Path, init: Init) -> None:
-    """Make the layer that hides the machine's own files, with the whiteouts of overlayfs."""
+    """Create the overlayfs layer of whiteouts that hides the machine's own files from hosts."""
     if owner.INSIDE:
-        return  # no layers: only copied files are visible
+        return  # rootless hosts have no overlay and see only copied files
     folder.mkdir()
     names = [entry.name for entry in Path("/").iterdir() if entry.name not in SYSTEM]
     keys = [f"etc/ssh/{key.name}" for key in Path("/etc/ssh").glob("ssh_host_*")]
@@ -93,7 +95,7 @@ def hide(folder: Path, init: Init) -> None:
 
 
 def plant(sandbox: Sandbox, host: SandboxHost) -> None:
-    """Make the folder of a host, complete except for its keys."""
+    """Create a host's directory with all of its seed files except the SSH keys."""
     folder = host_folder(sandbox, host)
     (folder / "disk").mkdir(parents=True)
     seed = folder / "seed"
@@ -101,9 +103,8 @@ def plant(sandbox: Sandbox, host: SandboxHost) -> None:
     for name, mode in _FOLDERS.items():
         (seed / name).mkdir()
         (seed / name).chmod(mode)
-    if (
-        not owner.INSIDE
-    ):  # there the kernel allows no new devices; copies.sh mounts those of the machine
+    # A user namespace cannot create device nodes, so copies.sh bind-mounts the machine's.
+    if not owner.INSIDE:
         for name, minor in _DEVICES.items():
             _make_device(seed / "dev" / name, os.makedev(1, minor))
         _make_device(seed / "dev/tty", os.makedev(5, 0))
@@ -147,7 +148,7 @@ def _accounts() -> list[list[str]]:
 
 
 def _passwd() -> str:
-    """Return the machine's accounts, with a root whose home and shell are the usual ones."""
+    """Return the machine's /etc/passwd, with root's home and shell reset to the defaults."""
     shell = "/bin/bash" if Path("/bin/bash").exists() else "/bin/sh"
     root = f"root:x:0:0:root:/root:{shell}"
     rest = [":".join(fields) for fields in _accounts() if fields[0] != "root"]
@@ -155,5 +156,5 @@ def _passwd() -> str:
 
 
 def _shadow() -> str:
-    """Return accounts without a valid password; sshd refuses missing and locked accounts."""
+    """Return an /etc/shadow with no valid passwords. sshd rejects missing or locked accounts."""
     return "".join(f"{fields[0]}:*:19000:0:99999:7:::\n" for fields in _accounts())

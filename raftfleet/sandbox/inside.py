@@ -1,6 +1,7 @@
-"""``python -m raftfleet.sandbox.inside``: makes hosts inside a user namespace, as its root.
+"""The entry point that creates a rootless sandbox's hosts, as root of its user namespace.
 
-Only ``rootless`` starts it. An error is printed to standard output as JSON: message and hint.
+Only the ``rootless`` module runs it. An error is printed to stdout as JSON with the keys
+``message`` and ``hint``.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from raftfleet.sandbox.create import up
 
 
 def main(name: str, hosts: str, disk_mb: str) -> int:
-    """Make the hosts of a sandbox; return the exit status."""
+    """Create the hosts of a sandbox and return the exit status."""
     try:
         up(name, int(hosts), disk_mb=int(disk_mb))
     except SandboxError as error:

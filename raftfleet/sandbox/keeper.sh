@@ -1,7 +1,7 @@
-# The first process inside the user namespace of an ordinary user's sandbox. Its end ends every
-# process in there, and with the last of them go the bridge, the cables and all mounts.
+# The keeper: PID 1 in the namespaces of a rootless sandbox. When it exits, the kernel kills every process inside and
+# removes the bridge, the veth interfaces and all mounts.
 #
-# Like the first process of a host it waits for a child of its own, and so reaps all orphans.
+# It waits for a child of its own, which also makes the shell reap orphaned processes.
 set -eu
 mount -t sysfs sysfs /sys
 ip link set lo up

@@ -1,4 +1,4 @@
-"""Keys of a sandbox: one pair for logging in, and one host key for each host."""
+"""Generate a sandbox's SSH keys: one login key pair, and one host key per host."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ __all__ = ["make_keys"]
 
 
 def make_keys(sandbox: Sandbox, *, keep: int) -> None:
-    """Make all keys, authorize the login key on every host, and write known_hosts."""
+    """Generate the SSH keys, authorize the login key on every host, and write known_hosts."""
     host_keys = [host_folder(sandbox, host) / "seed" / HOST_KEY for host in sandbox.hosts]
     commands = [_keygen(sandbox.key_file, f"raftfleet-sandbox-{sandbox.name}")]
     for host, key in zip(sandbox.hosts, host_keys, strict=True):
@@ -28,7 +28,7 @@ def make_keys(sandbox: Sandbox, *, keep: int) -> None:
     for host, key in zip(sandbox.hosts, host_keys, strict=True):
         authorized = host_folder(sandbox, host) / "seed/root/.ssh/authorized_keys"
         authorized.write_text(login, encoding="ascii")
-        authorized.chmod(0o600)  # sshd ignores a file that others may write
+        authorized.chmod(0o600)  # sshd ignores a file that other users can write
         kind, blob = _public(key).split()[:2]
         known.append(f"{host.address},{host.name} {kind} {blob}\n")
         known6 += [f"{host.address6} {kind} {blob}\n"] if host.address6 else []

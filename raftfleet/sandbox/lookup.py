@@ -1,4 +1,4 @@
-"""Find existing sandboxes, and join one that belongs to an ordinary user."""
+"""Find existing sandboxes, and enter the namespaces of a rootless sandbox."""
 
 from __future__ import annotations
 
@@ -17,19 +17,19 @@ __all__ = ["exists", "join", "load", "names"]
 
 
 def names() -> list[str]:
-    """Return the names of all sandboxes, incomplete ones too, sorted."""
+    """Return the sorted names of all sandboxes, including incomplete ones."""
     if not owner.ROOTLESS:
         require_root()
     return state.registered()
 
 
 def exists(name: str = "raftfleet") -> bool:
-    """Whether there is a sandbox of this name, complete or not."""
+    """Return whether a sandbox with this name exists, even if it is incomplete."""
     return name in names()
 
 
 def load(name: str = "raftfleet") -> Sandbox:
-    """Return a sandbox that is up; SandboxError if it is missing, incomplete, or lost a host."""
+    """Return a running sandbox. Raise SandboxError if it is missing or any host is down."""
     check_name(name)
     if not exists(name):
         others = names()
@@ -49,11 +49,11 @@ def load(name: str = "raftfleet") -> Sandbox:
 
 
 def join(variables: Iterable[Mapping[str, object]]) -> None:
-    """Move this process to where it can reach the hosts that have these variables.
+    """Enter the namespaces of the rootless sandbox that the given host variables refer to.
 
-    Hosts of an ordinary user's sandbox bear its name as ``raftfleet_sandbox``; nothing happens for
-    others. Call it before the first thread is started, and before any host is contacted. Raises
-    SandboxError if no namespace reaches them all.
+    Hosts of a rootless sandbox have its name in ``raftfleet_sandbox``. If no host has that
+    variable, this does nothing. Call it before starting any thread or contacting any host. Raises
+    SandboxError if the hosts are not all in the same sandbox.
     """
     wanted = {str(v[SANDBOX_VARIABLE]) if SANDBOX_VARIABLE in v else None for v in variables}
     names = sorted(filter(None, wanted))
@@ -75,7 +75,7 @@ def join(variables: Iterable[Mapping[str, object]]) -> None:
 
 
 def _is_alive(name: str, host: SandboxHost) -> bool:
-    """Whether a host is alive; an ordinary user's hosts have the pids of their own namespace."""
+    """Return whether a host is running. Rootless hosts' PIDs belong to the keeper's namespace."""
     if not owner.ROOTLESS:
         return host.alive
     keeper = rootless.find(name)

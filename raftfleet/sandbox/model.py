@@ -1,4 +1,4 @@
-"""A sandbox and its hosts: the record on disk, and how to reach them."""
+"""The data model of a sandbox and its hosts, which is also the format of its state file."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ __all__ = [
 ]
 
 SANDBOX_VARIABLE = "raftfleet_sandbox"
-"""Host variable with the name of the sandbox that a process must join to reach the host."""
+"""The host variable that names the rootless sandbox in which a host can be reached."""
 
 MOST_HOSTS = 100
 LEAST_DISK_MB = 4
@@ -41,7 +41,7 @@ _NAME = re.compile(r"[a-z0-9][a-z0-9-]{0,39}")
 
 
 class Phase(enum.Enum):
-    """How far a sandbox is."""
+    """The lifecycle phase of a sandbox: being created, running or being removed."""
 
     MAKING = "making"
     UP = "up"
@@ -49,18 +49,18 @@ class Phase(enum.Enum):
 
 
 class Init(enum.Enum):
-    """What the first process of every host is."""
+    """The init process (PID 1) of a sandbox's hosts: a minimal shell script or systemd."""
 
     PLAIN = "plain"
     SYSTEMD = "systemd"
 
 
 class SandboxHost(msgspec.Struct, frozen=True):
-    """One host: a set of namespaces with a first process, an address and clocks of its own.
+    """A sandbox host: a set of namespaces with its own init process, address and clocks.
 
-    Its monotonic clock reads ours plus ``monotonic_offset`` seconds, its boot clock ours plus
-    ``boottime_offset``; the wall clock is the machine's. ``keeper`` is the unshare(1) process on
-    the machine; when it ends, the host ends.
+    ``monotonic_offset`` and ``boottime_offset`` are the seconds by which its clocks are ahead of
+    the machine's. The wall clock is shared. ``keeper`` is the parent unshare(1) process, and the
+    host dies when that process exits.
     """
 
     name: str
@@ -75,24 +75,24 @@ class SandboxHost(msgspec.Struct, frozen=True):
 
     @property
     def alive(self) -> bool:
-        """Whether the host's first process still runs."""
+        """Whether the host's init process is still running."""
         return self.init is not None and is_alive(self.init)
 
     @property
     def init_pid(self) -> int:
-        """Pid of the first process as the machine counts; SandboxError while there is none."""
+        """The machine's PID for the host's init process. Raises SandboxError if never started."""
         if self.init is None:
             raise SandboxError(f"host {self.name} was never started")
         return self.init.pid
 
     @property
     def root(self) -> Path:
-        """The host's file tree as the machine sees it, while the host lives."""
+        """The path through which the machine can access the running host's root file system."""
         return Path(f"/proc/{self.init_pid}/root")
 
 
 class Sandbox(msgspec.Struct, frozen=True):
-    """Hosts that share a bridge and a /24; also the record on disk."""
+    """A set of test hosts that share a bridge and a /24 subnet. It is stored as state.json."""
 
     name: str
     phase: Phase
@@ -103,12 +103,12 @@ class Sandbox(msgspec.Struct, frozen=True):
     disk_mb: int
     hosts: tuple[SandboxHost, ...]
     rootless: bool = False
-    """Whether the hosts live in the user namespace of an ordinary user, not on the machine."""
+    """Whether an unprivileged user created the hosts, inside a user namespace."""
     init: Init = Init.PLAIN
 
     @property
     def directory(self) -> Path:
-        """The sandbox's folder, made by ``up`` and removed by ``down``."""
+        """The sandbox's state directory, created by ``up`` and removed by ``down``."""
         return HOME / self.name
 
     @property
@@ -118,33 +118,33 @@ class Sandbox(msgspec.Struct, frozen=True):
 
     @property
     def known_hosts(self) -> Path:
-        """A known_hosts file with every host's key, under its address and its name."""
+        """The known_hosts file that lists every host's key by address and by name."""
         return self.directory / "known_hosts"
 
     @property
     def gateway(self) -> str:
-        """The machine's own address on the bridge."""
+        """The machine's IPv4 address on the sandbox's bridge."""
         return str(ipaddress.ip_network(self.subnet)[1])
 
     @property
     def subnet6(self) -> str:
-        """The /64 that goes with the /24, as the kernel writes it; empty where that has no IPv6."""
+        """The sandbox's IPv6 /64 in canonical form, or an empty string without IPv6."""
         if not self.hosts[0].address6:
             return ""
         return str(ipaddress.ip_network(f"{_prefix6(self.subnet)}::/64"))
 
     @property
     def whereabouts(self) -> dict[str, str]:
-        """The host variables that name the sandbox to join, if necessary; see ``join``."""
+        """The host variables that `join` needs to reach this sandbox. Empty unless rootless."""
         return {SANDBOX_VARIABLE: self.name} if self.rootless else {}
 
     @property
     def can_lose_power(self) -> bool:
-        """Whether /opt and /var/lib of every host are disks of their own (overlay.sh), which takes root."""
+        """Whether hosts can simulate a power loss, which needs root and loop-mounted disks."""
         return not self.rootless and all((host.root / "opt").is_mount() for host in self.hosts)
 
     def host(self, name: str) -> SandboxHost:
-        """Return a host by name; SandboxError when there is none."""
+        """Return a host by name. Raise SandboxError if there is no such host."""
         for host in self.hosts:
             if host.name == name:
                 return host
@@ -156,7 +156,7 @@ class Sandbox(msgspec.Struct, frozen=True):
         )
 
     def inventory(self) -> str:
-        """Return an Ansible inventory (YAML) with all hosts in group ``raft``."""
+        """Return a YAML Ansible inventory with all hosts in the inventory group ``raft``."""
         lines = [
             "all:",
             "  vars:",
@@ -177,10 +177,11 @@ class Sandbox(msgspec.Struct, frozen=True):
         return "\n".join(lines) + "\n"
 
     def ssh_argv(self, host: str, command: Sequence[str] = ()) -> list[str]:
-        """Return the ssh(1) command line for a host; it checks the host key and ignores ~/.ssh.
+        """Return an ssh(1) command line for a host that verifies its key and ignores ~/.ssh.
 
-        One word of ``command`` is shell text for the host; several are one program with its
-        arguments and arrive there exactly as given. Without any, a login shell is opened.
+        A ``command`` of one element is interpreted by the host's shell. Several elements are
+        quoted, and arrive unchanged as a program and its arguments. An empty command opens a login
+        shell.
         """
         options = {
             "IdentityFile": self.key_file,
@@ -189,7 +190,7 @@ class Sandbox(msgspec.Struct, frozen=True):
             "GlobalKnownHostsFile": "/dev/null",
             "StrictHostKeyChecking": "yes",
             "BatchMode": "yes",
-            # OpenSSH's default takes 0.15 s of computing and has no use here.
+            # OpenSSH's default key exchange costs 0.15 s of CPU time and has no benefit here.
             "KexAlgorithms": "curve25519-sha256",
             "LogLevel": "ERROR",
         }
@@ -203,15 +204,15 @@ class Sandbox(msgspec.Struct, frozen=True):
 
 
 def link_prefix(name: str) -> str:
-    """Return the bridge's name, with which all network interfaces of a sandbox begin.
+    """Return the name of a sandbox's bridge, which is also the prefix of its other interfaces.
 
-    An interface's name holds 15 characters, so the sandbox's own name would not fit.
+    It is a hash, because an interface name is limited to 15 characters.
     """
     return f"rf-{_digest(name):064x}"[:11]
 
 
 def check_request(name: str, hosts: int, disk_mb: int) -> None:
-    """Raise SandboxError for a sandbox that no machine could make."""
+    """Raise SandboxError if the requested name, host count or disk size is invalid."""
     check_name(name)
     if not 1 <= hosts <= MOST_HOSTS:
         raise SandboxError(f"{hosts} hosts asked for", hint=f"ask for 1 to {MOST_HOSTS}")
@@ -220,7 +221,7 @@ def check_request(name: str, hosts: int, disk_mb: int) -> None:
 
 
 def check_name(name: str) -> None:
-    """Raise SandboxError for a name that no sandbox can have."""
+    """Raise SandboxError if a sandbox name is invalid."""
     if not _NAME.fullmatch(name):
         raise SandboxError(
             f"{name!r} cannot name a sandbox",
@@ -240,7 +241,7 @@ def design(
     rootless: bool = False,
     init: Init = Init.PLAIN,
 ) -> Sandbox:
-    """Return the record of a new sandbox, before anything is made."""
+    """Return the initial state of a new sandbox, without creating anything."""
     prefix = link_prefix(name)
     network = ipaddress.ip_network(subnet)
     planned = []
@@ -265,16 +266,16 @@ def design(
 
 
 def _prefix6(subnet: str) -> str:
-    """Return the first half of the IPv6 addresses that go with a /24 of ours (RFC 4193)."""
+    """Return the unique local IPv6 prefix (RFC 4193) that corresponds to a sandbox's /24."""
     return f"fd77:7261:6674:{subnet.split('.')[2]}"
 
 
 def _clock_offsets(name: str, index: int) -> tuple[int, int]:
-    """Return how far a host's monotonic and boot clocks are ahead of ours, in whole seconds.
+    """Return the offsets of a host's monotonic and boot clocks from the machine's, in seconds.
 
-    Months, and at least ten days apart from one host to the next, so that a stamp of one clock that
-    is used on another is obviously wrong. As on every machine, boot time is ahead of monotonic time
-    (by the time spent suspended).
+    The offsets are months, and differ by at least ten days between hosts. A timestamp that is
+    interpreted on the wrong clock is therefore obviously wrong. As on a real machine that has been
+    suspended, boot time is ahead of monotonic time.
     """
     monotonic = index * 10_000_000 + _digest(name, index, "monotonic") % 9_000_000
     suspended = 100_000 + _digest(name, index, "suspended") % 900_000

@@ -1,7 +1,7 @@
-"""The network of a sandbox: a /24, a bridge, a link to each host, and no route to the outside.
+"""A sandbox's network: a /24 on a bridge, one veth pair per host, and no external route.
 
-Names of interfaces and metrics of routes are computed from the sandbox's name, and routes have our
-protocol number. So both are found and removed even without a record.
+Interface names and route metrics are derived from the sandbox's name, and the routes carry a
+dedicated protocol number. Both can therefore be found and removed without the state file.
 """
 
 from __future__ import annotations
@@ -34,9 +34,9 @@ __all__ = [
 ]
 
 REALM = ipaddress.IPv4Network("10.77.0.0/16")
-"""The range from which sandboxes take their subnets."""
+"""The address range from which sandbox subnets are allocated."""
 
-_PROTOCOL = "77"  # in no iproute2 table, so it marks only our routes
+_PROTOCOL = "77"  # not assigned by iproute2, so it identifies our routes
 
 
 class _Route(TypedDict, total=False):
@@ -45,10 +45,11 @@ class _Route(TypedDict, total=False):
 
 
 def free_subnet(name: str, taken: Collection[str], *, keep: int) -> str:
-    """Return a /24 that no sandbox and no route of this machine uses.
+    """Return a /24 that is not used by any sandbox or by any route on this machine.
 
-    The search starts at a number computed from the name, so a sandbox that is made again usually
-    gets its old addresses. Routes wider than /16 do not matter, because ours is narrower and wins.
+    The search starts at a position derived from the name, so a recreated sandbox usually gets the
+    same addresses. Routes wider than /16 are ignored, because the sandbox's more specific route
+    wins.
     """
     used = [net for net in _destinations(keep) if net.prefixlen >= REALM.prefixlen]
     candidates = list(REALM.subnets(new_prefix=24))
@@ -64,11 +65,11 @@ def free_subnet(name: str, taken: Collection[str], *, keep: int) -> str:
 
 
 def make_bridge(sandbox: Sandbox, *, keep: int) -> None:
-    """Make the bridge with the machine's address on it.
+    """Create the sandbox's bridge and assign the machine's address to it.
 
-    The unreachable route comes first: packets for hosts whose bridge is gone, or not there yet,
-    must not leave by the default route. The bridge's MAC address is fixed, because otherwise it
-    changes with the ports and hosts keep a wrong one in their ARP tables.
+    An unreachable route is added first, so that packets for the hosts never take the default route
+    while the bridge is missing. The bridge's MAC address is fixed. Otherwise it would change as
+    ports are added and leave stale ARP entries on the hosts.
     """
     bridge = sandbox.bridge
     subnets = [sandbox.subnet, *filter(None, [sandbox.subnet6])]
@@ -86,13 +87,13 @@ def make_bridge(sandbox: Sandbox, *, keep: int) -> None:
 
 
 def has_ipv6() -> bool:
-    """Whether this kernel has IPv6 and enables it on new interfaces."""
+    """Return whether the kernel supports IPv6 and enables it on new interfaces."""
     switch = Path("/proc/sys/net/ipv6/conf/default/disable_ipv6")
     return switch.exists() and switch.read_text(encoding="ascii").strip() == "0"
 
 
 def plug_in(sandbox: Sandbox, *, keep: int) -> None:
-    """Connect the network namespace of every host to the bridge."""
+    """Connect each host's network namespace to the bridge with a veth pair."""
     lines = []
     for host in sandbox.hosts:
         peer = f"peer name eth0 address {_mac(host.address)} netns {host.init_pid}"
@@ -104,14 +105,14 @@ def plug_in(sandbox: Sandbox, *, keep: int) -> None:
 
 
 def links(name: str) -> list[str]:
-    """Return the interfaces of a sandbox that exist on the machine's side, bridge first."""
+    """Return a sandbox's network interfaces on the machine, starting with the bridge."""
     prefix = link_prefix(name)
     found = (entry.name for entry in Path("/sys/class/net").iterdir())
     return sorted(link for link in found if link == prefix or link.startswith(f"{prefix}-"))
 
 
 def remove_links(name: str, *, keep: int) -> None:
-    """Remove all interfaces of a sandbox; the kernel may be removing those of dead hosts itself."""
+    """Remove a sandbox's interfaces, tolerating that the kernel removes some concurrently."""
 
     def look() -> str | None:
         left = links(name)
@@ -124,7 +125,7 @@ def remove_links(name: str, *, keep: int) -> None:
 
 
 def remove_routes(name: str, *, keep: int) -> list[str]:
-    """Remove the unreachable routes of a sandbox; return where they led."""
+    """Remove a sandbox's unreachable routes and return their destinations."""
     mark = _mark(name)
     routes: list[_Route] = []
     for family in ("-4", "-6"):
@@ -136,9 +137,9 @@ def remove_routes(name: str, *, keep: int) -> list[str]:
 
 
 def _mark(name: str) -> str:
-    """Return the arguments of ip(8) that mark a sandbox's routes.
+    """Return the ip(8) arguments that identify a sandbox's routes.
 
-    The metric must be above that of the bridge's own route, 0; this one is computed from the name.
+    The metric is derived from the name. It must exceed 0, the metric of the bridge's own route.
     """
     return f"metric {int(link_prefix(name)[3:], 16) | 1 << 16} proto {_PROTOCOL}"
 

@@ -1,33 +1,34 @@
-# Lays the file tree of a host made by root: thin layers over the machine's own root file system.
-# Read by build.sh, which has the host's memory in the working directory.
+# Builds the root file system of a host that root creates, as an overlay on the machine's root file system. Sourced by
+# build.sh, with the host's tmpfs as the working directory.
 
-# The layers are copied because an overlay refuses one inside another.
+# Copy the layers, because overlayfs rejects a layer that lies inside another layer.
 cp -a "$folder/seed" "$folder/../hidden" .
 mkdir upper work root images
 layers=lowerdir=$PWD/seed:$PWD/hidden:/,upperdir=$PWD/upper,workdir=$PWD/work
 mount -t overlay -o "$layers" raftfleet root
 cd root
 
-# As long as /dev is no mount, systemd takes the machine's.
+# /dev must be a mount point, or systemd mounts the machine's devices there.
 mount -t tmpfs -o size=1m,mode=0755,nosuid raftfleet dev
 cp -a "$folder/seed/dev/." dev
 
-# disk FOLDER: mounts a disk of its own there, which can lose power. Its loop device is free again as soon as nobody has it
-# mounted, so with the last process of the host. The image is called as the sandbox.
+# disk DIRECTORY: mounts a loop-backed ext4 disk there, on which a power loss can be simulated. The loop device is freed
+# when the host's last process exits. The image file is named after the sandbox.
 image=${folder%/*}
 image=../images/${image##*/}
 disk() {
     truncate -s "${disk_mb}M" "$image" &&
         mkfs.ext4 -q -m 0 -E lazy_itable_init=1,lazy_journal_init=1 "$image" &&
         mount -t ext4 -o loop,noinit_itable "$image" "$1" &&
-        rm "$image" && # the device has it open
+        rm "$image" &&  # the loop device keeps it open
         rmdir "$1/lost+found" &&
         number=$(mountpoint -d "$1") &&
         cp -a "/dev/loop${number#*:}" dev
 }
 
-# Nodes keep their data below /opt and /var/lib. What the machine has in /var/lib is seen there by links: what belongs to the
-# system as a whole, and the files of services one by one, so that their new ones are on the disk.
+# Nodes keep their data under /opt and /var/lib. The machine's /var/lib stays visible through symlinks. Directories
+# owned by root are linked as a whole. Those of services are linked file by file, so that new files go to the host's
+# disk.
 mount -t tmpfs -o size=100% raftfleet ../images
 mkdir var/machine
 mount --bind var/lib var/machine

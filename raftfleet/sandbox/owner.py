@@ -1,7 +1,7 @@
-"""Whose sandboxes these are: the machine's, made by root, or those of one ordinary user.
+"""Decide whether sandboxes run as root or rootless, and where their state is stored.
 
-An ordinary user's hosts live inside a user namespace of their own, one for each sandbox (see
-``rootless``). Their records are in the user's runtime folder, which nobody else can read.
+Each rootless sandbox lives in its own user namespace (see ``rootless``). Its state is kept in the
+user's private runtime directory.
 """
 
 from __future__ import annotations
@@ -15,13 +15,13 @@ from raftfleet.errors import SandboxError
 __all__ = ["HOME", "HOME_VARIABLE", "INSIDE", "ROOTLESS", "prepare"]
 
 HOME_VARIABLE = "RAFTFLEET_SANDBOX_HOME"
-"""Set for the part of ``up`` that runs inside a user namespace, where every process is root."""
+"""The environment variable that passes the state directory into a user namespace."""
 
 INSIDE = HOME_VARIABLE in os.environ
-"""Whether this process was started inside the namespaces of an ordinary user's sandbox."""
+"""Whether this process was started inside the namespaces of a rootless sandbox."""
 
 ROOTLESS = os.geteuid() != 0 and not INSIDE
-"""Whether this process belongs to an ordinary user; joining a sandbox does not change it."""
+"""Whether this process was started by an unprivileged user. `join` does not change it."""
 
 
 def _home() -> Path:
@@ -33,7 +33,7 @@ def _home() -> Path:
 
 
 def _runtime_folder() -> Path:
-    """Return where the user's own short-lived files go, as the XDG base directories have it."""
+    """Return the user's XDG runtime directory, or a directory under /tmp if there is none."""
     if given := os.environ.get("XDG_RUNTIME_DIR"):
         return Path(given)
     usual = Path(f"/run/user/{os.geteuid()}")
@@ -41,14 +41,14 @@ def _runtime_folder() -> Path:
 
 
 HOME = _home()
-"""Holds one folder per sandbox; only the owner can read it."""
+"""The private directory that contains one state directory per sandbox."""
 
 
 def prepare(home: Path) -> Path:
-    """Make an ordinary user's folder of sandboxes and return the one above it.
+    """Create an unprivileged user's directory for sandbox state, and return its parent.
 
-    Raises SandboxError when the runtime folder is not the user's alone: others who may write there
-    could replace our sandbox by theirs.
+    Raises SandboxError if the runtime directory is not private, because another user with write
+    access could replace the sandbox.
     """
     runtime = home.parents[1]
     try:

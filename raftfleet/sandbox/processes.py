@@ -1,4 +1,4 @@
-"""Processes of a sandbox: identify them safely although pids are reused, find them, end them."""
+"""Identify, find and kill a sandbox's processes without being misled by PID reuse."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ __all__ = [
 ]
 
 TAG = "RAFTFLEET_SANDBOX"
-"""Environment variable of everything that makes up a host: ``sandbox/host``."""
+"""The environment variable that tags a host's processes. Its value is ``sandbox/host``."""
 
 PROC = Path("/proc")
 
@@ -37,30 +37,29 @@ _TIMEOUT = 10.0
 
 
 class Process(msgspec.Struct, frozen=True):
-    """A process and its start time in clock ticks since boot (proc(5), stat field 22)."""
+    """A PID and its start time in clock ticks since boot (field 22 of /proc/PID/stat)."""
 
     pid: int
     start: int
 
 
 def identify(pid: int, proc: Path = PROC) -> Process | None:
-    """Return the process that has this pid, or None.
+    """Return the identity of the process with this PID, or None if it is gone or a zombie.
 
-    A zombie does not count: it has ended, and its parent has only not noticed yet. ``proc`` is
-    where the processes of another pid namespace are listed.
+    ``proc`` is the procfs mount of the PID namespace in which to look.
     """
     stat = _stat(pid, proc)
     return None if stat is None or stat[0] in {b"Z", b"X"} else Process(pid, int(stat[19]))
 
 
 def parent(pid: int) -> int:
-    """Return the pid of a process's parent, or 0 when there is no such process."""
+    """Return the PID of a process's parent, or 0 if the process does not exist."""
     stat = _stat(pid)
     return int(stat[1]) if stat else 0
 
 
 def _stat(pid: int, proc: Path = PROC) -> list[bytes] | None:
-    """Return the fields of proc(5)'s stat from the third on (state, parent, ...)."""
+    """Return the fields of /proc/PID/stat, starting with the third (the state)."""
     with suppress(FileNotFoundError, ProcessLookupError):
         # The second field, the program's name in parentheses, may contain any characters.
         return (proc / f"{pid}/stat").read_bytes().rpartition(b")")[2].split()
@@ -68,15 +67,15 @@ def _stat(pid: int, proc: Path = PROC) -> list[bytes] | None:
 
 
 def is_alive(process: Process, proc: Path = PROC) -> bool:
-    """Whether this process still runs, and not another with its pid."""
+    """Return whether a process is still running and its PID has not been reused."""
     return identify(process.pid, proc) == process
 
 
 def end(processes: Iterable[Process]) -> list[Process]:
-    """Kill processes, wait until they are gone, and return those that were alive.
+    """Kill processes, wait for them to exit, and return the processes that were still alive.
 
-    For the first process of a pid namespace, gone means that all others inside are gone too
-    (pid_namespaces(7)). Raises SandboxError when one outlives SIGKILL by ten seconds.
+    When the init process of a PID namespace has exited, all other processes in it have exited too
+    (see pid_namespaces(7)). Raises SandboxError if a process survives SIGKILL for ten seconds.
     """
     ending = list(_kill(processes))
     try:
@@ -101,7 +100,7 @@ def _kill(processes: Iterable[Process]) -> Iterator[tuple[Process, int]]:
             descriptor = os.pidfd_open(process.pid)
         except ProcessLookupError:
             continue
-        # The descriptor stands for one process, so the pid cannot be reused after this check.
+        # A pidfd refers to one specific process, so PID reuse after this check is harmless.
         if is_alive(process):
             with suppress(ProcessLookupError):
                 signal.pidfd_send_signal(descriptor, signal.SIGKILL)
@@ -111,7 +110,7 @@ def _kill(processes: Iterable[Process]) -> Iterator[tuple[Process, int]]:
 
 
 def strays(sandbox: str, kind: str = TAG) -> dict[Process, str]:
-    """Return all processes with a sandbox's tag, recorded or not, each with its host."""
+    """Return every process whose environment has a sandbox's tag, mapped to its host name."""
     tag = f"{kind}={sandbox}/".encode()
     us = os.geteuid()
     found = {}
@@ -128,7 +127,7 @@ def strays(sandbox: str, kind: str = TAG) -> dict[Process, str]:
 
 
 def end_strays(sandbox: str) -> set[str]:
-    """Kill processes with a sandbox's tag until there are none; return their hosts."""
+    """Kill all processes that have a sandbox's tag, and return the names of their hosts."""
     hosts: set[str] = set()
 
     def look() -> str | None:

@@ -1,4 +1,4 @@
-"""Check that hosts answer, and that they reach each other."""
+"""Check that sandbox hosts accept SSH connections and can reach each other."""
 
 from __future__ import annotations
 
@@ -24,14 +24,14 @@ _PEER_TIMEOUT = 5.0
 
 
 def await_sshd(sandbox: Sandbox) -> None:
-    """Wait until every host's sshd shows its banner; SandboxError says why one did not."""
+    """Wait until every host's sshd sends its banner. Raise SandboxError with the cause if not."""
     for host in sandbox.hosts:
         _await_banner(sandbox, host)
 
 
 def _await_banner(sandbox: Sandbox, host: SandboxHost) -> None:
     def look() -> str | None:
-        # Check first whether the host lives: a dead one would only time out.
+        # Fail immediately if the host has died, instead of waiting for the timeout.
         if not host.alive:
             raise SandboxError(f"host {host.name} died: {last_output(sandbox, host)}")
         seen = _banner(host.address)
@@ -41,10 +41,10 @@ def _await_banner(sandbox: Sandbox, host: SandboxHost) -> None:
 
 
 def check_peers(sandbox: Sandbox) -> None:
-    """Check that hosts reach each other, not only this machine.
+    """Check that the hosts can reach each other across the bridge.
 
-    Where net.bridge.bridge-nf-call-iptables is 1, as container engines set it, packets that stay on
-    the bridge pass the machine's FORWARD rules, and those engines drop packets of other networks.
+    Container engines set net.bridge.bridge-nf-call-iptables to 1, which sends bridged packets
+    through the machine's FORWARD chain. Their rules there drop traffic of other networks.
     """
     if len(sandbox.hosts) == 1:
         return
@@ -64,9 +64,9 @@ def check_peers(sandbox: Sandbox) -> None:
 
 
 def _banner(address: str) -> str:
-    """Return the first line of an SSH server, or what happened instead."""
+    """Return an SSH server's banner, or a description of the failure."""
     try:
-        # 50 ms, because a packet sent before the host was plugged in is repeated only after 1 s.
+        # Use a short timeout, because the kernel resends a lost SYN only after 1 s.
         with socket.create_connection((address, _SSH_PORT), timeout=0.05) as connection:
             connection.settimeout(2)
             return connection.recv(64).decode("ascii", "replace").strip() or "closed at once"
@@ -75,8 +75,8 @@ def _banner(address: str) -> str:
 
 
 def _banner_from(host: SandboxHost, address: str) -> str:
-    """Return the banner as seen from inside a host."""
-    # Only this thread changes its network namespace, and it is used for nothing else.
+    """Return an SSH server's banner, connecting from a host's network namespace."""
+    # setns affects only the calling thread, so use a thread that is discarded afterwards.
     with ThreadPoolExecutor(1) as pool:
         return pool.submit(_enter_and_look, host.init_pid, address).result()
 

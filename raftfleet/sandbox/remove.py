@@ -1,4 +1,4 @@
-"""``down``: remove everything of a sandbox, even if making or removing it was interrupted."""
+"""Remove a sandbox completely, even if its creation or removal was interrupted."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _TIMEOUT = 30.0
 
 
 class Removed(msgspec.Struct, frozen=True):
-    """What was removed, by name; false if there was nothing."""
+    """The names of the resources that ``down`` removed. It is false if nothing was removed."""
 
     hosts: tuple[str, ...] = ()
     mounts: tuple[str, ...] = ()
@@ -42,11 +42,10 @@ class Removed(msgspec.Struct, frozen=True):
 
 
 def down(name: str = "raftfleet", *, progress: Callable[[str], None] = lambda _: None) -> Removed:
-    """Remove a sandbox and return what was removed; removing nothing is fine.
+    """Remove a sandbox, if it exists, and return the resources that were removed.
 
-    Also removes what a killed ``up`` or ``down`` left, and what is left when the sandbox's folder
-    has been deleted by hand. If an ``up`` is still running, waits half a minute for it, then raises
-    SandboxError.
+    This also cleans up after an interrupted ``up`` or ``down``, and after the state directory was
+    deleted by hand. If an ``up`` is still running, it waits 30 s and then raises SandboxError.
     """
     check_name(name)
     if owner.ROOTLESS:
@@ -56,22 +55,23 @@ def down(name: str = "raftfleet", *, progress: Callable[[str], None] = lambda _:
     with state.locked(name, seconds=_TIMEOUT) as lock:
         if lock is not None:
             return clear(name, lock, progress)
-    # Nobody can use the name while we hold this lock, so everything with its mark can be ended.
+    # The name cannot be reused while this lock is held, so everything tagged with it can be
+    # removed.
     with state.register() as keep:
         if name in state.registered():
-            return Removed()  # it has just been made: the sandbox we were asked to remove is gone
+            return Removed()  # a new sandbox has taken the name; the old one is gone
         return _forget(name, _end(name, keep, progress), progress)
 
 
 def clear(name: str, lock: int, progress: Callable[[str], None] = lambda _: None) -> Removed:
-    """Remove a sandbox; the caller holds the lock of its folder."""
+    """Remove a sandbox. The caller must hold the lock on its state directory."""
     removed = _end(name, lock, progress)
     with state.register():
         return _forget(name, removed, progress)
 
 
 def clear_rootless(name: str, progress: Callable[[str], None] = lambda _: None) -> Removed:
-    """Remove an ordinary user's sandbox; the caller holds the lock of `turn`."""
+    """Remove a rootless sandbox. The caller must hold the per-user sandbox lock."""
     progress("processes")
     hosts = rootless.stop(name)
     with state.register():
@@ -79,9 +79,9 @@ def clear_rootless(name: str, progress: Callable[[str], None] = lambda _: None) 
 
 
 def _end(name: str, keep: int, progress: Callable[[str], None]) -> Removed:
-    """End everything of a sandbox that runs, is mounted, plugged in or routed."""
+    """Remove a sandbox's processes, mounts, interfaces, routes and cgroups."""
     progress("processes")
-    interfaces = network.links(name)  # the kernel removes those of a dead host, but not at once
+    interfaces = network.links(name)  # list them first, because the kernel removes a dead host's
     hosts = _end_recorded(name) | end_strays(name)
     progress("mounts")
     mounts = _mounts_below(state.folders(name))
@@ -99,7 +99,7 @@ def _end(name: str, keep: int, progress: Callable[[str], None]) -> Removed:
 
 
 def _forget(name: str, removed: Removed, progress: Callable[[str], None]) -> Removed:
-    """Free the name and the subnet, under the register's lock."""
+    """Free the sandbox's name and subnet. The caller must hold the registry lock."""
     progress("folder")
     swept = state.sweep()
     erased = [name] if state.erase(name) else []
@@ -107,7 +107,7 @@ def _forget(name: str, removed: Removed, progress: Callable[[str], None]) -> Rem
 
 
 def _end_recorded(name: str) -> set[str]:
-    """Record that a sandbox is being removed, kill its recorded hosts, return their names."""
+    """Mark a sandbox as being removed, kill the hosts in its state file and return their names."""
     record = state.read(name)
     if record is None:
         return set()
@@ -119,7 +119,11 @@ def _end_recorded(name: str) -> set[str]:
 
 
 def _mounts_below(folders: list[Path]) -> list[str]:
-    """Return mounts inside folders, innermost first; their contents must not be deleted."""
+    """Return the mount points under the directories, innermost first.
+
+    They must be unmounted before the directories are deleted, or their contents would be deleted
+    too.
+    """
     found = []
     for line in Path("/proc/self/mountinfo").read_text(encoding="utf-8").splitlines():
         escaped = line.split()[4]  # proc(5): blanks and backslashes are written as \ooo

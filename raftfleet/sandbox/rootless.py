@@ -1,17 +1,15 @@
-"""The user namespace of an ordinary user's sandbox, and how a process joins it.
+"""Create, find and join the user namespace of a rootless sandbox.
 
-Each sandbox has one: a user namespace with the user's range of subordinate ids, and in it a network
-namespace for the bridge, a mount namespace and a pid namespace. Inside, the user is root, and
-``up`` makes the hosts there exactly as root makes them on the machine. The first process, the
-keeper, keeps them alive: when it ends for any reason, the kernel ends and removes everything
-inside. There is no record of the keeper; it is found by the sandbox's tag.
+Each rootless sandbox has a user namespace that maps the user's subordinate IDs, with its own
+network, mount and PID namespaces. The user is root inside, so ``up`` creates hosts there in the
+same way as root does on the machine. PID 1 of these namespaces is called the keeper. When it exits,
+the kernel removes everything inside. It is found by a tag in its environment, and is not recorded
+in the state file.
 
-The controller is outside, and cannot reach the hosts' addresses from there. So a command that works
-with such hosts *joins*: it moves into the sandbox's user and network namespace, but stays in the
-machine's mount and pid namespace. From then on it reaches every port of every host directly, over
-the same kind of bridge as root's controller does, so that what it measures is the same, and it
-still sees the machine's files and processes. (A proxy for each connection would have put a process
-and a pipe between the controller and every poll it times.)
+The hosts' addresses are unreachable from outside. A command that uses the hosts therefore joins the
+sandbox: it enters the user and network namespaces, but keeps the machine's mount and PID
+namespaces. It then reaches the hosts directly over the bridge, so its measurements match those of a
+sandbox that root created. A proxy would have added latency to every timed poll.
 """
 
 from __future__ import annotations
@@ -40,7 +38,7 @@ if TYPE_CHECKING:
 __all__ = ["find", "join", "make_inside", "start", "stop", "turn"]
 
 KEEPER_TAG = "RAFTFLEET_KEEPER"
-"""Environment variable of a keeper: ``sandbox/``."""
+"""The environment variable that tags a keeper process. Its value is ``sandbox/``."""
 
 _NAMESPACES = ("--user", "--map-auto", "--map-root-user", "--net", "--mount", "--pid")
 _CLONE_NEWUSER, _CLONE_NEWNET = 0x10000000, 0x40000000
@@ -50,7 +48,7 @@ _MAKING = 60.0
 
 @contextmanager
 def turn(*, seconds: float = 30.0) -> Iterator[int]:
-    """Let only one process of a user make or remove sandboxes at a time; yields the lock."""
+    """Hold the per-user lock for creating or removing sandboxes, and yield its descriptor."""
     descriptor = os.open(owner.prepare(owner.HOME), os.O_RDONLY | os.O_DIRECTORY)
 
     def look() -> str | None:
@@ -68,7 +66,7 @@ def turn(*, seconds: float = 30.0) -> Iterator[int]:
 
 
 def start(name: str) -> Process:
-    """Make the namespaces of a sandbox and return their keeper."""
+    """Create the namespaces of a rootless sandbox and return their PID 1 (the keeper)."""
     script = Path(__file__).with_name("keeper.sh").read_text(encoding="utf-8")
     unshare = ("unshare", *_NAMESPACES, "--mount-proc", "--fork", "--kill-child")
     argv = ("setsid", "--fork", "env", "--default-signal", *unshare, "sh", "-c", script, "keeper")
@@ -100,18 +98,18 @@ def start(name: str) -> Process:
 
 
 def find(name: str) -> Process | None:
-    """Return the keeper of a sandbox, or None."""
+    """Return the keeper (PID 1) of a rootless sandbox, or None if it is not running."""
     return next(filter(_is_first, strays(name, KEEPER_TAG)), None)
 
 
 def stop(name: str) -> set[str]:
-    """End the keeper and everything inside; return the hosts that were there."""
+    """Kill all processes of a rootless sandbox and return the names of their hosts."""
     hosts: set[str] = set()
 
     def look() -> str | None:
         keepers, left = strays(name, KEEPER_TAG), strays(name)
         hosts.update(left.values())
-        # unshare(1) waits for the keeper; its environment, and so its tag, cannot be read.
+        # The parent unshare(1) process has an unreadable environment, so its tag cannot be found.
         waiting = [identify(parent(keeper.pid)) for keeper in keepers if _is_first(keeper)]
         end([*keepers, *filter(None, waiting), *left])
         return f"{len(keepers) + len(left)} processes" if keepers or left else None
@@ -121,7 +119,7 @@ def stop(name: str) -> set[str]:
 
 
 def make_inside(name: str, hosts: int, disk_mb: int, keeper: Process, *, keep: int) -> None:
-    """Run ``up`` inside to make the hosts; it inherits the lock, in case we are killed."""
+    """Run ``up`` inside the namespaces. It inherits the lock, in case this process is killed."""
     argv = ["nsenter", "--target", str(keeper.pid), "--user", "--net", "--mount", "--pid"]
     argv += [sys.executable, "-m", "raftfleet.sandbox.inside", name, str(hosts), str(disk_mb)]
     environment = {**ENVIRONMENT, owner.HOME_VARIABLE: str(owner.HOME)}
@@ -151,9 +149,9 @@ def make_inside(name: str, hosts: int, disk_mb: int, keeper: Process, *, keep: i
 
 
 def join(name: str) -> None:
-    """Move this process into the user and network namespace of a sandbox, for good.
+    """Move this process permanently into a sandbox's user and network namespaces.
 
-    It must have one thread only. Raises SandboxError when the sandbox has no keeper.
+    The process must be single-threaded. Raises SandboxError if the sandbox is not running.
     """
     keeper = find(name)
     if keeper is None:
@@ -176,7 +174,7 @@ def join(name: str) -> None:
 
 
 def _is_first(process: Process) -> bool:
-    """Whether a process is the first of a pid namespace (proc(5), NSpid)."""
+    """Return whether a process is PID 1 of its PID namespace (NSpid in proc(5))."""
     with suppress(OSError):
         for line in Path(f"/proc/{process.pid}/status").read_text(encoding="utf-8").splitlines():
             if line.startswith("NSpid:"):

@@ -1,8 +1,8 @@
 #!/bin/sh
-# The first process of a host: keeps sshd running, as a service manager would, and reaps orphans.
+# PID 1 of a plain sandbox host. It restarts sshd as a service manager would, and reaps orphaned processes.
 #
-# A shell that waits for a child of its own also reaps the children it inherits, so /proc and
-# `kill -0` tell the truth about every process that has ended.
+# A shell that waits for its own child also reaps inherited children. Exited processes therefore do not linger as
+# zombies in /proc or for `kill -0`.
 while :; do
     /usr/sbin/sshd -D -E /var/log/sshd.log &
     wait "$!"

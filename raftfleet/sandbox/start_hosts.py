@@ -1,4 +1,4 @@
-"""Start hosts: make namespaces whose first process waits until it is told to build the host."""
+"""Create each host's namespaces, with an init process that waits for a signal to continue."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _NAMESPACES = ("--net", "--uts", "--mount", "--pid", "--ipc", "--cgroup", "--tim
 
 
 class StartingHost:
-    """A host whose first process exists and waits for ``go``; closing it instead ends the host."""
+    """A host whose init process is waiting for `go`. Closing it before `go` ends the host."""
 
     def __init__(self, sandbox: Sandbox, host: SandboxHost) -> None:
         self._sandbox = sandbox
@@ -66,7 +66,7 @@ class StartingHost:
             )
 
     def identity(self) -> SandboxHost:
-        """Wait until the first process prints its pid; return the host with its processes."""
+        """Wait for the init process to print its PID, and return the host with its processes set."""
         pid = self._listen()
         init = identify(int(pid)) if pid.isdecimal() else None
         keeper = identify(parent(init.pid)) if init else None
@@ -77,7 +77,7 @@ class StartingHost:
         return msgspec.structs.replace(self._host, init=init, keeper=keeper)
 
     def _listen(self) -> str:
-        """Return the line that the first process prints, or nothing if it ended or stays silent."""
+        """Return the line that the init process prints, or "" on EOF or timeout."""
         waiter = select.poll()
         waiter.register(self._output, select.POLLIN)
         if not waiter.poll(_TIMEOUT * 1000):
@@ -85,19 +85,19 @@ class StartingHost:
         return os.read(self._output, 64).decode("ascii").strip()
 
     def go(self) -> None:
-        """Let the host be built."""
-        with suppress(BrokenPipeError):  # it is dead; waiting for its sshd will report why
+        """Signal the init process to set up the host and start sshd."""
+        with suppress(BrokenPipeError):  # the host died; await_sshd reports why
             os.write(self._input, b"go\n")
 
     def close(self) -> None:
-        """Close the pipes; a host that was not told to go ends."""
+        """Close the pipes. A host that has not received `go` exits."""
         for descriptor in (self._output, self._input):
             os.close(descriptor)
 
 
 @contextmanager
 def starting_hosts(sandbox: Sandbox) -> Iterator[list[StartingHost]]:
-    """Start all hosts of a sandbox at once."""
+    """Create the namespaces of all hosts and yield the hosts, which are waiting for `go`."""
     tree = "copies.sh" if owner.INSIDE else "overlay.sh"
     scripts = {"build.sh": "build.sh", "tree.sh": tree}
     if sandbox.init is Init.SYSTEMD:
@@ -117,7 +117,7 @@ def starting_hosts(sandbox: Sandbox) -> Iterator[list[StartingHost]]:
 
 
 def last_output(sandbox: Sandbox, host: SandboxHost) -> str:
-    """Return the last error output of a host's first process and its children."""
+    """Return the last lines that a host's init process and its children wrote to stderr."""
     try:
         text = (host_folder(sandbox, host) / "log").read_text(encoding="utf-8", errors="replace")
     except FileNotFoundError:

@@ -1,14 +1,14 @@
-"""Records of sandboxes on disk: one folder each, with a lock, and one lock for all names.
+"""Store sandbox state on disk, with one locked directory per sandbox and a registry lock.
 
-These rules let ``down`` find everything after SIGKILL at any moment:
+These rules let ``down`` find every resource after a SIGKILL at any point:
 
-* A folder appears under its name in one rename, with the record already inside.
-* Everything is recorded before it is made.
-* A process that makes or removes a sandbox holds the lock of its folder; the kernel releases it
-  when that process and all its helpers have ended.
-* A folder is renamed away, in one step, when everything else is removed.
-* Names and subnets are given out and taken back under the register's lock. Lock order: folder,
-  then register. (A new folder is locked before anybody else can see it.)
+* A sandbox's directory is renamed into place with its state file already inside.
+* Every resource is recorded before it is created.
+* A process that creates or removes a sandbox locks its directory. The kernel releases the lock
+  when that process and all of its children have exited.
+* The directory is renamed away atomically after everything else has been removed.
+* Names and subnets are allocated and freed under the registry lock. The lock order is directory,
+  then registry. A new directory is the exception, because it is locked before it becomes visible.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ _NEW, _GONE = ".new-", ".gone-"
 
 
 def registered() -> list[str]:
-    """Return the names of all sandboxes, incomplete ones too, sorted."""
+    """Return the sorted names of all sandboxes, including incomplete ones."""
     try:
         return sorted(entry.name for entry in HOME.iterdir() if not entry.name.startswith("."))
     except FileNotFoundError:
@@ -59,14 +59,14 @@ def registered() -> list[str]:
 
 
 def read(name: str) -> Sandbox | None:
-    """Return the record of a sandbox, or None if it is missing or damaged."""
+    """Return a sandbox's stored state, or None if the state file is missing or corrupt."""
     with suppress(FileNotFoundError, NotADirectoryError, msgspec.DecodeError):
         return msgspec.json.decode((HOME / name / _RECORD).read_bytes(), type=Sandbox)
     return None
 
 
 def write(sandbox: Sandbox, folder: Path | None = None) -> Sandbox:
-    """Replace a sandbox's record in one step, and return it."""
+    """Replace a sandbox's state file atomically, and return the sandbox."""
     folder = folder or sandbox.directory
     draft = folder / f"{_RECORD}.new"
     draft.write_bytes(msgspec.json.format(msgspec.json.encode(sandbox), indent=1) + b"\n")
@@ -76,10 +76,10 @@ def write(sandbox: Sandbox, folder: Path | None = None) -> Sandbox:
 
 @contextmanager
 def locked(name: str, *, seconds: float = 30.0) -> Iterator[int | None]:
-    """Hold the lock of a sandbox's folder; yields its descriptor, for helpers to inherit.
+    """Lock a sandbox's directory and yield the descriptor, which child processes can inherit.
 
-    Yields None when there is no such folder (any more). Raises SandboxError if another process held
-    the lock for all of ``seconds``.
+    Yields None if the directory does not exist. Raises SandboxError if the lock is not acquired
+    within ``seconds``.
     """
     descriptor: int | None = None
 
@@ -103,7 +103,7 @@ def locked(name: str, *, seconds: float = 30.0) -> Iterator[int | None]:
 
 @contextmanager
 def register(*, seconds: float = 20.0) -> Iterator[int]:
-    """Hold the lock for reserving and freeing names and subnets."""
+    """Hold the registry lock, which protects the allocation of sandbox names and subnets."""
     HOME.mkdir(mode=0o700, parents=True, exist_ok=True)
     descriptor = os.open(HOME, os.O_RDONLY | os.O_DIRECTORY)
     try:
@@ -118,18 +118,21 @@ def register(*, seconds: float = 20.0) -> Iterator[int]:
 
 
 def subnets() -> set[str]:
-    """Return the subnets that sandboxes have taken; under the register's lock."""
+    """Return the subnets of all sandboxes. The caller must hold the registry lock."""
     records = (read(name) for name in registered())
     return {record.subnet for record in records if record}
 
 
 def publish(sandbox: Sandbox) -> int:
-    """Make a sandbox's folder with its record, under the register's lock; return its own lock."""
+    """Create a sandbox's directory and state file, and return the directory's lock.
+
+    The caller must hold the registry lock.
+    """
     draft = HOME / f"{_NEW}{sandbox.name}"
     draft.mkdir(mode=0o700)
     descriptor = os.open(draft, os.O_RDONLY | os.O_DIRECTORY)
     try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX)  # at once: nobody else knows it yet
+        fcntl.flock(descriptor, fcntl.LOCK_EX)  # never blocks, because the directory is new
         write(sandbox, draft)
         draft.rename(sandbox.directory)
     except BaseException:
@@ -139,12 +142,12 @@ def publish(sandbox: Sandbox) -> int:
 
 
 def folders(name: str) -> list[Path]:
-    """Return every folder that a sandbox has, also while it is made or removed."""
+    """Return all paths that a sandbox's directory can have, including the temporary ones."""
     return [HOME / f"{stage}{name}" for stage in ("", _NEW, _GONE)]
 
 
 def erase(name: str) -> bool:
-    """Remove a sandbox's folder, under the register's lock; tell whether there was one."""
+    """Remove a sandbox's directory and return whether it existed. Requires the registry lock."""
     gone = HOME / f"{_GONE}{name}"
     try:
         (HOME / name).rename(gone)
@@ -157,10 +160,9 @@ def erase(name: str) -> bool:
 
 
 def sweep() -> list[str]:
-    """Remove folders whose process died making or removing them; under the register's lock.
+    """Remove the temporary directories of interrupted operations. Requires the registry lock.
 
-    A folder that cannot be removed, because something is mounted in it, is left for the ``down`` of
-    its own sandbox.
+    A directory that still contains a mount is left for the ``down`` of its own sandbox.
     """
     swept = []
     for entry in HOME.iterdir():
@@ -180,7 +182,7 @@ def _take(descriptor: int) -> bool:
 
 
 def _is_at(descriptor: int, path: Path) -> bool:
-    """Whether an open folder still has this name: it may have been removed while we waited."""
+    """Return whether an open directory is still at this path. It may have been removed."""
     try:
         return os.path.samestat(os.fstat(descriptor), path.stat())
     except FileNotFoundError:

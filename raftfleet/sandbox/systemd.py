@@ -1,9 +1,9 @@
-"""The systemd units of a host: its own, and none that the machine has enabled.
+"""Configure the systemd units of a sandbox host, without the units enabled on the machine.
 
-The vendor's unit files stay visible, so that a playbook may start one. Everything that would start
-them at boot is hidden: the machine's /etc/systemd/system, the vendor's ``*.wants``, init scripts,
-fstab. A host starts only the journal, the message bus on demand, sshd, and whatever gets enabled
-there.
+Vendor unit files stay visible, so that a playbook can start them. Everything that would start them
+at boot is hidden: the machine's /etc/systemd/system, the vendor's ``*.wants`` directories, init
+scripts and fstab. A host starts only journald, D-Bus on demand, sshd, and units that are enabled on
+the host.
 """
 
 from __future__ import annotations
@@ -42,12 +42,12 @@ RuntimeDirectoryMode=0755
 WantedBy=multi-user.target
 Alias=sshd.service
 """
-# In memory, like everything that a host writes; and without a limit on the number of lines.
+# Keep the journal in memory, like all of a host's data, and disable rate limiting.
 _JOURNAL: Final = "[Journal]\nStorage=volatile\nRuntimeMaxUse=16M\nRateLimitBurst=0\n"
 
 
 def hidden() -> list[str]:
-    """Return what of the machine's file tree must not be seen, relative to its root."""
+    """Return the machine's boot configuration paths to hide from hosts, relative to /."""
     vendor = {Path(f"/{top}/systemd/system").resolve() for top in ("lib", "usr/lib")}
     local = [Path("/usr/local/lib/systemd/system")]
     pulls = [
@@ -62,7 +62,7 @@ def hidden() -> list[str]:
 
 
 def plant(seed: Path) -> None:
-    """Add the host's units to its own files."""
+    """Write a host's systemd units and journald settings into its seed directory."""
     units = seed / _ETC
     units.mkdir(parents=True)
     (units / "default.target").symlink_to("/lib/systemd/system/multi-user.target")

@@ -1,4 +1,4 @@
-"""The programs and kernel features that test hosts need, and how the programs are called."""
+"""Check the binaries and kernel features that sandbox hosts need, and run those binaries."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ __all__ = [
 
 APT_LINE = "apt-get install openssh-server iproute2 util-linux"
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C"}
-"""The environment of helpers and hosts. The caller's is not passed on: it may hold secrets."""
+"""The environment of sandbox processes. The caller's is not inherited, as it may hold secrets."""
 
 _PROGRAMS = (
     *(
@@ -55,17 +55,17 @@ _SYSTEMD_APT = "apt-get install systemd"
 
 
 def require_root() -> None:
-    """Raise SandboxError unless this process may make and remove hosts."""
+    """Raise SandboxError unless this process has the capabilities to create and remove hosts."""
     refuse(list(_lacking_rights()))
 
 
 def require_machine() -> None:
-    """Raise one SandboxError that names everything this machine lacks for test hosts."""
+    """Raise a SandboxError that lists every unmet requirement for sandbox hosts, if any."""
     refuse([*_lacking_rights(), *lacking_programs(), *_lacking_kernel()])
 
 
 def require_systemd() -> None:
-    """Raise one SandboxError that names everything this machine lacks for hosts with systemd."""
+    """Raise a SandboxError that lists every unmet requirement for systemd hosts, if any."""
     if owner.ROOTLESS or owner.INSIDE:
         raise SandboxError(
             "hosts with systemd need root: an ordinary user's hosts have no control groups",
@@ -76,7 +76,7 @@ def require_systemd() -> None:
 
 
 def refuse(lacking: list[tuple[str, str]]) -> None:
-    """Raise SandboxError for pairs of what is missing and how to get it."""
+    """Raise a SandboxError for a list of (problem, remedy) pairs, unless it is empty."""
     if lacking:
         raise SandboxError(
             f"no sandbox hosts on this machine: {'; '.join(problem for problem, _ in lacking)}",
@@ -90,7 +90,7 @@ def _lacking_rights() -> Iterator[tuple[str, str]]:
 
 
 def lacking_programs() -> Iterator[tuple[str, str]]:
-    """Yield the programs this machine lacks for test hosts, and how to get them."""
+    """Yield (problem, remedy) if binaries that sandbox hosts need are missing."""
     path = ENVIRONMENT["PATH"]
     if missing := [name for name in _PROGRAMS if shutil.which(name, path=path) is None]:
         yield f"programs missing: {', '.join(missing)}", APT_LINE
@@ -111,16 +111,16 @@ def _lacking_kernel() -> Iterator[tuple[str, str]]:
 
 
 def call(argv: Sequence[str], *, keep: int, stdin: str = "") -> str:
-    """Run one program to its end and return its output; see ``call_all``."""
+    """Run one command and return its stdout. See `call_all` for ``keep`` and errors."""
     return call_all([argv], keep=keep, stdin=stdin)[0]
 
 
 def call_all(commands: Sequence[Sequence[str]], *, keep: int, stdin: str = "") -> list[str]:
-    """Run programs at the same time to their ends and return their outputs.
+    """Run commands in parallel and return their stdout.
 
-    They inherit the lock ``keep`` (a file descriptor): if we are killed, the lock stays held until
-    the last of them has ended, so the next holder sees everything they made. Raises SandboxError,
-    with its output, for the first that fails.
+    The commands inherit the lock descriptor ``keep``. If this process is killed, the lock is held
+    until they have all exited, so the next holder sees everything they created. Raises SandboxError
+    with the stderr of the first command that fails.
     """
     with ExitStack() as ends:
         started = [ends.enter_context(_running(argv, keep)) for argv in commands]
@@ -140,7 +140,7 @@ def _finish(process: subprocess.Popen[str], stdin: str) -> str:
 
 @contextmanager
 def _running(argv: Sequence[str], keep: int) -> Iterator[subprocess.Popen[str]]:
-    """Run a program during a ``with`` block, and end it with the block."""
+    """Start a command, and kill it when the ``with`` block ends."""
     try:
         process = _start(argv, keep)
     except FileNotFoundError:
@@ -165,7 +165,7 @@ def _start(argv: Sequence[str], keep: int) -> subprocess.Popen[str]:
 
 
 def _effective() -> int:
-    """Return the capabilities of this process as a bit mask."""
+    """Return the effective capabilities of this process as a bit mask."""
     for line in Path("/proc/self/status").read_text(encoding="ascii").splitlines():
         if line.startswith("CapEff:"):
             return int(line.split()[1], 16)
@@ -173,7 +173,7 @@ def _effective() -> int:
 
 
 def _has_overlay() -> bool:
-    """Whether the kernel has overlayfs; loads the module if necessary, as mounting would."""
+    """Return whether the kernel supports overlayfs, loading the module if necessary."""
     known = Path("/proc/filesystems")
     if "\toverlay\n" in known.read_text(encoding="ascii"):
         return True

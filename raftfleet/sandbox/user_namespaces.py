@@ -1,4 +1,4 @@
-"""Check what an ordinary user's sandbox needs, and name the command that grants it."""
+"""Check the requirements of a rootless sandbox, and suggest commands that satisfy them."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 __all__ = ["require_user_namespaces"]
 
 _RANGE = 65536
-"""Ids a sandbox maps: all that an operating system gives to its accounts, ``nobody`` included."""
+"""The number of IDs that a sandbox maps, which covers all system accounts up to 65535."""
 
 _FIRST = 100_000
 _SUBIDS = {"uid": Path("/etc/subuid"), "gid": Path("/etc/subgid")}
@@ -25,7 +25,7 @@ _NAMESPACES = Path("/proc/self/ns")
 
 
 def require_user_namespaces() -> None:
-    """Raise one SandboxError that names all this user lacks, with the commands that grant it."""
+    """Raise a SandboxError that lists every unmet requirement for rootless sandboxes, if any."""
     refuse([*_lacking_kernel(), *lacking_programs(), *_lacking_helpers(), *_lacking_ids()])
 
 
@@ -47,7 +47,7 @@ def _lacking_kernel() -> Iterator[tuple[str, str]]:
 
 
 def _switch(name: str) -> int | None:
-    """Return a kernel setting, or None if this kernel does not have it."""
+    """Return the value of a sysctl, or None if this kernel does not have it."""
     try:
         return int((_SWITCHES / name.replace(".", "/")).read_text(encoding="ascii"))
     except (OSError, ValueError):
@@ -75,18 +75,18 @@ def _lacking_ids() -> Iterator[tuple[str, str]]:
 
 
 def _granted(file: Path) -> int:
-    """Return the size of our first range of ids, the only one that unshare(1) uses."""
+    """Return the size of this user's first subordinate ID range. unshare(1) uses no other."""
     us = {_user(), str(os.getuid())}
     return next((count for name, _, count in _ranges(file) if name in us), 0)
 
 
 def _first_free(file: Path) -> int:
-    """Return the first id above all granted ranges."""
+    """Return the first subordinate ID above all allocated ranges."""
     return max([_FIRST, *(first + count for _, first, count in _ranges(file))])
 
 
 def _ranges(file: Path) -> Iterator[tuple[str, int, int]]:
-    """Yield the lines of a subuid(5) or subgid(5) file; one that cannot be read grants nothing."""
+    """Yield (user, first ID, count) for each valid line of a subuid(5) or subgid(5) file."""
     try:
         lines = file.read_text(encoding="utf-8").splitlines()
     except OSError:

@@ -1,4 +1,4 @@
-"""Wait for a condition with a deadline, and report what was seen last."""
+"""Poll for a condition until a deadline, and report the last observed state on timeout."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 __all__ = ["PAUSE", "until"]
 
 PAUSE = 0.005
-"""Seconds between two checks."""
+"""The polling interval in seconds."""
 
 
 def until(
@@ -25,9 +25,10 @@ def until(
     hint: str | None = None,
     clock: Clock | None = None,
 ) -> None:
-    """Call ``look`` until it returns None; before that it returns a description of what is missing.
+    """Call ``look`` repeatedly until it returns None, which means that the condition holds.
 
-    Raises SandboxError when that did not happen within ``seconds``.
+    Any other return value describes the current state. After ``seconds``, a SandboxError is raised
+    that includes the last description.
     """
     clock = clock or SystemClock()
     deadline = Deadline.after(seconds, clock)
