@@ -93,7 +93,7 @@ def ssh(name: str, host: str, words: tuple[str, ...]) -> None:
 
     made = sandbox.load(name)
     argv = made.ssh_argv(host, words)
-    sandbox.join([made.whereabouts])
+    sandbox.join([made.join_variables])
     os.execvp(argv[0], argv)  # noqa: S606 - ssh takes over this terminal
 
 

@@ -8,7 +8,7 @@
 # made in the host's own mount namespace. They are invisible to the machine and disappear with the host's last process.
 set -eu
 umask 022
-folder=$1 name=$2 disk_mb=$3 init=$4
+directory=$1 name=$2 disk_mb=$3 init=$4
 shift 4
 
 # /proc is still the machine's, so this prints our PID in the machine's PID namespace.
@@ -23,9 +23,9 @@ read -r word || exit 1
 exec </dev/null
 
 # Everything that the host writes goes to a tmpfs of a fixed size.
-mount -t tmpfs -o "size=${disk_mb}m,mode=0755" raftfleet "$folder/disk"
-cd "$folder/disk"
-. "$folder/../tree.sh"
+mount -t tmpfs -o "size=${disk_mb}m,mode=0755" raftfleet "$directory/disk"
+cd "$directory/disk"
+. "$directory/../tree.sh"
 
 mount -t proc proc proc
 mount -t sysfs -o ro,nosuid,nodev,noexec sysfs sys
@@ -33,7 +33,7 @@ mount -t tmpfs -o size=32m,mode=0755,nosuid,nodev tmpfs run
 mount -t tmpfs -o size=64m,mode=1777,nosuid,nodev tmpfs dev/shm
 mount -t devpts -o newinstance,ptmxmode=0666,mode=0620,gid=5 devpts dev/pts
 mkdir run/sshd run/lock
-[ "$init" = plain ] || . "$folder/../init.sh"
+[ "$init" = plain ] || . "$directory/../init.sh"
 
 # Only the network sysctls are namespaced. Make the rest read-only, or the host could change the machine's settings.
 hostname "$name"

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from raftfleet.sandbox.model import Sandbox, SandboxHost
 
-__all__ = ["entering", "lacking", "make", "remove"]
+__all__ = ["command_prefix", "make", "problems", "remove"]
 
 _ROOT = Path("/sys/fs/cgroup")
 _TIMEOUT = 10.0
@@ -36,54 +36,54 @@ def hierarchy() -> Path | None:
     return named if (named / "cgroup.procs").exists() else None
 
 
-def lacking() -> Iterator[tuple[str, str]]:
+def problems() -> Iterator[tuple[str, str]]:
     """Yield (problem, remedy) if this machine has no writable cgroup hierarchy for systemd."""
-    place = hierarchy()
-    if place is None:
+    root = hierarchy()
+    if root is None:
         yield (
-            "no control groups for systemd: /sys/fs/cgroup is not cgroup2 and has no systemd/",
+            "no cgroup hierarchy for systemd: /sys/fs/cgroup is not cgroup2 and has no systemd/",
             f"mkdir {_ROOT}/systemd && mount -t cgroup -o none,name=systemd cgroup {_ROOT}/systemd",
         )
-    elif not os.access(place, os.W_OK):
-        yield f"{place} is read-only", "in a container, start it with --privileged"
+    elif not os.access(root, os.W_OK):
+        yield f"{root} is read-only", "if this is a container, start it with --privileged"
 
 
 def make(sandbox: Sandbox) -> None:
     """Create a cgroup for each host of a sandbox."""
-    place = hierarchy()
-    if place is None:
-        raise SandboxError("; ".join(problem for problem, _ in lacking()))
+    root = hierarchy()
+    if root is None:
+        raise SandboxError("; ".join(problem for problem, _ in problems()))
     for host in sandbox.hosts:
         try:
-            (place / host.link).mkdir(exist_ok=True)
+            (root / host.link).mkdir(exist_ok=True)
         except OSError as problem:
-            raise SandboxError(f"no control group for host {host.name}: {problem}") from None
+            raise SandboxError(f"cannot create the cgroup of host {host.name}: {problem}") from None
 
 
-def entering(host: SandboxHost) -> tuple[str, ...]:
+def command_prefix(host: SandboxHost) -> tuple[str, ...]:
     """Return the command prefix that runs a command in a host's cgroup."""
     return ("sh", "-c", _ENTER, str((hierarchy() or _ROOT) / host.link))
 
 
 def remove(name: str) -> list[str]:
     """Remove the cgroups of a sandbox whose processes have exited, and return their names."""
-    place = hierarchy()
-    found = sorted(place.glob(f"{link_prefix(name)}-*")) if place else []
+    root = hierarchy()
+    groups = sorted(root.glob(f"{link_prefix(name)}-*")) if root else []
 
-    def look() -> str | None:
-        left = [group for group in found if not _removed(group)]
-        return f"{len(left)} groups in use" if left else None
+    def check() -> str | None:
+        left = [cgroup for cgroup in groups if not _removed(cgroup)]
+        return f"{len(left)} cgroups in use" if left else None
 
-    until(look, seconds=_TIMEOUT, what=f"end of the control groups of sandbox {name}")
-    return [group.name for group in found]
+    until(check, seconds=_TIMEOUT, what=f"the removal of the cgroups of sandbox {name}")
+    return [cgroup.name for cgroup in groups]
 
 
-def _removed(group: Path) -> bool:
+def _removed(cgroup: Path) -> bool:
     """Remove a cgroup and its descendants. Return False if any still contains a process."""
-    for folder, _, _ in os.walk(group, topdown=False):
+    for directory, _, _ in os.walk(cgroup, topdown=False):
         with suppress(FileNotFoundError):
             try:
-                Path(folder).rmdir()
+                Path(directory).rmdir()
             except OSError:
                 return False
-    return not group.exists()
+    return not cgroup.exists()

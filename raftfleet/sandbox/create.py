@@ -11,10 +11,10 @@ import msgspec
 from raftfleet.clock import boot_id
 from raftfleet.errors import SandboxError
 from raftfleet.sandbox import lookup, network, owner, rootless, state
-from raftfleet.sandbox.host_files import hide, plant
+from raftfleet.sandbox.host_files import hide, write_seed
 from raftfleet.sandbox.keys import make_keys
-from raftfleet.sandbox.model import Init, Phase, Sandbox, check_request, design
-from raftfleet.sandbox.processes import strays
+from raftfleet.sandbox.model import Init, Phase, Sandbox, check_request, plan_sandbox
+from raftfleet.sandbox.processes import find_tagged
 from raftfleet.sandbox.reachability import await_sshd, check_peers
 from raftfleet.sandbox.remove import clear, clear_rootless, down
 from raftfleet.sandbox.start_hosts import starting_hosts
@@ -50,10 +50,10 @@ def up(
     if owner.ROOTLESS:
         return _up_rootless(name, hosts, disk_mb, progress)
     require_machine()
-    _make_room(name)
-    sandbox, lock = _claim(name, hosts, disk_mb, init)
+    _remove_residue(name)
+    sandbox, lock = _reserve(name, hosts, disk_mb, init)
     try:
-        return _make(sandbox, lock, progress)
+        return _create_resources(sandbox, lock, progress)
     except BaseException:
         clear(name, lock)
         raise
@@ -64,26 +64,26 @@ def up(
 def _up_rootless(name: str, hosts: int, disk_mb: int, progress: Callable[[str], None]) -> Sandbox:
     """Create a rootless sandbox: first its user namespace, then the hosts inside it."""
     require_user_namespaces()
-    with rootless.turn() as lock:
+    with rootless.user_lock() as lock:
         old = state.read(name)
         if old and old.phase is Phase.UP and rootless.find(name):
-            raise _up_already(old)
+            raise _already_up_error(old)
         clear_rootless(name)
         try:
             progress("keeper")
             keeper = rootless.start(name)
             progress("hosts")
-            rootless.make_inside(name, hosts, disk_mb, keeper, keep=lock)
+            rootless.make_inside(name, hosts, disk_mb, keeper, lock_fd=lock)
         except BaseException:
             clear_rootless(name)
             raise
     return lookup.load(name)
 
 
-def _up_already(sandbox: Sandbox) -> SandboxError:
+def _already_up_error(sandbox: Sandbox) -> SandboxError:
     return SandboxError(
-        f"sandbox {sandbox.name} is up already, with {len(sandbox.hosts)} hosts",
-        hint=f"raftfleet sandbox down --name {sandbox.name}",
+        f"sandbox {sandbox.name} is already up, with {len(sandbox.hosts)} hosts",
+        hint=f"to remove it, run: raftfleet sandbox down --name {sandbox.name}",
     )
 
 
@@ -99,33 +99,38 @@ def running(
         down(name)
 
 
-def _make_room(name: str) -> None:
+def _remove_residue(name: str) -> None:
     """Remove the residue of an earlier sandbox with this name, or raise if it is still up."""
     if name not in state.registered():
-        if network.links(name) or strays(name):  # its state directory was deleted by hand
+        if network.links(name) or find_tagged(name):  # its state directory was deleted by hand
             down(name)
         return
     with state.locked(name) as lock:
         if lock is None:
             return
-        old, remedy = state.read(name), f"raftfleet sandbox down --name {name}"
+        old, remedy = state.read(name), f"to remove it, run: raftfleet sandbox down --name {name}"
         if old is None:
-            raise SandboxError(f"the record of sandbox {name} cannot be read", hint=remedy)
+            raise SandboxError(f"the state file of sandbox {name} cannot be read", hint=remedy)
         if old.phase is Phase.UP and any(host.alive for host in old.hosts):
-            raise _up_already(old)
+            raise _already_up_error(old)
         clear(name, lock)
 
 
-def _claim(name: str, hosts: int, disk_mb: int, init: Init) -> tuple[Sandbox, int]:
+def _reserve(name: str, hosts: int, disk_mb: int, init: Init) -> tuple[Sandbox, int]:
     """Reserve a name and a free subnet. Return the sandbox and its directory lock."""
-    with state.register() as keep:
+    with state.registry_lock() as lock_fd:
         state.sweep()
         if name in state.registered():
-            raise SandboxError(f"sandbox {name} has just been made by another process")
-        network.remove_routes(name, keep=keep)
-        subnet = network.free_subnet(name, state.subnets(), keep=keep)
-        sandbox = design(
-            *(name, hosts, disk_mb, subnet, boot_id(), os.getpid()),
+            raise SandboxError(f"sandbox {name} has just been created by another process")
+        network.remove_routes(name, lock_fd=lock_fd)
+        subnet = network.free_subnet(name, state.subnets(), lock_fd=lock_fd)
+        sandbox = plan_sandbox(
+            name,
+            hosts,
+            disk_mb,
+            subnet,
+            boot=boot_id(),
+            maker=os.getpid(),
             ipv6=network.has_ipv6(),
             rootless=owner.INSIDE,
             init=init,
@@ -133,26 +138,26 @@ def _claim(name: str, hosts: int, disk_mb: int, init: Init) -> tuple[Sandbox, in
         return sandbox, state.publish(sandbox)
 
 
-def _make(sandbox: Sandbox, lock: int, progress: Callable[[str], None]) -> Sandbox:
+def _create_resources(sandbox: Sandbox, lock: int, progress: Callable[[str], None]) -> Sandbox:
     """Create the sandbox's resources, in an order that ``down`` can undo from any point."""
     progress("files")
     hide(sandbox.directory / "hidden", sandbox.init)
     for host in sandbox.hosts:
-        plant(sandbox, host)
+        write_seed(sandbox, host)
     progress("namespaces")
     with starting_hosts(sandbox) as started:
         progress("keys")
-        make_keys(sandbox, keep=lock)
+        make_keys(sandbox, lock_fd=lock)
         progress("bridge")
-        network.make_bridge(sandbox, keep=lock)
+        network.make_bridge(sandbox, lock_fd=lock)
         progress("identities")
-        born = tuple(host_starting.identity() for host_starting in started)
-        sandbox = state.write(msgspec.structs.replace(sandbox, hosts=born))
+        hosts = tuple(starting.identity() for starting in started)
+        sandbox = state.write(msgspec.structs.replace(sandbox, hosts=hosts))
         progress("cables")
-        network.plug_in(sandbox, keep=lock)
+        network.attach_hosts(sandbox, lock_fd=lock)
         progress("go")
-        for host_starting in started:
-            host_starting.go()
+        for starting in started:
+            starting.go()
         progress("sshd")
         await_sshd(sandbox)
     progress("neighbours")

@@ -22,7 +22,7 @@ from raftfleet.sandbox.model import Init
 if TYPE_CHECKING:
     from raftfleet.sandbox.model import Sandbox, SandboxHost
 
-__all__ = ["HOST_KEY", "SYSTEM", "hide", "host_folder", "plant"]
+__all__ = ["HOST_KEY", "SYSTEM", "hide", "host_directory", "write_seed"]
 
 SYSTEM = frozenset({"bin", "etc", "lib", "lib32", "lib64", "libx32", "sbin", "usr", "var"})
 """The top-level directories that hosts share with the machine. All others are hidden."""
@@ -30,7 +30,7 @@ SYSTEM = frozenset({"bin", "etc", "lib", "lib32", "lib64", "libx32", "sbin", "us
 HOST_KEY = Path("etc/ssh/ssh_host_ed25519_key")
 
 _HIDDEN = ("etc/nologin", "etc/ssh/sshrc", "var/tmp")
-_FOLDERS = {
+_DIRECTORIES = {
     "boot": 0o755,
     "dev": 0o755,
     "dev/pts": 0o755,
@@ -75,32 +75,32 @@ Subsystem sftp internal-sftp
 """
 
 
-def host_folder(sandbox: Sandbox, host: SandboxHost) -> Path:
+def host_directory(sandbox: Sandbox, host: SandboxHost) -> Path:
     """Return the directory on the machine that holds a host's seed files and log."""
     return sandbox.directory / host.name
 
 
-def hide(folder: Path, init: Init) -> None:
+def hide(directory: Path, init: Init) -> None:
     """Create the overlayfs layer of whiteouts that hides the machine's own files from hosts."""
     if owner.INSIDE:
         return  # rootless hosts have no overlay and see only copied files
-    folder.mkdir()
+    directory.mkdir()
     names = [entry.name for entry in Path("/").iterdir() if entry.name not in SYSTEM]
     keys = [f"etc/ssh/{key.name}" for key in Path("/etc/ssh").glob("ssh_host_*")]
     units = systemd.hidden() if init is Init.SYSTEMD else []
     for name in (*names, *keys, *_HIDDEN, *units):
-        target = folder / name
+        target = directory / name
         target.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
         os.mknod(target, stat.S_IFCHR, os.makedev(0, 0))
 
 
-def plant(sandbox: Sandbox, host: SandboxHost) -> None:
+def write_seed(sandbox: Sandbox, host: SandboxHost) -> None:
     """Create a host's directory with all of its seed files except the SSH keys."""
-    folder = host_folder(sandbox, host)
-    (folder / "disk").mkdir(parents=True)
-    seed = folder / "seed"
+    directory = host_directory(sandbox, host)
+    (directory / "disk").mkdir(parents=True)
+    seed = directory / "seed"
     seed.mkdir()
-    for name, mode in _FOLDERS.items():
+    for name, mode in _DIRECTORIES.items():
         (seed / name).mkdir()
         (seed / name).chmod(mode)
     # A user namespace cannot create device nodes, so copies.sh bind-mounts the machine's.
@@ -111,7 +111,7 @@ def plant(sandbox: Sandbox, host: SandboxHost) -> None:
     for name, target in _LINKS.items():
         (seed / name).symlink_to(target)
     if sandbox.init is Init.SYSTEMD:
-        systemd.plant(seed)
+        systemd.write_seed(seed)
     for name, (mode, text) in _texts(sandbox, host).items():
         (seed / name).write_text(text, encoding="utf-8")
         (seed / name).chmod(mode)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.sandbox.host_files import HOST_KEY, host_folder
+from raftfleet.sandbox.host_files import HOST_KEY, host_directory
 from raftfleet.sandbox.tools import call_all
 
 if TYPE_CHECKING:
@@ -15,18 +15,18 @@ if TYPE_CHECKING:
 __all__ = ["make_keys"]
 
 
-def make_keys(sandbox: Sandbox, *, keep: int) -> None:
+def make_keys(sandbox: Sandbox, *, lock_fd: int) -> None:
     """Generate the SSH keys, authorize the login key on every host, and write known_hosts."""
-    host_keys = [host_folder(sandbox, host) / "seed" / HOST_KEY for host in sandbox.hosts]
+    host_keys = [host_directory(sandbox, host) / "seed" / HOST_KEY for host in sandbox.hosts]
     commands = [_keygen(sandbox.key_file, f"raftfleet-sandbox-{sandbox.name}")]
     for host, key in zip(sandbox.hosts, host_keys, strict=True):
         commands.append(_keygen(key, host.name))
-    call_all(commands, keep=keep)
+    call_all(commands, lock_fd=lock_fd)
     login = _public(sandbox.key_file)
     known: list[str] = []
     known6: list[str] = []
     for host, key in zip(sandbox.hosts, host_keys, strict=True):
-        authorized = host_folder(sandbox, host) / "seed/root/.ssh/authorized_keys"
+        authorized = host_directory(sandbox, host) / "seed/root/.ssh/authorized_keys"
         authorized.write_text(login, encoding="ascii")
         authorized.chmod(0o600)  # sshd ignores a file that other users can write
         kind, blob = _public(key).split()[:2]

@@ -35,16 +35,19 @@ def load(name: str = "raftfleet") -> Sandbox:
         others = names()
         guess = nearest(name, others)
         raise SandboxError(
-            f"there is no sandbox {name}" + (f"; there are: {', '.join(others)}" if others else ""),
-            hint=f"did you mean {guess}?" if guess else f"raftfleet sandbox up --name {name}",
+            f"there is no sandbox {name}"
+            + (f"; existing sandboxes: {', '.join(others)}" if others else ""),
+            hint=f"did you mean {guess}?" if guess else f"run: raftfleet sandbox up --name {name}",
         )
     sandbox = state.read(name)
-    remedy = f"raftfleet sandbox down --name {name}, then up again"
+    remedy = f"recreate it: raftfleet sandbox down --name {name}, then raftfleet sandbox up --name {name}"
     if sandbox is None or sandbox.phase is not Phase.UP:
         phase = sandbox.phase.value if sandbox else "unreadable"
         raise SandboxError(f"sandbox {name} is not up (state: {phase})", hint=remedy)
     if dead := [host.name for host in sandbox.hosts if not _is_alive(name, host)]:
-        raise SandboxError(f"sandbox {name} has lost: {', '.join(dead)}", hint=remedy)
+        raise SandboxError(
+            f"sandbox {name} has hosts that are no longer running: {', '.join(dead)}", hint=remedy
+        )
     return sandbox
 
 
@@ -60,16 +63,20 @@ def join(variables: Iterable[Mapping[str, object]]) -> None:
     if not names:
         return
     if len(wanted) > 1:
-        others = f"and those of {', '.join(names[1:])}" if names[1:] else "and others"
+        others = (
+            f"hosts of sandbox {', '.join(names[1:])}" if names[1:] else "hosts outside the sandbox"
+        )
         raise SandboxError(
-            f"the hosts of sandbox {names[0]} {others} cannot be reached from one place",
-            hint=f"one inventory for the hosts with {SANDBOX_VARIABLE}: {names[0]}, and no others",
+            f"the inventory mixes hosts of rootless sandbox {names[0]} with {others}, and one "
+            "process cannot reach both",
+            hint=f"put the hosts with `{SANDBOX_VARIABLE}: {names[0]}` in an inventory of their own",
         )
     check_name(names[0])
     if not owner.ROOTLESS:
         raise SandboxError(
-            f"sandbox {names[0]} of this inventory belongs to an ordinary user",
-            hint=f"run the command as that user; root's own: raftfleet sandbox up --name {names[0]}",
+            f"sandbox {names[0]} of this inventory belongs to an unprivileged user",
+            hint="run the command as that user, or create a sandbox as root: "
+            f"raftfleet sandbox up --name {names[0]}",
         )
     rootless.join(names[0])
 

@@ -21,21 +21,21 @@ if TYPE_CHECKING:
 
 __all__ = [
     "HOME",
-    "MOST_HOSTS",
+    "MAX_HOSTS",
     "SANDBOX_VARIABLE",
     "Init",
     "Phase",
     "Sandbox",
     "SandboxHost",
-    "design",
     "link_prefix",
+    "plan_sandbox",
 ]
 
 SANDBOX_VARIABLE = "raftfleet_sandbox"
 """The host variable that names the rootless sandbox in which a host can be reached."""
 
-MOST_HOSTS = 100
-LEAST_DISK_MB = 4
+MAX_HOSTS = 100
+MIN_DISK_MB = 4
 
 _NAME = re.compile(r"[a-z0-9][a-z0-9-]{0,39}")
 
@@ -134,7 +134,7 @@ class Sandbox(msgspec.Struct, frozen=True):
         return str(ipaddress.ip_network(f"{_prefix6(self.subnet)}::/64"))
 
     @property
-    def whereabouts(self) -> dict[str, str]:
+    def join_variables(self) -> dict[str, str]:
         """The host variables that `join` needs to reach this sandbox. Empty unless rootless."""
         return {SANDBOX_VARIABLE: self.name} if self.rootless else {}
 
@@ -152,7 +152,7 @@ class Sandbox(msgspec.Struct, frozen=True):
         guess = nearest(name, names)
         raise SandboxError(
             f"sandbox {self.name} has no host {name!r}",
-            hint=f"did you mean {guess}?" if guess else f"its hosts: {', '.join(names)}",
+            hint=f"did you mean {guess}?" if guess else f"its hosts are {', '.join(names)}",
         )
 
     def inventory(self) -> str:
@@ -163,7 +163,7 @@ class Sandbox(msgspec.Struct, frozen=True):
             "    ansible_user: root",
             f"    ansible_ssh_private_key_file: {self.key_file}",
             f'    ansible_ssh_common_args: "-o UserKnownHostsFile={self.known_hosts}"',
-            *(f'    {name}: "{value}"' for name, value in self.whereabouts.items()),
+            *(f'    {name}: "{value}"' for name, value in self.join_variables.items()),
             "  children:",
             "    raft:",
             "      hosts:",
@@ -214,22 +214,24 @@ def link_prefix(name: str) -> str:
 def check_request(name: str, hosts: int, disk_mb: int) -> None:
     """Raise SandboxError if the requested name, host count or disk size is invalid."""
     check_name(name)
-    if not 1 <= hosts <= MOST_HOSTS:
-        raise SandboxError(f"{hosts} hosts asked for", hint=f"ask for 1 to {MOST_HOSTS}")
-    if disk_mb < LEAST_DISK_MB:
-        raise SandboxError(f"disk of {disk_mb} MB asked for", hint=f"{LEAST_DISK_MB} MB at least")
+    if not 1 <= hosts <= MAX_HOSTS:
+        raise SandboxError(f"invalid number of hosts: {hosts}", hint=f"use 1 to {MAX_HOSTS} hosts")
+    if disk_mb < MIN_DISK_MB:
+        raise SandboxError(
+            f"invalid disk size: {disk_mb} MB", hint=f"use at least {MIN_DISK_MB} MB"
+        )
 
 
 def check_name(name: str) -> None:
     """Raise SandboxError if a sandbox name is invalid."""
     if not _NAME.fullmatch(name):
         raise SandboxError(
-            f"{name!r} cannot name a sandbox",
-            hint="1 to 40 of a-z, 0-9 and '-', the first one not a '-'",
+            f"{name!r} is not a valid sandbox name",
+            hint="use 1 to 40 characters from a-z, 0-9 and '-', and do not start with '-'",
         )
 
 
-def design(
+def plan_sandbox(
     name: str,
     hosts: int,
     disk_mb: int,
@@ -259,7 +261,14 @@ def design(
             )
         )
     return Sandbox(
-        *(name, Phase.MAKING, boot, maker, subnet, prefix, disk_mb, tuple(planned)),
+        name=name,
+        phase=Phase.MAKING,
+        boot_id=boot,
+        maker=maker,
+        subnet=subnet,
+        bridge=prefix,
+        disk_mb=disk_mb,
+        hosts=tuple(planned),
         rootless=rootless,
         init=init,
     )

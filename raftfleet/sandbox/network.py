@@ -23,17 +23,17 @@ if TYPE_CHECKING:
     from raftfleet.sandbox.model import Sandbox
 
 __all__ = [
-    "REALM",
+    "ADDRESS_RANGE",
+    "attach_hosts",
     "free_subnet",
     "has_ipv6",
     "links",
     "make_bridge",
-    "plug_in",
     "remove_links",
     "remove_routes",
 ]
 
-REALM = ipaddress.IPv4Network("10.77.0.0/16")
+ADDRESS_RANGE = ipaddress.IPv4Network("10.77.0.0/16")
 """The address range from which sandbox subnets are allocated."""
 
 _PROTOCOL = "77"  # not assigned by iproute2, so it identifies our routes
@@ -44,27 +44,29 @@ class _Route(TypedDict, total=False):
     type: str
 
 
-def free_subnet(name: str, taken: Collection[str], *, keep: int) -> str:
+def free_subnet(name: str, taken: Collection[str], *, lock_fd: int) -> str:
     """Return a /24 that is not used by any sandbox or by any route on this machine.
 
     The search starts at a position derived from the name, so a recreated sandbox usually gets the
     same addresses. Routes wider than /16 are ignored, because the sandbox's more specific route
     wins.
     """
-    used = [net for net in _destinations(keep) if net.prefixlen >= REALM.prefixlen]
-    candidates = list(REALM.subnets(new_prefix=24))
+    used = [net for net in _destinations(lock_fd) if net.prefixlen >= ADDRESS_RANGE.prefixlen]
+    candidates = list(ADDRESS_RANGE.subnets(new_prefix=24))
     first = int(link_prefix(name)[3:], 16) % len(candidates)
     for candidate in candidates[first:] + candidates[:first]:
         if str(candidate) not in taken and not any(candidate.overlaps(net) for net in used):
             return str(candidate)
-    overlapping = ", ".join(str(net) for net in used if net.overlaps(REALM))
+    overlapping = ", ".join(str(net) for net in used if net.overlaps(ADDRESS_RANGE))
     raise SandboxError(
-        f"no free /24 in {REALM}: {len(taken)} sandboxes, and routes to {overlapping or 'nothing'}",
-        hint="take a sandbox down, or remove the route (ip -4 route show table all)",
+        f"no free /24 in {ADDRESS_RANGE}: it is used by {len(taken)} sandboxes"
+        + (f" and by routes to {overlapping}" if overlapping else ""),
+        hint="remove a sandbox with `raftfleet sandbox down`, or remove a conflicting route "
+        "(see `ip -4 route show table all`)",
     )
 
 
-def make_bridge(sandbox: Sandbox, *, keep: int) -> None:
+def make_bridge(sandbox: Sandbox, *, lock_fd: int) -> None:
     """Create the sandbox's bridge and assign the machine's address to it.
 
     An unreachable route is added first, so that packets for the hosts never take the default route
@@ -78,9 +80,9 @@ def make_bridge(sandbox: Sandbox, *, keep: int) -> None:
         *(f"route add unreachable {subnet} {_mark(sandbox.name)}" for subnet in subnets),
         f"link add name {bridge} address {_mac(sandbox.gateway)} type bridge stp_state 0",
         f"link set dev {bridge} addrgenmode none alias raftfleet-sandbox:{sandbox.name}",
-        *(f"addr add {own} dev {bridge}{' nodad' * (':' in own)}" for own in gateways),
+        *(f"addr add {gateway} dev {bridge}{' nodad' * (':' in gateway)}" for gateway in gateways),
         f"link set dev {bridge} up",
-        keep=keep,
+        lock_fd=lock_fd,
     )
     # Without this, a lost first ARP request costs a second.
     Path(f"/proc/sys/net/ipv4/neigh/{bridge}/retrans_time_ms").write_text("30", encoding="ascii")
@@ -92,7 +94,7 @@ def has_ipv6() -> bool:
     return switch.exists() and switch.read_text(encoding="ascii").strip() == "0"
 
 
-def plug_in(sandbox: Sandbox, *, keep: int) -> None:
+def attach_hosts(sandbox: Sandbox, *, lock_fd: int) -> None:
     """Connect each host's network namespace to the bridge with a veth pair."""
     lines = []
     for host in sandbox.hosts:
@@ -101,38 +103,38 @@ def plug_in(sandbox: Sandbox, *, keep: int) -> None:
             f"link add name {host.link} type veth {peer}",
             f"link set dev {host.link} addrgenmode none master {sandbox.bridge} up",
         ]
-    _ip(*lines, keep=keep)
+    _ip(*lines, lock_fd=lock_fd)
 
 
 def links(name: str) -> list[str]:
     """Return a sandbox's network interfaces on the machine, starting with the bridge."""
     prefix = link_prefix(name)
-    found = (entry.name for entry in Path("/sys/class/net").iterdir())
-    return sorted(link for link in found if link == prefix or link.startswith(f"{prefix}-"))
+    interfaces = (entry.name for entry in Path("/sys/class/net").iterdir())
+    return sorted(link for link in interfaces if link == prefix or link.startswith(f"{prefix}-"))
 
 
-def remove_links(name: str, *, keep: int) -> None:
+def remove_links(name: str, *, lock_fd: int) -> None:
     """Remove a sandbox's interfaces, tolerating that the kernel removes some concurrently."""
 
-    def look() -> str | None:
+    def check() -> str | None:
         left = links(name)
         if left:
             with suppress(SandboxError):  # "Cannot find device": the kernel has removed it
-                _ip(*(f"link del dev {link}" for link in left), keep=keep, force=True)
-        return f"still there: {', '.join(left)}" if left else None
+                _ip(*(f"link del dev {link}" for link in left), lock_fd=lock_fd, force=True)
+        return f"still present: {', '.join(left)}" if left else None
 
-    until(look, seconds=10, what=f"removal of the interfaces of sandbox {name}")
+    until(check, seconds=10, what=f"the removal of the interfaces of sandbox {name}")
 
 
-def remove_routes(name: str, *, keep: int) -> list[str]:
+def remove_routes(name: str, *, lock_fd: int) -> list[str]:
     """Remove a sandbox's unreachable routes and return their destinations."""
     mark = _mark(name)
     routes: list[_Route] = []
     for family in ("-4", "-6"):
-        shown = call(["ip", "-json", family, "route", "show", *mark.split()], keep=keep)
-        routes += json.loads(shown or "[]")
+        output = call(["ip", "-json", family, "route", "show", *mark.split()], lock_fd=lock_fd)
+        routes += json.loads(output or "[]")
     if routes:
-        _ip(*(f"route del unreachable {route['dst']} {mark}" for route in routes), keep=keep)
+        _ip(*(f"route del unreachable {route['dst']} {mark}" for route in routes), lock_fd=lock_fd)
     return [route["dst"] for route in routes]
 
 
@@ -144,14 +146,14 @@ def _mark(name: str) -> str:
     return f"metric {int(link_prefix(name)[3:], 16) | 1 << 16} proto {_PROTOCOL}"
 
 
-def _ip(*lines: str, keep: int, force: bool = False) -> None:
+def _ip(*lines: str, lock_fd: int, force: bool = False) -> None:
     argv = ["ip", *(["-force"] if force else []), "-batch", "-"]
-    call(argv, keep=keep, stdin="\n".join(lines) + "\n")
+    call(argv, lock_fd=lock_fd, stdin="\n".join(lines) + "\n")
 
 
-def _destinations(keep: int) -> Iterable[ipaddress.IPv4Network]:
-    shown = call(["ip", "-json", "-4", "route", "show", "table", "all"], keep=keep)
-    routes: list[_Route] = json.loads(shown or "[]")
+def _destinations(lock_fd: int) -> Iterable[ipaddress.IPv4Network]:
+    output = call(["ip", "-json", "-4", "route", "show", "table", "all"], lock_fd=lock_fd)
+    routes: list[_Route] = json.loads(output or "[]")
     return [ipaddress.IPv4Network(r["dst"]) for r in routes if r.get("dst", "default") != "default"]
 
 

@@ -2,7 +2,7 @@
 # build.sh, with the host's tmpfs as the working directory.
 
 # Copy the layers, because overlayfs rejects a layer that lies inside another layer.
-cp -a "$folder/seed" "$folder/../hidden" .
+cp -a "$directory/seed" "$directory/../hidden" .
 mkdir upper work root images
 layers=lowerdir=$PWD/seed:$PWD/hidden:/,upperdir=$PWD/upper,workdir=$PWD/work
 mount -t overlay -o "$layers" raftfleet root
@@ -10,17 +10,17 @@ cd root
 
 # /dev must be a mount point, or systemd mounts the machine's devices there.
 mount -t tmpfs -o size=1m,mode=0755,nosuid raftfleet dev
-cp -a "$folder/seed/dev/." dev
+cp -a "$directory/seed/dev/." dev
 
 # disk DIRECTORY: mounts a loop-backed ext4 disk there, on which a power loss can be simulated. The loop device is freed
 # when the host's last process exits. The image file is named after the sandbox.
-image=${folder%/*}
+image=${directory%/*}
 image=../images/${image##*/}
 disk() {
     truncate -s "${disk_mb}M" "$image" &&
         mkfs.ext4 -q -m 0 -E lazy_itable_init=1,lazy_journal_init=1 "$image" &&
         mount -t ext4 -o loop,noinit_itable "$image" "$1" &&
-        rm "$image" &&  # the loop device keeps it open
+        rm "$image" && # the loop device keeps it open
         rmdir "$1/lost+found" &&
         number=$(mountpoint -d "$1") &&
         cp -a "/dev/loop${number#*:}" dev

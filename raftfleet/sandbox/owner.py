@@ -29,15 +29,15 @@ def _home() -> Path:
         return Path(os.environ[HOME_VARIABLE])
     if not ROOTLESS:
         return Path("/run/raftfleet/sandbox")
-    return _runtime_folder() / "raftfleet/sandbox"
+    return _runtime_directory() / "raftfleet/sandbox"
 
 
-def _runtime_folder() -> Path:
+def _runtime_directory() -> Path:
     """Return the user's XDG runtime directory, or a directory under /tmp if there is none."""
     if given := os.environ.get("XDG_RUNTIME_DIR"):
         return Path(given)
-    usual = Path(f"/run/user/{os.geteuid()}")
-    return usual if usual.is_dir() else Path(f"/tmp/raftfleet-{os.geteuid()}")  # noqa: S108 - checked
+    default = Path(f"/run/user/{os.geteuid()}")
+    return default if default.is_dir() else Path(f"/tmp/raftfleet-{os.geteuid()}")  # noqa: S108 - checked
 
 
 HOME = _home()
@@ -54,14 +54,15 @@ def prepare(home: Path) -> Path:
     try:
         runtime.mkdir(mode=0o700, exist_ok=True)
         home.mkdir(mode=0o700, parents=True, exist_ok=True)
-        found = runtime.lstat()
+        status = runtime.lstat()
     except OSError as problem:
         raise SandboxError(
-            f"no folder for sandboxes: {problem}", hint="set XDG_RUNTIME_DIR to a folder of yours"
+            f"cannot create the directory for sandboxes: {problem}",
+            hint="set XDG_RUNTIME_DIR to a directory that you own",
         ) from None
-    if not stat.S_ISDIR(found.st_mode) or found.st_uid != os.geteuid() or found.st_mode & 0o077:
+    if not stat.S_ISDIR(status.st_mode) or status.st_uid != os.geteuid() or status.st_mode & 0o077:
         raise SandboxError(
-            f"{runtime} must be a folder of yours that nobody else may enter",
-            hint=f"chmod 700 {runtime}, or set XDG_RUNTIME_DIR to another folder",
+            f"{runtime} must be a directory that you own and that no other user can access",
+            hint=f"run chmod 700 {runtime}, or set XDG_RUNTIME_DIR to another directory",
         )
     return home.parent

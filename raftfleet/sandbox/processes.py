@@ -21,11 +21,11 @@ __all__ = [
     "TAG",
     "Process",
     "end",
-    "end_strays",
+    "find_tagged",
     "identify",
     "is_alive",
+    "kill_tagged",
     "parent",
-    "strays",
 ]
 
 TAG = "RAFTFLEET_SANDBOX"
@@ -84,8 +84,8 @@ def end(processes: Iterable[Process]) -> list[Process]:
             waiter.register(descriptor, select.POLLIN)
             if not waiter.poll(_TIMEOUT * 1000):
                 raise SandboxError(
-                    f"process {process.pid} is still there {_TIMEOUT:g} s after SIGKILL",
-                    hint=f"see /proc/{process.pid}/stack; frozen or waiting for a device?",
+                    f"process {process.pid} is still running {_TIMEOUT:g} s after SIGKILL",
+                    hint=f"it may be frozen or blocked on a device: see /proc/{process.pid}/stack",
                 )
     finally:
         for _, descriptor in ending:
@@ -109,32 +109,32 @@ def _kill(processes: Iterable[Process]) -> Iterator[tuple[Process, int]]:
             os.close(descriptor)
 
 
-def strays(sandbox: str, kind: str = TAG) -> dict[Process, str]:
+def find_tagged(sandbox: str, kind: str = TAG) -> dict[Process, str]:
     """Return every process whose environment has a sandbox's tag, mapped to its host name."""
     tag = f"{kind}={sandbox}/".encode()
-    us = os.geteuid()
-    found = {}
+    uid = os.geteuid()
+    tagged = {}
     for entry in os.scandir("/proc"):
         with suppress(FileNotFoundError, ProcessLookupError, PermissionError):
-            if not entry.name.isdecimal() or entry.stat().st_uid != us:
+            if not entry.name.isdecimal() or entry.stat().st_uid != uid:
                 continue
             environment = Path(entry.path, "environ").read_bytes()
             process = identify(int(entry.name))
             for setting in environment.split(b"\0"):
                 if process and setting.startswith(tag):
-                    found[process] = setting.removeprefix(tag).decode()
-    return found
+                    tagged[process] = setting.removeprefix(tag).decode()
+    return tagged
 
 
-def end_strays(sandbox: str) -> set[str]:
+def kill_tagged(sandbox: str) -> set[str]:
     """Kill all processes that have a sandbox's tag, and return the names of their hosts."""
     hosts: set[str] = set()
 
-    def look() -> str | None:
-        left = strays(sandbox)
+    def check() -> str | None:
+        left = find_tagged(sandbox)
         end(left)
         hosts.update(left.values())
         return f"{len(left)} processes" if left else None
 
-    until(look, seconds=_TIMEOUT, what=f"end of all processes of sandbox {sandbox}")
+    until(check, seconds=_TIMEOUT, what=f"the exit of all processes of sandbox {sandbox}")
     return hosts

@@ -30,14 +30,16 @@ def await_sshd(sandbox: Sandbox) -> None:
 
 
 def _await_banner(sandbox: Sandbox, host: SandboxHost) -> None:
-    def look() -> str | None:
+    def check() -> str | None:
         # Fail immediately if the host has died, instead of waiting for the timeout.
         if not host.alive:
             raise SandboxError(f"host {host.name} died: {last_output(sandbox, host)}")
-        seen = _banner(host.address)
-        return None if seen.startswith("SSH-2.0-") else f"{seen}; {last_output(sandbox, host)}"
+        banner = _banner(host.address)
+        return None if banner.startswith("SSH-2.0-") else f"{banner}; {last_output(sandbox, host)}"
 
-    until(look, seconds=_TIMEOUT, what=f"sshd of host {host.name} on {host.address}:{_SSH_PORT}")
+    until(
+        check, seconds=_TIMEOUT, what=f"the sshd of host {host.name} on {host.address}:{_SSH_PORT}"
+    )
 
 
 def check_peers(sandbox: Sandbox) -> None:
@@ -48,17 +50,17 @@ def check_peers(sandbox: Sandbox) -> None:
     """
     if len(sandbox.hosts) == 1:
         return
-    here, there = sandbox.hosts[0], sandbox.hosts[-1]
+    source, target = sandbox.hosts[0], sandbox.hosts[-1]
 
-    def look() -> str | None:
-        seen = _banner_from(here, there.address)
-        return None if seen.startswith("SSH-2.0-") else seen
+    def check() -> str | None:
+        banner = _banner_from(source, target.address)
+        return None if banner.startswith("SSH-2.0-") else banner
 
     until(
-        look,
+        check,
         seconds=_PEER_TIMEOUT,
-        what=f"connection from host {here.name} to host {there.name}",
-        hint="a firewall on this machine may drop bridged packets; let ours pass with: "
+        what=f"a connection from host {source.name} to host {target.name}",
+        hint="a firewall on this machine may be dropping bridged packets. Allow them with: "
         "iptables -I FORWARD -i rf-+ -o rf-+ -j ACCEPT",
     )
 
@@ -69,7 +71,10 @@ def _banner(address: str) -> str:
         # Use a short timeout, because the kernel resends a lost SYN only after 1 s.
         with socket.create_connection((address, _SSH_PORT), timeout=0.05) as connection:
             connection.settimeout(2)
-            return connection.recv(64).decode("ascii", "replace").strip() or "closed at once"
+            return (
+                connection.recv(64).decode("ascii", "replace").strip()
+                or "connection closed without a banner"
+            )
     except OSError as problem:
         return f"no connection ({problem})"
 
@@ -78,10 +83,10 @@ def _banner_from(host: SandboxHost, address: str) -> str:
     """Return an SSH server's banner, connecting from a host's network namespace."""
     # setns affects only the calling thread, so use a thread that is discarded afterwards.
     with ThreadPoolExecutor(1) as pool:
-        return pool.submit(_enter_and_look, host.init_pid, address).result()
+        return pool.submit(_banner_in_namespace, host.init_pid, address).result()
 
 
-def _enter_and_look(pid: int, address: str) -> str:
+def _banner_in_namespace(pid: int, address: str) -> str:
     libc = ctypes.CDLL(None, use_errno=True)
     descriptor = os.open(f"/proc/{pid}/ns/net", os.O_RDONLY)
     try:

@@ -11,7 +11,7 @@ import msgspec
 from raftfleet.clock import boot_id
 from raftfleet.sandbox import cgroups, network, owner, rootless, state
 from raftfleet.sandbox.model import Phase, check_name
-from raftfleet.sandbox.processes import end, end_strays
+from raftfleet.sandbox.processes import end, kill_tagged
 from raftfleet.sandbox.tools import call, require_root
 
 if TYPE_CHECKING:
@@ -49,7 +49,7 @@ def down(name: str = "raftfleet", *, progress: Callable[[str], None] = lambda _:
     """
     check_name(name)
     if owner.ROOTLESS:
-        with rootless.turn():
+        with rootless.user_lock():
             return clear_rootless(name, progress)
     require_root()
     with state.locked(name, seconds=_TIMEOUT) as lock:
@@ -57,48 +57,52 @@ def down(name: str = "raftfleet", *, progress: Callable[[str], None] = lambda _:
             return clear(name, lock, progress)
     # The name cannot be reused while this lock is held, so everything tagged with it can be
     # removed.
-    with state.register() as keep:
+    with state.registry_lock() as lock_fd:
         if name in state.registered():
             return Removed()  # a new sandbox has taken the name; the old one is gone
-        return _forget(name, _end(name, keep, progress), progress)
+        return _unregister(name, _remove_resources(name, lock_fd, progress), progress)
 
 
 def clear(name: str, lock: int, progress: Callable[[str], None] = lambda _: None) -> Removed:
     """Remove a sandbox. The caller must hold the lock on its state directory."""
-    removed = _end(name, lock, progress)
-    with state.register():
-        return _forget(name, removed, progress)
+    removed = _remove_resources(name, lock, progress)
+    with state.registry_lock():
+        return _unregister(name, removed, progress)
 
 
 def clear_rootless(name: str, progress: Callable[[str], None] = lambda _: None) -> Removed:
     """Remove a rootless sandbox. The caller must hold the per-user sandbox lock."""
     progress("processes")
     hosts = rootless.stop(name)
-    with state.register():
-        return _forget(name, Removed(hosts=tuple(sorted(hosts))), progress)
+    with state.registry_lock():
+        return _unregister(name, Removed(hosts=tuple(sorted(hosts))), progress)
 
 
-def _end(name: str, keep: int, progress: Callable[[str], None]) -> Removed:
+def _remove_resources(name: str, lock_fd: int, progress: Callable[[str], None]) -> Removed:
     """Remove a sandbox's processes, mounts, interfaces, routes and cgroups."""
     progress("processes")
     interfaces = network.links(name)  # list them first, because the kernel removes a dead host's
-    hosts = _end_recorded(name) | end_strays(name)
+    hosts = _kill_recorded(name) | kill_tagged(name)
     progress("mounts")
-    mounts = _mounts_below(state.folders(name))
+    mounts = _mounts_below(state.directories(name))
     for mount in mounts:
-        call(["umount", "--lazy", mount], keep=keep)
+        call(["umount", "--lazy", mount], lock_fd=lock_fd)
     progress("interfaces")
-    network.remove_links(name, keep=keep)
+    network.remove_links(name, lock_fd=lock_fd)
     progress("routes")
-    routes = network.remove_routes(name, keep=keep)
+    routes = network.remove_routes(name, lock_fd=lock_fd)
     progress("cgroups")
     groups = cgroups.remove(name)
     return Removed(
-        *(tuple(sorted(hosts)), tuple(mounts), tuple(interfaces), tuple(routes), tuple(groups))
+        hosts=tuple(sorted(hosts)),
+        mounts=tuple(mounts),
+        interfaces=tuple(interfaces),
+        routes=tuple(routes),
+        cgroups=tuple(groups),
     )
 
 
-def _forget(name: str, removed: Removed, progress: Callable[[str], None]) -> Removed:
+def _unregister(name: str, removed: Removed, progress: Callable[[str], None]) -> Removed:
     """Free the sandbox's name and subnet. The caller must hold the registry lock."""
     progress("folder")
     swept = state.sweep()
@@ -106,7 +110,7 @@ def _forget(name: str, removed: Removed, progress: Callable[[str], None]) -> Rem
     return msgspec.structs.replace(removed, folders=(*erased, *swept))
 
 
-def _end_recorded(name: str) -> set[str]:
+def _kill_recorded(name: str) -> set[str]:
     """Mark a sandbox as being removed, kill the hosts in its state file and return their names."""
     record = state.read(name)
     if record is None:
@@ -118,16 +122,16 @@ def _end_recorded(name: str) -> set[str]:
     return {names[process] for process in end(names)}
 
 
-def _mounts_below(folders: list[Path]) -> list[str]:
+def _mounts_below(directories: list[Path]) -> list[str]:
     """Return the mount points under the directories, innermost first.
 
     They must be unmounted before the directories are deleted, or their contents would be deleted
     too.
     """
-    found = []
+    mounts = []
     for line in Path("/proc/self/mountinfo").read_text(encoding="utf-8").splitlines():
         escaped = line.split()[4]  # proc(5): blanks and backslashes are written as \ooo
         point = re.sub(r"\\([0-7]{3})", lambda octal: chr(int(octal[1], 8)), escaped)
-        if any(Path(point).is_relative_to(folder) for folder in folders):
-            found.append(point)
-    return found[::-1]
+        if any(Path(point).is_relative_to(directory) for directory in directories):
+            mounts.append(point)
+    return mounts[::-1]

@@ -28,14 +28,14 @@ from typing import TYPE_CHECKING
 
 from raftfleet.errors import SandboxError
 from raftfleet.sandbox import owner
-from raftfleet.sandbox.processes import Process, end, identify, parent, strays
+from raftfleet.sandbox.processes import Process, end, find_tagged, identify, parent
 from raftfleet.sandbox.tools import ENVIRONMENT
 from raftfleet.sandbox.wait import until
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-__all__ = ["find", "join", "make_inside", "start", "stop", "turn"]
+__all__ = ["find", "join", "make_inside", "start", "stop", "user_lock"]
 
 KEEPER_TAG = "RAFTFLEET_KEEPER"
 """The environment variable that tags a keeper process. Its value is ``sandbox/``."""
@@ -43,23 +43,23 @@ KEEPER_TAG = "RAFTFLEET_KEEPER"
 _NAMESPACES = ("--user", "--map-auto", "--map-root-user", "--net", "--mount", "--pid")
 _CLONE_NEWUSER, _CLONE_NEWNET = 0x10000000, 0x40000000
 _TIMEOUT = 10.0
-_MAKING = 60.0
+_CREATE_TIMEOUT = 60.0
 
 
 @contextmanager
-def turn(*, seconds: float = 30.0) -> Iterator[int]:
+def user_lock(*, seconds: float = 30.0) -> Iterator[int]:
     """Hold the per-user lock for creating or removing sandboxes, and yield its descriptor."""
     descriptor = os.open(owner.prepare(owner.HOME), os.O_RDONLY | os.O_DIRECTORY)
 
-    def look() -> str | None:
+    def check() -> str | None:
         try:
             fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            return "another process is making or removing one"
+            return "another process is creating or removing a sandbox"
         return None
 
     try:
-        until(look, seconds=seconds, what="turn to make or remove a sandbox")
+        until(check, seconds=seconds, what="the sandbox lock of this user")
         yield descriptor
     finally:
         os.close(descriptor)
@@ -71,54 +71,54 @@ def start(name: str) -> Process:
     unshare = ("unshare", *_NAMESPACES, "--mount-proc", "--fork", "--kill-child")
     argv = ("setsid", "--fork", "env", "--default-signal", *unshare, "sh", "-c", script, "keeper")
     environment = {**ENVIRONMENT, KEEPER_TAG: f"{name}/"}
-    hears, says = os.pipe()
-    with tempfile.TemporaryFile() as complaints, open(hears, "rb", buffering=0) as output:  # noqa: PTH123 - a pipe
+    read_end, write_end = os.pipe()
+    with tempfile.TemporaryFile() as stderr, open(read_end, "rb", buffering=0) as output:  # noqa: PTH123 - a pipe
         try:
             subprocess.run(
                 argv,
                 stdin=subprocess.DEVNULL,
-                stdout=says,
-                stderr=complaints,
+                stdout=write_end,
+                stderr=stderr,
                 env=environment,
                 cwd="/",
                 check=False,
             )
         finally:
-            os.close(says)
-        said = output.read(16) if select.select([output], [], [], _TIMEOUT)[0] else b""
-        complaints.seek(0)
-        complaint = complaints.read().decode("utf-8", "replace").strip()
+            os.close(write_end)
+        greeting = output.read(16) if select.select([output], [], [], _TIMEOUT)[0] else b""
+        stderr.seek(0)
+        error_output = stderr.read().decode("utf-8", "replace").strip()
     keeper = find(name)
-    if said != b"ready\n" or keeper is None:
+    if greeting != b"ready\n" or keeper is None:
         raise SandboxError(
-            f"no user namespace for sandbox {name}: {complaint or 'it said nothing'}",
-            hint="in a container, start it with --privileged; or run the same command as root",
+            f"cannot create a user namespace for sandbox {name}: {error_output or 'no error output'}",
+            hint="if this is a container, start it with --privileged. Otherwise run the command as root",
         )
     return keeper
 
 
 def find(name: str) -> Process | None:
     """Return the keeper (PID 1) of a rootless sandbox, or None if it is not running."""
-    return next(filter(_is_first, strays(name, KEEPER_TAG)), None)
+    return next(filter(_is_init, find_tagged(name, KEEPER_TAG)), None)
 
 
 def stop(name: str) -> set[str]:
     """Kill all processes of a rootless sandbox and return the names of their hosts."""
     hosts: set[str] = set()
 
-    def look() -> str | None:
-        keepers, left = strays(name, KEEPER_TAG), strays(name)
+    def check() -> str | None:
+        keepers, left = find_tagged(name, KEEPER_TAG), find_tagged(name)
         hosts.update(left.values())
         # The parent unshare(1) process has an unreadable environment, so its tag cannot be found.
-        waiting = [identify(parent(keeper.pid)) for keeper in keepers if _is_first(keeper)]
+        waiting = [identify(parent(keeper.pid)) for keeper in keepers if _is_init(keeper)]
         end([*keepers, *filter(None, waiting), *left])
         return f"{len(keepers) + len(left)} processes" if keepers or left else None
 
-    until(look, seconds=_TIMEOUT, what=f"end of all processes of sandbox {name}")
+    until(check, seconds=_TIMEOUT, what=f"the exit of all processes of sandbox {name}")
     return hosts
 
 
-def make_inside(name: str, hosts: int, disk_mb: int, keeper: Process, *, keep: int) -> None:
+def make_inside(name: str, hosts: int, disk_mb: int, keeper: Process, *, lock_fd: int) -> None:
     """Run ``up`` inside the namespaces. It inherits the lock, in case this process is killed."""
     argv = ["nsenter", "--target", str(keeper.pid), "--user", "--net", "--mount", "--pid"]
     argv += [sys.executable, "-m", "raftfleet.sandbox.inside", name, str(hosts), str(disk_mb)]
@@ -126,26 +126,28 @@ def make_inside(name: str, hosts: int, disk_mb: int, keeper: Process, *, keep: i
     if path := os.environ.get("PYTHONPATH"):
         environment["PYTHONPATH"] = path
     try:
-        done = subprocess.run(
+        result = subprocess.run(
             argv,
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
             env=environment,
             cwd="/",
-            timeout=_MAKING,
-            pass_fds=(keep,),
+            timeout=_CREATE_TIMEOUT,
+            pass_fds=(lock_fd,),
             check=False,
         )
     except subprocess.TimeoutExpired:
-        raise SandboxError(f"the hosts of {name} were not made within {_MAKING:g} s") from None
-    if done.returncode == 0:
+        raise SandboxError(
+            f"the hosts of {name} were not created within {_CREATE_TIMEOUT:g} s"
+        ) from None
+    if result.returncode == 0:
         return
     with suppress(ValueError, KeyError):
-        error = json.loads(done.stdout)
+        error = json.loads(result.stdout)
         raise SandboxError(error["message"], hint=error["hint"])
-    reason = done.stderr.strip()[-500:] or f"exit status {done.returncode}"
-    raise SandboxError(f"the hosts of {name} were not made: {reason}")
+    reason = result.stderr.strip()[-500:] or f"exit status {result.returncode}"
+    raise SandboxError(f"cannot create the hosts of sandbox {name}: {reason}")
 
 
 def join(name: str) -> None:
@@ -155,25 +157,27 @@ def join(name: str) -> None:
     """
     keeper = find(name)
     if keeper is None:
-        raise SandboxError(f"sandbox {name} is not up", hint=f"raftfleet sandbox up --name {name}")
+        raise SandboxError(
+            f"sandbox {name} is not up", hint=f"run: raftfleet sandbox up --name {name}"
+        )
     libc = ctypes.CDLL(None, use_errno=True)
     for kind, flag in (("user", _CLONE_NEWUSER), ("net", _CLONE_NEWNET)):
-        here, there = Path(f"/proc/self/ns/{kind}"), Path(f"/proc/{keeper.pid}/ns/{kind}")
-        if here.readlink() == there.readlink():
+        current, target = Path(f"/proc/self/ns/{kind}"), Path(f"/proc/{keeper.pid}/ns/{kind}")
+        if current.readlink() == target.readlink():
             continue  # joined already
-        descriptor = os.open(there, os.O_RDONLY)
+        descriptor = os.open(target, os.O_RDONLY)
         try:
             if libc.setns(descriptor, flag) != 0:
                 reason = os.strerror(ctypes.get_errno())
                 raise SandboxError(
                     f"cannot join the {kind} namespace of sandbox {name}: {reason}",
-                    hint="a process that runs several threads cannot; join before they start",
+                    hint="only a single-threaded process can join, so call join() before starting threads",
                 )
         finally:
             os.close(descriptor)
 
 
-def _is_first(process: Process) -> bool:
+def _is_init(process: Process) -> bool:
     """Return whether a process is PID 1 of its PID namespace (NSpid in proc(5))."""
     with suppress(OSError):
         for line in Path(f"/proc/{process.pid}/status").read_text(encoding="utf-8").splitlines():

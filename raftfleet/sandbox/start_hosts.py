@@ -13,7 +13,7 @@ import msgspec
 
 from raftfleet.errors import SandboxError
 from raftfleet.sandbox import cgroups, owner
-from raftfleet.sandbox.host_files import host_folder
+from raftfleet.sandbox.host_files import host_directory
 from raftfleet.sandbox.model import Init
 from raftfleet.sandbox.processes import TAG, identify, parent
 from raftfleet.sandbox.tools import ENVIRONMENT
@@ -50,24 +50,32 @@ class StartingHost:
     def _spawn(self, stdin: int, stdout: int) -> None:
         """Start unshare(1) as a daemon: reparented, in a new session, with no signal ignored."""
         sandbox, host = self._sandbox, self._host
-        folder = host_folder(sandbox, host)
+        directory = host_directory(sandbox, host)
         script = sandbox.directory / "build.sh"
         offsets = ("--monotonic", host.monotonic_offset, "--boottime", host.boottime_offset)
         addresses = (f"{host.address}/24", *([f"{host.address6}/64"] if host.address6 else []))
-        build = ("sh", script, folder, host.name, sandbox.disk_mb, sandbox.init.value, *addresses)
+        build = (
+            "sh",
+            script,
+            directory,
+            host.name,
+            sandbox.disk_mb,
+            sandbox.init.value,
+            *addresses,
+        )
         unshare = ("unshare", *_NAMESPACES, *offsets, "--fork", "--kill-child", *build)
-        group = cgroups.entering(host) if sandbox.init is Init.SYSTEMD else ()
+        group = cgroups.command_prefix(host) if sandbox.init is Init.SYSTEMD else ()
         start = ("setsid", "--fork", "env", "--default-signal", *group, *unshare)
         argv = [str(word) for word in start]
         environment = {**ENVIRONMENT, TAG: f"{sandbox.name}/{host.name}"}
-        with (folder / "log").open("ab") as log:
+        with (directory / "log").open("ab") as log:
             subprocess.run(
                 argv, stdin=stdin, stdout=stdout, stderr=log, env=environment, cwd="/", check=False
             )
 
     def identity(self) -> SandboxHost:
         """Wait for the init process to print its PID, and return the host with its processes set."""
-        pid = self._listen()
+        pid = self._read_pid()
         init = identify(int(pid)) if pid.isdecimal() else None
         keeper = identify(parent(init.pid)) if init else None
         if init is None or keeper is None:
@@ -76,7 +84,7 @@ class StartingHost:
             )
         return msgspec.structs.replace(self._host, init=init, keeper=keeper)
 
-    def _listen(self) -> str:
+    def _read_pid(self) -> str:
         """Return the line that the init process prints, or "" on EOF or timeout."""
         waiter = select.poll()
         waiter.register(self._output, select.POLLIN)
@@ -112,14 +120,14 @@ def starting_hosts(sandbox: Sandbox) -> Iterator[list[StartingHost]]:
             started.append(StartingHost(sandbox, host))  # noqa: PERF401 - those started must be closed
         yield started
     finally:
-        for host_starting in started:
-            host_starting.close()
+        for starting in started:
+            starting.close()
 
 
 def last_output(sandbox: Sandbox, host: SandboxHost) -> str:
     """Return the last lines that a host's init process and its children wrote to stderr."""
     try:
-        text = (host_folder(sandbox, host) / "log").read_text(encoding="utf-8", errors="replace")
+        text = (host_directory(sandbox, host) / "log").read_text(encoding="utf-8", errors="replace")
     except FileNotFoundError:
         text = ""
-    return "; ".join(text.splitlines()[-4:]) or "it said nothing"
+    return "; ".join(text.splitlines()[-4:]) or "no error output"

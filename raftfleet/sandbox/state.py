@@ -30,19 +30,19 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 __all__ = [
+    "directories",
     "erase",
-    "folders",
     "locked",
     "publish",
     "read",
-    "register",
     "registered",
+    "registry_lock",
     "subnets",
     "sweep",
     "write",
 ]
 
-_RECORD = "state.json"
+_STATE_FILE = "state.json"
 _NEW, _GONE = ".new-", ".gone-"
 
 
@@ -54,23 +54,24 @@ def registered() -> list[str]:
         return []
     except PermissionError:
         raise SandboxError(
-            f"the sandboxes in {HOME} are somebody else's", hint="see XDG_RUNTIME_DIR"
+            f"the sandboxes in {HOME} belong to another user",
+            hint="set XDG_RUNTIME_DIR to a directory that you own",
         ) from None
 
 
 def read(name: str) -> Sandbox | None:
     """Return a sandbox's stored state, or None if the state file is missing or corrupt."""
     with suppress(FileNotFoundError, NotADirectoryError, msgspec.DecodeError):
-        return msgspec.json.decode((HOME / name / _RECORD).read_bytes(), type=Sandbox)
+        return msgspec.json.decode((HOME / name / _STATE_FILE).read_bytes(), type=Sandbox)
     return None
 
 
-def write(sandbox: Sandbox, folder: Path | None = None) -> Sandbox:
+def write(sandbox: Sandbox, directory: Path | None = None) -> Sandbox:
     """Replace a sandbox's state file atomically, and return the sandbox."""
-    folder = folder or sandbox.directory
-    draft = folder / f"{_RECORD}.new"
+    directory = directory or sandbox.directory
+    draft = directory / f"{_STATE_FILE}.new"
     draft.write_bytes(msgspec.json.format(msgspec.json.encode(sandbox), indent=1) + b"\n")
-    draft.replace(folder / _RECORD)
+    draft.replace(directory / _STATE_FILE)
     return sandbox
 
 
@@ -83,17 +84,22 @@ def locked(name: str, *, seconds: float = 30.0) -> Iterator[int | None]:
     """
     descriptor: int | None = None
 
-    def look() -> str | None:
+    def try_lock() -> str | None:
         nonlocal descriptor
         with suppress(FileNotFoundError):
             descriptor = os.open(HOME / name, os.O_RDONLY | os.O_DIRECTORY)
             if not _take(descriptor) or not _is_at(descriptor, HOME / name):
                 os.close(descriptor)
                 descriptor = None
-                return "another process is making or removing it"
+                return "another process is creating or removing it"
         return None
 
-    until(look, seconds=seconds, what=f"lock of sandbox {name}", hint="try again when it is done")
+    until(
+        try_lock,
+        seconds=seconds,
+        what=f"the lock of sandbox {name}",
+        hint="try again when the other process has finished",
+    )
     try:
         yield descriptor
     finally:
@@ -102,7 +108,7 @@ def locked(name: str, *, seconds: float = 30.0) -> Iterator[int | None]:
 
 
 @contextmanager
-def register(*, seconds: float = 20.0) -> Iterator[int]:
+def registry_lock(*, seconds: float = 20.0) -> Iterator[int]:
     """Hold the registry lock, which protects the allocation of sandbox names and subnets."""
     HOME.mkdir(mode=0o700, parents=True, exist_ok=True)
     descriptor = os.open(HOME, os.O_RDONLY | os.O_DIRECTORY)
@@ -110,7 +116,7 @@ def register(*, seconds: float = 20.0) -> Iterator[int]:
         until(
             lambda: None if _take(descriptor) else "held by another process",
             seconds=seconds,
-            what=f"lock of {HOME}",
+            what=f"the lock of {HOME}",
         )
         yield descriptor
     finally:
@@ -141,7 +147,7 @@ def publish(sandbox: Sandbox) -> int:
     return descriptor
 
 
-def folders(name: str) -> list[Path]:
+def directories(name: str) -> list[Path]:
     """Return all paths that a sandbox's directory can have, including the temporary ones."""
     return [HOME / f"{stage}{name}" for stage in ("", _NEW, _GONE)]
 
@@ -155,7 +161,7 @@ def erase(name: str) -> bool:
     except FileNotFoundError:
         return False
     except OSError as problem:
-        raise SandboxError(f"cannot remove the folder of sandbox {name}: {problem}") from None
+        raise SandboxError(f"cannot remove the directory of sandbox {name}: {problem}") from None
     return True
 
 

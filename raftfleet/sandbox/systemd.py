@@ -11,11 +11,16 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final
 
-__all__ = ["hidden", "plant"]
+__all__ = ["hidden", "write_seed"]
 
 _ETC: Final = Path("etc/systemd/system")
 _SETTINGS: Final = (
-    *("crypttab", "fstab", "init.d", "rc.local", "systemd/system", "systemd/journald.conf.d"),
+    "crypttab",
+    "fstab",
+    "init.d",
+    "rc.local",
+    "systemd/system",
+    "systemd/journald.conf.d",
     *(f"rc{level}.d" for level in "S0123456"),
 )
 _WANTED: Final = {
@@ -50,18 +55,20 @@ def hidden() -> list[str]:
     """Return the machine's boot configuration paths to hide from hosts, relative to /."""
     vendor = {Path(f"/{top}/systemd/system").resolve() for top in ("lib", "usr/lib")}
     local = [Path("/usr/local/lib/systemd/system")]
-    pulls = [
-        folder
+    dependencies = [
+        directory
         for units in (*sorted(vendor), *local)
         for kind in ("wants", "requires", "upholds")
-        for folder in sorted(units.glob(f"*.{kind}"))
+        for directory in sorted(units.glob(f"*.{kind}"))
     ]
     settings = [Path("/etc") / name for name in _SETTINGS]
-    there = [path for path in (*settings, *pulls, Path("/var/log/journal")) if path.exists()]
-    return [str(path.relative_to("/")) for path in there]
+    existing = [
+        path for path in (*settings, *dependencies, Path("/var/log/journal")) if path.exists()
+    ]
+    return [str(path.relative_to("/")) for path in existing]
 
 
-def plant(seed: Path) -> None:
+def write_seed(seed: Path) -> None:
     """Write a host's systemd units and journald settings into its seed directory."""
     units = seed / _ETC
     units.mkdir(parents=True)

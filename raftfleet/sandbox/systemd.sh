@@ -17,4 +17,4 @@ fi
 
 # Send systemd's output from before journald starts to the host's log file.
 : >dev/console
-mount --bind "$folder/log" dev/console
+mount --bind "$directory/log" dev/console

@@ -18,9 +18,9 @@ if TYPE_CHECKING:
 __all__ = [
     "APT_LINE",
     "ENVIRONMENT",
+    "binary_problems",
     "call",
     "call_all",
-    "lacking_programs",
     "refuse",
     "require_machine",
     "require_root",
@@ -32,21 +32,9 @@ ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C"}
 """The environment of sandbox processes. The caller's is not inherited, as it may hold secrets."""
 
 _PROGRAMS = (
-    *(
-        "cp",
-        "env",
-        "hostname",
-        "ip",
-        "mount",
-        "pivot_root",
-        "setpriv",
-        "setsid",
-        "sh",
-        "ssh",
-        "ssh-keygen",
-    ),
-    *("sshd", "tail", "umount", "unshare"),
-)
+    "cp", "env", "hostname", "ip", "mount", "pivot_root", "setpriv", "setsid", "sh", "ssh",
+    "ssh-keygen", "sshd", "tail", "umount", "unshare",
+)  # fmt: skip
 _NAMESPACES = ("cgroup", "ipc", "mnt", "net", "pid", "time", "uts")
 _CAPABILITIES = {"CAP_NET_ADMIN": 12, "CAP_SYS_ADMIN": 21, "CAP_SYS_TIME": 25, "CAP_MKNOD": 27}
 _TIMEOUT = 20.0
@@ -56,74 +44,80 @@ _SYSTEMD_APT = "apt-get install systemd"
 
 def require_root() -> None:
     """Raise SandboxError unless this process has the capabilities to create and remove hosts."""
-    refuse(list(_lacking_rights()))
+    refuse(list(_capability_problems()))
 
 
 def require_machine() -> None:
     """Raise a SandboxError that lists every unmet requirement for sandbox hosts, if any."""
-    refuse([*_lacking_rights(), *lacking_programs(), *_lacking_kernel()])
+    refuse([*_capability_problems(), *binary_problems(), *_kernel_problems()])
 
 
 def require_systemd() -> None:
     """Raise a SandboxError that lists every unmet requirement for systemd hosts, if any."""
     if owner.ROOTLESS or owner.INSIDE:
         raise SandboxError(
-            "hosts with systemd need root: an ordinary user's hosts have no control groups",
-            hint="run the same command as root (sudo), or leave out --init systemd",
+            "hosts with systemd need root: rootless hosts cannot have cgroups",
+            hint="run the same command as root (sudo), or omit --init systemd",
         )
-    lacking = [] if Path(_SYSTEMD).exists() else [(f"{_SYSTEMD} is missing", _SYSTEMD_APT)]
-    refuse([*lacking, *cgroups.lacking()])
+    problems = [] if Path(_SYSTEMD).exists() else [(f"{_SYSTEMD} is missing", _SYSTEMD_APT)]
+    refuse([*problems, *cgroups.problems()])
 
 
-def refuse(lacking: list[tuple[str, str]]) -> None:
+def refuse(problems: list[tuple[str, str]]) -> None:
     """Raise a SandboxError for a list of (problem, remedy) pairs, unless it is empty."""
-    if lacking:
+    if problems:
         raise SandboxError(
-            f"no sandbox hosts on this machine: {'; '.join(problem for problem, _ in lacking)}",
-            hint="; ".join(remedy for _, remedy in lacking),
+            f"cannot create sandbox hosts on this machine: {'; '.join(problem for problem, _ in problems)}",
+            hint="; ".join(remedy for _, remedy in problems),
         )
 
 
-def _lacking_rights() -> Iterator[tuple[str, str]]:
+def _capability_problems() -> Iterator[tuple[str, str]]:
     if names := [name for name, bit in _CAPABILITIES.items() if not _effective() >> bit & 1]:
-        yield f"this root lacks {', '.join(names)}", "in a container, start it with --privileged"
+        yield (
+            f"the process is missing the capabilities {', '.join(names)}",
+            "if this is a container, start it with --privileged",
+        )
 
 
-def lacking_programs() -> Iterator[tuple[str, str]]:
+def binary_problems() -> Iterator[tuple[str, str]]:
     """Yield (problem, remedy) if binaries that sandbox hosts need are missing."""
     path = ENVIRONMENT["PATH"]
     if missing := [name for name in _PROGRAMS if shutil.which(name, path=path) is None]:
-        yield f"programs missing: {', '.join(missing)}", APT_LINE
+        yield f"missing binaries: {', '.join(missing)}", APT_LINE
 
 
-def _lacking_kernel() -> Iterator[tuple[str, str]]:
+def _kernel_problems() -> Iterator[tuple[str, str]]:
     if kinds := [kind for kind in _NAMESPACES if not Path("/proc/self/ns", kind).exists()]:
-        yield f"the kernel lacks namespaces: {', '.join(kinds)}", "use Linux 5.6 or newer"
+        yield (
+            f"the kernel does not support these namespaces: {', '.join(kinds)}",
+            "use Linux 5.6 or newer",
+        )
     if owner.INSIDE:
         return
     if not _has_overlay():
-        yield "the kernel lacks overlayfs", "use a kernel with CONFIG_OVERLAY_FS"
+        yield "the kernel does not support overlayfs", "use a kernel with CONFIG_OVERLAY_FS"
     if os.path.ismount("/usr"):
         yield (
-            "/usr is a file system of its own, and hosts see the root file system alone",
+            "/usr is a separate file system, but hosts can see only the root file system",
             "use a machine with /usr on the root file system",
         )
 
 
-def call(argv: Sequence[str], *, keep: int, stdin: str = "") -> str:
-    """Run one command and return its stdout. See `call_all` for ``keep`` and errors."""
-    return call_all([argv], keep=keep, stdin=stdin)[0]
+def call(argv: Sequence[str], *, lock_fd: int, stdin: str = "") -> str:
+    """Run one command and return its stdout. See `call_all` for ``lock_fd`` and errors."""
+    return call_all([argv], lock_fd=lock_fd, stdin=stdin)[0]
 
 
-def call_all(commands: Sequence[Sequence[str]], *, keep: int, stdin: str = "") -> list[str]:
+def call_all(commands: Sequence[Sequence[str]], *, lock_fd: int, stdin: str = "") -> list[str]:
     """Run commands in parallel and return their stdout.
 
-    The commands inherit the lock descriptor ``keep``. If this process is killed, the lock is held
+    The commands inherit the lock descriptor ``lock_fd``. If this process is killed, the lock is held
     until they have all exited, so the next holder sees everything they created. Raises SandboxError
     with the stderr of the first command that fails.
     """
     with ExitStack() as ends:
-        started = [ends.enter_context(_running(argv, keep)) for argv in commands]
+        started = [ends.enter_context(_running(argv, lock_fd)) for argv in commands]
         return [_finish(process, stdin) for process in started]
 
 
@@ -132,19 +126,19 @@ def _finish(process: subprocess.Popen[str], stdin: str) -> str:
     try:
         out, err = process.communicate(stdin, timeout=_TIMEOUT)
     except subprocess.TimeoutExpired:
-        raise SandboxError(f"{name!s} did not end within {_TIMEOUT:g} s") from None
+        raise SandboxError(f"{name!s} did not exit within {_TIMEOUT:g} s") from None
     if process.returncode != 0:
         raise SandboxError(f"{name!s}: {err.strip() or f'exit status {process.returncode}'}")
     return out
 
 
 @contextmanager
-def _running(argv: Sequence[str], keep: int) -> Iterator[subprocess.Popen[str]]:
+def _running(argv: Sequence[str], lock_fd: int) -> Iterator[subprocess.Popen[str]]:
     """Start a command, and kill it when the ``with`` block ends."""
     try:
-        process = _start(argv, keep)
+        process = _start(argv, lock_fd)
     except FileNotFoundError:
-        raise SandboxError(f"programs missing: {argv[0]}", hint=APT_LINE) from None
+        raise SandboxError(f"missing binaries: {argv[0]}", hint=APT_LINE) from None
     with process:
         try:
             yield process
@@ -152,14 +146,14 @@ def _running(argv: Sequence[str], keep: int) -> Iterator[subprocess.Popen[str]]:
             process.kill()
 
 
-def _start(argv: Sequence[str], keep: int) -> subprocess.Popen[str]:
+def _start(argv: Sequence[str], lock_fd: int) -> subprocess.Popen[str]:
     return subprocess.Popen(
         list(argv),
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
         env=ENVIRONMENT,
-        pass_fds=(keep,),
+        pass_fds=(lock_fd,),
         text=True,
     )
 

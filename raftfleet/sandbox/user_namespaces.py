@@ -8,7 +8,7 @@ import shutil
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from raftfleet.sandbox.tools import ENVIRONMENT, lacking_programs, refuse
+from raftfleet.sandbox.tools import ENVIRONMENT, binary_problems, refuse
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -20,47 +20,54 @@ _RANGE = 65536
 
 _FIRST = 100_000
 _SUBIDS = {"uid": Path("/etc/subuid"), "gid": Path("/etc/subgid")}
-_SWITCHES = Path("/proc/sys")
+_SYSCTL_ROOT = Path("/proc/sys")
 _NAMESPACES = Path("/proc/self/ns")
 
 
 def require_user_namespaces() -> None:
     """Raise a SandboxError that lists every unmet requirement for rootless sandboxes, if any."""
-    refuse([*_lacking_kernel(), *lacking_programs(), *_lacking_helpers(), *_lacking_ids()])
+    refuse([*_kernel_problems(), *binary_problems(), *_helper_problems(), *_subid_problems()])
 
 
-def _lacking_kernel() -> Iterator[tuple[str, str]]:
+def _kernel_problems() -> Iterator[tuple[str, str]]:
     if not (_NAMESPACES / "user").exists():
-        yield "the kernel lacks user namespaces", "use a kernel with CONFIG_USER_NS, or root (sudo)"
-    for name, forbids, allows, meaning in (
-        ("kernel.unprivileged_userns_clone", 0, 1, "ordinary users may make no namespaces"),
-        ("user.max_user_namespaces", 0, 15000, "no user namespaces are allowed"),
-        ("user.max_net_namespaces", 0, 15000, "no network namespaces are allowed"),
+        yield (
+            "the kernel does not support user namespaces",
+            "use a kernel with CONFIG_USER_NS, or run the command as root",
+        )
+    for name, blocking_value, required_value, meaning in (
+        ("kernel.unprivileged_userns_clone", 0, 1, "unprivileged user namespaces are disabled"),
+        ("user.max_user_namespaces", 0, 15000, "user namespaces are disabled"),
+        ("user.max_net_namespaces", 0, 15000, "network namespaces are disabled"),
         (
             "kernel.apparmor_restrict_unprivileged_userns",
-            *(1, 0),
-            "AppArmor takes all rights from ordinary users' namespaces",
+            1,
+            0,
+            "AppArmor restricts unprivileged user namespaces",
         ),
     ):
-        if _switch(name) == forbids:
-            yield f"{meaning} ({name} = {forbids})", f"sudo sysctl -w {name}={allows}"
+        if _sysctl(name) == blocking_value:
+            yield (
+                f"{meaning} ({name} = {blocking_value})",
+                f"sudo sysctl -w {name}={required_value}",
+            )
 
 
-def _switch(name: str) -> int | None:
+def _sysctl(name: str) -> int | None:
     """Return the value of a sysctl, or None if this kernel does not have it."""
     try:
-        return int((_SWITCHES / name.replace(".", "/")).read_text(encoding="ascii"))
+        return int((_SYSCTL_ROOT / name.replace(".", "/")).read_text(encoding="ascii"))
     except (OSError, ValueError):
         return None
 
 
-def _lacking_helpers() -> Iterator[tuple[str, str]]:
+def _helper_problems() -> Iterator[tuple[str, str]]:
     helpers = ("newuidmap", "newgidmap")
     if missing := [name for name in helpers if not shutil.which(name, path=ENVIRONMENT["PATH"])]:
-        yield f"programs missing: {', '.join(missing)}", "sudo apt-get install uidmap"
+        yield f"missing binaries: {', '.join(missing)}", "sudo apt-get install uidmap"
 
 
-def _lacking_ids() -> Iterator[tuple[str, str]]:
+def _subid_problems() -> Iterator[tuple[str, str]]:
     short = [kind for kind, file in _SUBIDS.items() if _granted(file) < _RANGE]
     if short:
         user = _user()
@@ -69,15 +76,15 @@ def _lacking_ids() -> Iterator[tuple[str, str]]:
         files = " and ".join(f"/etc/sub{kind}" for kind in short)
         grants = " ".join(f"--add-sub{kind}s {ids}" for kind in short)
         yield (
-            f"{files} grant{'s' if len(short) == 1 else ''} user {user} fewer than {_RANGE} ids",
+            f"{files} grant{'s' if len(short) == 1 else ''} user {user} fewer than {_RANGE} subordinate IDs",
             f"sudo usermod {grants} {user}",
         )
 
 
 def _granted(file: Path) -> int:
     """Return the size of this user's first subordinate ID range. unshare(1) uses no other."""
-    us = {_user(), str(os.getuid())}
-    return next((count for name, _, count in _ranges(file) if name in us), 0)
+    names = {_user(), str(os.getuid())}
+    return next((count for name, _, count in _ranges(file) if name in names), 0)
 
 
 def _first_free(file: Path) -> int:

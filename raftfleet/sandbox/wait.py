@@ -11,32 +11,33 @@ from raftfleet.errors import SandboxError
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = ["PAUSE", "until"]
+__all__ = ["POLL_INTERVAL", "until"]
 
-PAUSE = 0.005
+POLL_INTERVAL = 0.005
 """The polling interval in seconds."""
 
 
 def until(
-    look: Callable[[], str | None],
+    check: Callable[[], str | None],
     *,
     seconds: float,
     what: str,
     hint: str | None = None,
     clock: Clock | None = None,
 ) -> None:
-    """Call ``look`` repeatedly until it returns None, which means that the condition holds.
+    """Call ``check`` repeatedly until it returns None, which means that the condition holds.
 
     Any other return value describes the current state. After ``seconds``, a SandboxError is raised
     that includes the last description.
     """
     clock = clock or SystemClock()
     deadline = Deadline.after(seconds, clock)
-    nobody = threading.Condition()
-    with nobody:
-        while (seen := look()) is not None:
+    never_notified = threading.Condition()
+    with never_notified:
+        while (seen := check()) is not None:
             if deadline.passed:
                 raise SandboxError(
-                    f"{what}: not within {seconds:g} s; last seen: {seen}", hint=hint
+                    f"timed out after {seconds:g} s waiting for {what}; last seen: {seen}",
+                    hint=hint,
                 )
-            clock.wait(nobody, PAUSE)
+            clock.wait(never_notified, POLL_INTERVAL)

@@ -8,7 +8,7 @@ from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING
 
 from raftfleet import sandbox
-from raftfleet.sandbox.model import MOST_HOSTS
+from raftfleet.sandbox.model import MAX_HOSTS
 from raftfleet.transport import SshOptions
 
 if TYPE_CHECKING:
@@ -40,10 +40,10 @@ def many_hosts(count: int) -> Iterator[list[Sandbox]]:
         yield [
             stack.enter_context(
                 sandbox.running(
-                    f"bench-{os.getpid()}-{first}", min(MOST_HOSTS, count - first), disk_mb=16
+                    f"bench-{os.getpid()}-{first}", min(MAX_HOSTS, count - first), disk_mb=16
                 )
             )
-            for first in range(0, count, MOST_HOSTS)
+            for first in range(0, count, MAX_HOSTS)
         ]
 
 

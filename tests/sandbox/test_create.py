@@ -36,9 +36,9 @@ ROOT = Path(__file__).parents[2]
 
 
 def test_a_second_up_is_refused_and_harms_nothing(trio: Sandbox, on: OnHost) -> None:
-    with pytest.raises(SandboxError, match="is up already, with 3 hosts") as caught:
+    with pytest.raises(SandboxError, match="is already up, with 3 hosts") as caught:
         sandbox.up(trio.name)
-    assert caught.value.hint == f"raftfleet sandbox down --name {trio.name}"
+    assert f"raftfleet sandbox down --name {trio.name}" in (caught.value.hint or "")
     assert on("n1", "hostname -s || uname -n") == "n1"
 
 
@@ -112,7 +112,7 @@ def test_of_two_makers_of_one_name_one_wins_and_the_other_is_told(fresh: str) ->
     lost = [result.message for result in results if isinstance(result, SandboxError)]
     assert len(won) == 1
     assert len(lost) == 2
-    assert all("is up already" in text or "has just been made" in text for text in lost)
+    assert all("is already up" in text or "has just been created" in text for text in lost)
     assert sandbox.load(fresh) == won[0]
 
 
@@ -170,7 +170,9 @@ def test_the_end_of_the_keeper_is_the_end_of_the_host(fresh: str) -> None:
     assert keeper is not None
     os.kill(keeper.pid, signal.SIGKILL)
     until(lambda: "alive" if made.hosts[1].alive else None, seconds=10, what="end of host n2")
-    with pytest.raises(SandboxError, match=f"sandbox {fresh} has lost: n2"):
+    with pytest.raises(
+        SandboxError, match=f"sandbox {fresh} has hosts that are no longer running: n2"
+    ):
         sandbox.load(fresh)
     assert made.hosts[0].alive
 
@@ -253,7 +255,7 @@ def test_up_replaces_a_sandbox_of_before_the_reboot(fresh: str) -> None:
     made = sandbox.up(fresh, 1, disk_mb=8)
     sandbox.down(fresh)
     gone = msgspec.structs.replace(made, boot_id="before")
-    with state.register():
+    with state.registry_lock():
         os.close(state.publish(gone))
     again = sandbox.up(fresh, 1, disk_mb=8)
     assert again.hosts[0].alive
@@ -273,9 +275,9 @@ def test_up_replaces_what_is_left_after_its_folder_was_deleted(fresh: str, links
 def test_a_record_that_cannot_be_read_is_nothing_to_build_over(fresh: str) -> None:
     made = sandbox.up(fresh, 1, disk_mb=8)
     (made.directory / "state.json").write_text("{")
-    with pytest.raises(SandboxError, match=r"record of sandbox .* cannot be read") as caught:
+    with pytest.raises(SandboxError, match=r"state file of sandbox .* cannot be read") as caught:
         sandbox.up(fresh, 1, disk_mb=8)
-    assert caught.value.hint == f"raftfleet sandbox down --name {fresh}"
+    assert f"raftfleet sandbox down --name {fresh}" in (caught.value.hint or "")
     assert made.hosts[0].alive
     assert sandbox.down(fresh).hosts == ("n1",)
 

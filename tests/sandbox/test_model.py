@@ -9,18 +9,18 @@ from msgspec.structs import replace
 
 from raftfleet.errors import SandboxError
 from raftfleet.sandbox.model import (
-    MOST_HOSTS,
+    MAX_HOSTS,
     Phase,
     Sandbox,
     SandboxHost,
     check_request,
-    design,
     link_prefix,
+    plan_sandbox,
 )
 
 
 def designed(name: str = "sbx-paper", hosts: int = 3) -> Sandbox:
-    return design(name, hosts, 64, "10.77.9.0/24", "this-boot", 1)
+    return plan_sandbox(name, hosts, 64, "10.77.9.0/24", "this-boot", 1)
 
 
 def test_hosts_are_numbered_from_one_and_addressed_from_eleven() -> None:
@@ -35,7 +35,7 @@ def test_hosts_are_numbered_from_one_and_addressed_from_eleven() -> None:
 
 
 def test_the_largest_sandbox_fits_its_subnet_and_the_kernels_interface_names() -> None:
-    made = designed("a" * 40, MOST_HOSTS)
+    made = designed("a" * 40, MAX_HOSTS)
     network = ipaddress.ip_network(made.subnet)
     assert all(ipaddress.ip_address(host.address) in network for host in made.hosts)
     assert made.hosts[-1].address != str(network.broadcast_address)
@@ -48,7 +48,7 @@ def test_interfaces_of_different_sandboxes_have_different_names() -> None:
 
 
 def test_no_two_clocks_of_a_sandbox_read_alike() -> None:
-    made = designed(hosts=MOST_HOSTS)
+    made = designed(hosts=MAX_HOSTS)
     offsets = [0]
     for host in made.hosts:
         assert host.boottime_offset > host.monotonic_offset
@@ -94,7 +94,7 @@ def test_one_word_for_ssh_is_shell_text_and_several_are_one_program() -> None:
 def test_an_unknown_host_is_refused_with_the_nearest_name() -> None:
     with pytest.raises(SandboxError, match="no host 'm1'"):
         designed().host("m1")
-    with pytest.raises(SandboxError, match="its hosts: n1, n2, n3"):
+    with pytest.raises(SandboxError, match="its hosts are n1, n2, n3"):
         designed().host("web")
 
 
@@ -107,22 +107,22 @@ def test_a_host_that_was_never_started_is_not_alive_and_has_no_pid() -> None:
 
 @pytest.mark.parametrize("name", ["", "-x", "A", "a/b", "..", "a b", "a" * 41, "a\n", ".new-a"])
 def test_names_that_are_no_names_are_refused(name: str) -> None:
-    with pytest.raises(SandboxError, match="cannot name a sandbox"):
+    with pytest.raises(SandboxError, match="not a valid sandbox name"):
         check_request(name, 3, 64)
 
 
-@pytest.mark.parametrize(("hosts", "disk_mb"), [(0, 64), (-1, 64), (MOST_HOSTS + 1, 64), (3, 3)])
+@pytest.mark.parametrize(("hosts", "disk_mb"), [(0, 64), (-1, 64), (MAX_HOSTS + 1, 64), (3, 3)])
 def test_sizes_that_cannot_be_made_are_refused(hosts: int, disk_mb: int) -> None:
-    with pytest.raises(SandboxError, match="asked for"):
+    with pytest.raises(SandboxError, match=r"invalid (number of hosts|disk size)"):
         check_request("sbx-a", hosts, disk_mb)
 
 
 def test_ordinary_requests_pass() -> None:
-    for hosts in (1, 3, MOST_HOSTS):
+    for hosts in (1, 3, MAX_HOSTS):
         check_request("raftfleet", hosts, 512)
 
 
 def test_its_ipv6_subnet_is_written_as_the_kernel_does() -> None:
-    made = design("sbx-paper", 1, 64, "10.77.0.0/24", "this-boot", 1)
+    made = plan_sandbox("sbx-paper", 1, 64, "10.77.0.0/24", "this-boot", 1)
     hosts = tuple(replace(host, address6="fd77:7261:6674::b") for host in made.hosts)
     assert replace(made, hosts=hosts).subnet6 == "fd77:7261:6674::/64"

@@ -29,39 +29,39 @@ def routes(monkeypatch: pytest.MonkeyPatch) -> list[ipaddress.IPv4Network]:
 
 @pytest.mark.usefixtures("routes")
 def test_a_sandbox_made_again_gets_its_old_subnet() -> None:
-    first = network.free_subnet("sbx-a", set(), keep=-1)
-    assert first == network.free_subnet("sbx-a", set(), keep=-1)
-    assert ipaddress.IPv4Network(first).subnet_of(network.REALM)
+    first = network.free_subnet("sbx-a", set(), lock_fd=-1)
+    assert first == network.free_subnet("sbx-a", set(), lock_fd=-1)
+    assert ipaddress.IPv4Network(first).subnet_of(network.ADDRESS_RANGE)
 
 
 @pytest.mark.usefixtures("routes")
 def test_every_subnet_is_given_out_once_and_then_no_more() -> None:
     taken: set[str] = set()
     for _ in range(256):
-        subnet = network.free_subnet("sbx-a", taken, keep=-1)
+        subnet = network.free_subnet("sbx-a", taken, lock_fd=-1)
         assert subnet not in taken
         taken.add(subnet)
     with pytest.raises(SandboxError, match="no free /24"):
-        network.free_subnet("sbx-a", taken, keep=-1)
+        network.free_subnet("sbx-a", taken, lock_fd=-1)
 
 
 def test_subnets_that_the_machine_has_routes_to_are_left_alone(
     routes: list[ipaddress.IPv4Network],
 ) -> None:
-    favourite = ipaddress.IPv4Network(network.free_subnet("sbx-a", set(), keep=-1))
+    favourite = ipaddress.IPv4Network(network.free_subnet("sbx-a", set(), lock_fd=-1))
     for route in (favourite, ipaddress.IPv4Network(f"{favourite[40]}/32"), favourite.supernet()):
         routes[:] = [route]
-        assert network.free_subnet("sbx-a", set(), keep=-1) != str(favourite)
+        assert network.free_subnet("sbx-a", set(), lock_fd=-1) != str(favourite)
     routes[:] = [ipaddress.IPv4Network("10.0.0.0/8")]
-    assert network.free_subnet("sbx-a", set(), keep=-1) == str(favourite)
+    assert network.free_subnet("sbx-a", set(), lock_fd=-1) == str(favourite)
 
 
 def test_a_network_that_owns_all_our_addresses_is_named(
     routes: list[ipaddress.IPv4Network],
 ) -> None:
-    routes.append(network.REALM)
+    routes.append(network.ADDRESS_RANGE)
     with pytest.raises(SandboxError, match=r"routes to 10\.77\.0\.0/16"):
-        network.free_subnet("sbx-a", set(), keep=-1)
+        network.free_subnet("sbx-a", set(), lock_fd=-1)
 
 
 @pytest.fixture
@@ -76,20 +76,20 @@ def orphan() -> Iterator[str]:
 
 @pytest.mark.hosts
 def test_routes_are_found_by_the_sandboxs_name_alone(orphan: str) -> None:
-    assert network.remove_routes(f"{ORPHAN}-b", keep=1) == []
-    assert network.remove_routes(ORPHAN, keep=1) == [orphan]
-    assert network.remove_routes(ORPHAN, keep=1) == []
+    assert network.remove_routes(f"{ORPHAN}-b", lock_fd=1) == []
+    assert network.remove_routes(ORPHAN, lock_fd=1) == [orphan]
+    assert network.remove_routes(ORPHAN, lock_fd=1) == []
 
 
 @pytest.mark.hosts
 def test_a_subnet_with_a_route_to_it_is_not_free(orphan: str) -> None:
-    assert orphan in map(str, network._destinations(keep=1))
+    assert orphan in map(str, network._destinations(lock_fd=1))
 
 
 @pytest.mark.hosts
 def test_removing_interfaces_that_are_not_there_is_fine() -> None:
     assert network.links("sbx-never-made") == []
-    network.remove_links("sbx-never-made", keep=1)
+    network.remove_links("sbx-never-made", lock_fd=1)
 
 
 def test_every_address_has_a_mac_address_of_its_own() -> None:

@@ -12,11 +12,11 @@ from raftfleet.sandbox.processes import (
     TAG,
     Process,
     end,
-    end_strays,
+    find_tagged,
     identify,
     is_alive,
+    kill_tagged,
     parent,
-    strays,
 )
 
 if TYPE_CHECKING:
@@ -107,9 +107,9 @@ def test_strays_are_found_by_their_tag_and_no_other() -> None:
     )
     with mine, other, longer:
         try:
-            assert strays("sbx-stray") == {known(mine.pid): "n2"}
-            assert end_strays("sbx-stray") == {"n2"}
-            assert strays("sbx-stray") == {}
+            assert find_tagged("sbx-stray") == {known(mine.pid): "n2"}
+            assert kill_tagged("sbx-stray") == {"n2"}
+            assert find_tagged("sbx-stray") == {}
             assert mine.wait(10) == -signal.SIGKILL
             assert other.poll() is None
             assert longer.poll() is None

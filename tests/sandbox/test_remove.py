@@ -266,7 +266,7 @@ def test_what_cannot_be_removed_stands_in_nobody_elses_way(fresh: str, tmp_path:
     other = f"{fresh}-b"
     point = HOME / f".gone-{other}" / "mounted"
     (tmp_path / "precious").write_text("still here")
-    with state.register():
+    with state.registry_lock():
         point.mkdir(parents=True)
         subprocess.run(["mount", "--bind", str(tmp_path), str(point)], check=True)
         subprocess.run(["mount", "-o", "remount,bind,ro", str(point)], check=True)
@@ -290,7 +290,7 @@ def test_down_waits_for_a_maker_at_work_and_gives_up_with_a_reason(
         while maker.stdout.readline() != "here\n":
             assert maker.poll() is None
         try:
-            with pytest.raises(SandboxError, match="another process is making or removing it"):
+            with pytest.raises(SandboxError, match="another process is creating or removing it"):
                 sandbox.down(fresh)
         finally:
             maker.send_signal(signal.SIGKILL)

@@ -130,7 +130,7 @@ def test_the_death_of_the_keeper_ends_everything(up: OrdinaryUser) -> None:
     )
     done = up.raftfleet("sandbox", "ssh", "--name", NAME, "n1", "true")
     assert done.returncode == 5
-    assert f"sandbox {NAME} has lost: n1, n2, n3" in done.stderr
+    assert f"sandbox {NAME} has hosts that are no longer running: n1, n2, n3" in done.stderr
     again = up.raftfleet("sandbox", "up", "--name", NAME, "-n", "1", "--disk-mb", "16")
     assert again.returncode == 0, again.stderr
 
@@ -138,7 +138,7 @@ def test_the_death_of_the_keeper_ends_everything(up: OrdinaryUser) -> None:
 def test_a_second_up_is_refused_and_harms_nothing(up: OrdinaryUser) -> None:
     done = up.raftfleet("sandbox", "up", "--name", NAME)
     assert done.returncode == 5
-    assert f"sandbox {NAME} is up already, with 3 hosts" in done.stderr
+    assert f"sandbox {NAME} is already up, with 3 hosts" in done.stderr
     assert ssh(up, "n3", "uname -n") == "n3"
 
 
@@ -161,7 +161,7 @@ def test_a_runtime_folder_that_others_may_enter_is_refused(user: OrdinaryUser) -
     os.chown(open_to_all, user.uid, user.uid)
     done = user.raftfleet("sandbox", "up", "--name", NAME, XDG_RUNTIME_DIR=str(open_to_all))
     assert done.returncode == 5
-    assert "must be a folder of yours that nobody else may enter" in done.stderr
+    assert "must be a directory that you own" in done.stderr
     assert f"chmod 700 {open_to_all}" in done.stderr
 
 
@@ -179,22 +179,22 @@ def test_after_an_up_that_was_killed_down_leaves_nothing(user: OrdinaryUser, mom
 MISSING = {
     "no newuidmap": (
         {"/usr/bin/newuidmap": ""},
-        "programs missing: newuidmap",
+        "missing binaries: newuidmap",
         "sudo apt-get install uidmap",
     ),
     "no range of uids": (
         {"/etc/subuid": "somebody:100000:65536\n"},
-        "/etc/subuid grants user rf4003 fewer than 65536 ids",
+        "/etc/subuid grants user rf4003 fewer than 65536 subordinate IDs",
         "sudo usermod --add-subuids 400365536-400431071 rf4003",
     ),
     "no ranges at all": (
         {"/etc/subuid": "", "/etc/subgid": ""},
-        "/etc/subuid and /etc/subgid grant user rf4003 fewer than 65536 ids",
+        "/etc/subuid and /etc/subgid grant user rf4003 fewer than 65536 subordinate IDs",
         "sudo usermod --add-subuids 100000-165535 --add-subgids 100000-165535 rf4003",
     ),
     "namespaces forbidden": (
         {"/proc/sys/user/max_user_namespaces": "0\n"},
-        "no user namespaces are allowed (user.max_user_namespaces = 0)",
+        "user namespaces are disabled (user.max_user_namespaces = 0)",
         "sudo sysctl -w user.max_user_namespaces=15000",
     ),
 }
@@ -225,7 +225,7 @@ def test_a_helper_that_fails_is_quoted_and_nothing_half_made_stays(
     (folder / "cover-4004-3").chmod(0o755)
     done = poor.raftfleet("sandbox", "up", "--name", NAME)
     assert done.returncode == 5
-    assert f"no user namespace for sandbox {NAME}" in done.stderr
+    assert f"cannot create a user namespace for sandbox {NAME}" in done.stderr
     assert leftovers(poor) == []
 
 
@@ -264,12 +264,12 @@ def test_commands_on_the_printed_inventory_join_by_themselves(up: OrdinaryUser) 
     mixed.write_text(others, encoding="utf-8")
     done = up.raftfleet("play", str(playbook), "-i", str(mixed))
     assert done.returncode == 5
-    assert f"the hosts of sandbox {NAME} and others cannot be reached from one place" in done.stderr
+    assert f"mixes hosts of rootless sandbox {NAME}" in done.stderr
 
 
 def test_root_is_told_whose_an_inventory_is() -> None:
     assert not owner.ROOTLESS
-    with pytest.raises(SandboxError, match="belongs to an ordinary user") as caught:
+    with pytest.raises(SandboxError, match="belongs to an unprivileged user") as caught:
         sandbox.join([{"raftfleet_sandbox": "theirs"}])
     assert "run the command as that user" in (caught.value.hint or "")
     sandbox.join([{"ansible_host": "10.0.0.1"}])  # nothing to join

@@ -11,7 +11,7 @@ import pytest
 
 from raftfleet.errors import SandboxError
 from raftfleet.sandbox import state
-from raftfleet.sandbox.model import Phase, Sandbox, design
+from raftfleet.sandbox.model import Phase, Sandbox, plan_sandbox
 from raftfleet.sandbox.processes import Process
 
 if TYPE_CHECKING:
@@ -19,12 +19,12 @@ if TYPE_CHECKING:
 
 
 def designed(name: str, third: int = 1) -> Sandbox:
-    return design(name, 2, 64, f"10.77.{third}.0/24", "this-boot", 7)
+    return plan_sandbox(name, 2, 64, f"10.77.{third}.0/24", "this-boot", 7)
 
 
 def published(name: str, third: int = 1) -> Sandbox:
     made = designed(name, third)
-    with state.register():
+    with state.registry_lock():
         os.close(state.publish(made))
     return made
 
@@ -77,10 +77,10 @@ def test_names_and_subnets_are_listed() -> None:
 
 
 def test_a_new_folder_is_locked_before_anybody_can_see_it(home: Path) -> None:
-    with state.register():
+    with state.registry_lock():
         lock = state.publish(designed("sbx-a"))
     assert sorted(entry.name for entry in home.iterdir()) == ["sbx-a"]
-    with pytest.raises(SandboxError, match="another process is making or removing it"):
+    with pytest.raises(SandboxError, match="another process is creating or removing it"):
         locks("sbx-a")
     os.close(lock)
     locks("sbx-a")
@@ -99,7 +99,7 @@ def test_a_helper_that_inherited_the_lock_keeps_it_after_our_death() -> None:
         argv = [sys.executable, "-c", "input()"]
         helper = subprocess.Popen(argv, stdin=subprocess.PIPE, pass_fds=(lock,))
     with helper:
-        with pytest.raises(SandboxError, match="not within 0 s"):
+        with pytest.raises(SandboxError, match="timed out after 0 s"):
             locks("sbx-a")
         helper.communicate(b"\n")
     locks("sbx-a")
@@ -118,7 +118,7 @@ def test_whoever_waited_for_a_folder_that_went_away_is_told_so() -> None:
     with state.locked("sbx-a") as lock:
         assert lock is not None
         waiter.start()
-        with state.register():
+        with state.registry_lock():
             assert state.erase("sbx-a")
     waiter.join(20)
     assert seen == [None]
@@ -132,7 +132,7 @@ def test_a_lock_on_a_folder_that_was_replaced_meanwhile_does_not_count(
 
     def replaced_just_before(descriptor: int) -> bool:
         monkeypatch.setattr(state, "_take", take)
-        with state.register():
+        with state.registry_lock():
             state.erase("sbx-a")
         published("sbx-a")
         return take(descriptor)
@@ -146,7 +146,7 @@ def test_a_lock_on_a_folder_that_was_replaced_meanwhile_does_not_count(
 def test_erasing_takes_the_whole_folder_once(home: Path) -> None:
     made = published("sbx-a")
     (made.directory / "n1/seed").mkdir(parents=True)
-    with state.register():
+    with state.registry_lock():
         assert state.erase("sbx-a")
         assert not state.erase("sbx-a")
     assert list(home.iterdir()) == []
@@ -160,12 +160,12 @@ def test_an_eraser_that_dies_over_a_folder_has_given_its_name_back(
     def die(_: Path) -> None:
         raise KeyboardInterrupt
 
-    with monkeypatch.context() as patch, state.register():
+    with monkeypatch.context() as patch, state.registry_lock():
         patch.setattr("shutil.rmtree", die)
         with pytest.raises(KeyboardInterrupt):
             state.erase("sbx-a")
     assert state.registered() == []
-    with state.register():
+    with state.registry_lock():
         assert state.sweep() == [".gone-sbx-a"]
     assert list(home.iterdir()) == []
 
@@ -174,7 +174,7 @@ def test_what_a_killed_process_was_making_or_erasing_is_swept(home: Path) -> Non
     published("sbx-kept")
     (home / ".new-sbx-a").mkdir()
     (home / ".gone-sbx-b/n1").mkdir(parents=True)
-    with state.register():
+    with state.registry_lock():
         assert sorted(state.sweep()) == [".gone-sbx-b", ".new-sbx-a"]
         assert state.sweep() == []
     assert state.registered() == ["sbx-kept"]
@@ -183,10 +183,10 @@ def test_what_a_killed_process_was_making_or_erasing_is_swept(home: Path) -> Non
 @pytest.mark.usefixtures("home")
 def test_the_register_is_for_one_at_a_time() -> None:
     with (
-        state.register(),
+        state.registry_lock(),
         pytest.raises(SandboxError, match="held by another process"),
-        state.register(seconds=0),
+        state.registry_lock(seconds=0),
     ):
         pass
-    with state.register(seconds=0):
+    with state.registry_lock(seconds=0):
         pass

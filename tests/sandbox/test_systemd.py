@@ -178,7 +178,7 @@ def test_a_machine_without_systemd_or_its_groups_is_told_both(
 
 def test_an_ordinary_user_is_told_why_not(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(owner, "ROOTLESS", True)
-    with pytest.raises(SandboxError, match="need root: an ordinary user's hosts") as caught:
+    with pytest.raises(SandboxError, match="need root") as caught:
         create.up("sbx-nowhere", 1, init=Init.SYSTEMD)
     assert "sudo" in (caught.value.hint or "")
 

@@ -21,10 +21,10 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(
         user_namespaces, "_SUBIDS", {kind: tmp_path / f"sub{kind}" for kind in ("uid", "gid")}
     )
-    monkeypatch.setattr(user_namespaces, "_SWITCHES", tmp_path)
+    monkeypatch.setattr(user_namespaces, "_SYSCTL_ROOT", tmp_path)
     monkeypatch.setattr(user_namespaces, "_NAMESPACES", tmp_path / "ns")
     monkeypatch.setattr(user_namespaces, "_user", lambda: "alice")
-    monkeypatch.setattr(user_namespaces, "lacking_programs", lambda: iter(()))
+    monkeypatch.setattr(user_namespaces, "binary_problems", lambda: iter(()))
     monkeypatch.setattr("shutil.which", lambda name, path: f"{path}/{name}")
     return tmp_path
 
@@ -63,7 +63,7 @@ def test_a_switch_that_forbids_is_named_with_its_line(
 
 def test_a_kernel_without_user_namespaces_is_said_to_be_one(machine: Path) -> None:
     (machine / "ns/user").unlink()
-    assert "the kernel lacks user namespaces" in refused().message
+    assert "does not support user namespaces" in refused().message
 
 
 @pytest.mark.parametrize("text", ["", "alice:100000:1000\n", "alice:x:65536\n", "alice\n"])
@@ -72,7 +72,7 @@ def test_a_range_that_is_missing_or_too_short_is_to_be_added_above_all_others(
 ) -> None:
     (machine / "subgid").write_text(f"bob:165536:65536\n{text}")
     error = refused()
-    assert "/etc/subgid grants user alice fewer than 65536 ids" in error.message
+    assert "/etc/subgid grants user alice fewer than 65536 subordinate IDs" in error.message
     assert error.hint == "sudo usermod --add-subgids 231072-296607 alice"
 
 
@@ -81,7 +81,7 @@ def test_a_range_may_be_given_by_number(machine: Path, monkeypatch: pytest.Monke
     (machine / "subuid").write_text("1007:100000:65536\n")
     user_namespaces.require_user_namespaces()
     (machine / "subuid").write_text("1008:100000:65536\n")
-    assert "/etc/subuid grants user alice fewer than 65536 ids" in refused().message
+    assert "/etc/subuid grants user alice fewer than 65536 subordinate IDs" in refused().message
 
 
 def test_all_that_is_missing_is_named_at_once(

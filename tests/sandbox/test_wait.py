@@ -4,7 +4,7 @@ import pytest
 
 from raftfleet.clock import FakeClock
 from raftfleet.errors import SandboxError
-from raftfleet.sandbox.wait import PAUSE, until
+from raftfleet.sandbox.wait import POLL_INTERVAL, until
 
 
 def test_a_condition_that_holds_already_costs_no_time() -> None:
@@ -18,13 +18,15 @@ def test_it_looks_again_until_the_condition_holds() -> None:
     answers = ["no", "not yet", None]
     until(lambda: answers.pop(0), seconds=1, what="yes", clock=clock)
     assert answers == []
-    assert clock.monotonic() == pytest.approx(1000.0 + 2 * PAUSE)
+    assert clock.monotonic() == pytest.approx(1000.0 + 2 * POLL_INTERVAL)
 
 
 def test_a_deadline_that_passes_says_what_was_seen_last() -> None:
     clock = FakeClock(start=0.0)
     with pytest.raises(SandboxError) as caught:
         until(lambda: "a red lamp", seconds=3, what="green lamp", hint="wait", clock=clock)
-    assert caught.value.message == "green lamp: not within 3 s; last seen: a red lamp"
+    assert (
+        caught.value.message == "timed out after 3 s waiting for green lamp; last seen: a red lamp"
+    )
     assert caught.value.hint == "wait"
-    assert clock.monotonic() == pytest.approx(3.0, abs=2 * PAUSE)
+    assert clock.monotonic() == pytest.approx(3.0, abs=2 * POLL_INTERVAL)
