@@ -1,77 +1,78 @@
-"""A simulated node, for use where RobustMQ's real broker-server is not available.
+"""A simulated RobustMQ node, for use where the real broker-server binary is not available.
 
-It has a Raft of its own (elections, replication, votes and log on disk, TCP between nodes), as many
-groups as the broker would have, the broker's command line, configuration file, ports, admin API,
-metrics and log lines. `bundle.bundle` packs it into one executable file that needs nothing on its
-host but Python, 3.9 or newer; it is installed, started, polled and killed like the real one. It
-imports nothing else of raftfleet.
+The simulator has its own Raft implementation, with elections, replication over TCP, and votes and
+log on disk. It runs the same Raft groups as the broker. It also imitates the broker's command line,
+configuration file, ports, admin API, metrics and log lines.
 
-Environment variables set its timing, so that ``server.toml`` stays the broker's:
+`bundle.bundle` packs it into one executable file that needs only Python 3.9 or newer on the host.
+That file is installed, started, polled and killed like the real binary. The package imports nothing
+else from raftfleet.
 
-===============================  ==================================================================
-``RAFTFLEET_SIMULATOR_PRESET``   ``head`` (default: today's broker, elections after 30-40 s),
-                                 ``seed`` (1.5-3 s elections, exits in 5-7 s), ``fast`` (for tests)
-``RAFTFLEET_SIMULATOR_DEFECTS``  defects to have, see `defects`, with commas between; none by default
-``RAFTFLEET_SIMULATOR_SEED``     any text: what a node draws then depends on it, the node's id and
-                                 how often it has been started, and on nothing else
-``RAFTFLEET_SIMULATOR_LEASE``    one figure of `presets.Preset`, likewise ``..._ELECTION=1.5-3``,
-                                 ``..._DRAIN``, ``..._WATCHDOG`` and so on for every other
-===============================  ==================================================================
+It is configured with environment variables, so that ``server.toml`` stays identical to the
+broker's:
 
-Known differences from the broker
----------------------------------
+``RAFTFLEET_SIMULATOR_PRESET``
+    The timing preset: ``head`` (the default, with the current broker's elections after 30-40 s),
+    ``seed`` (election timeouts of 1.5-3 s, exits in 5-7 s) or ``fast`` (for tests).
+``RAFTFLEET_SIMULATOR_DEFECTS``
+    A comma-separated list of bugs to enable (see `defects`). None are enabled by default.
+``RAFTFLEET_SIMULATOR_SEED``
+    Any text. A node's random choices then depend only on it, the node ID and the start count.
+``RAFTFLEET_SIMULATOR_LEASE``, ``RAFTFLEET_SIMULATOR_ELECTION`` and so on
+    Override the field of `presets.Preset` with that name. A range is written as ``1.5-3``.
+
+The following differences from the real broker are known.
 
 Raft:
 
-* Within a term only a candidate may change its vote. In the broker any voter may change to a
-  greater candidate, so that a term can, rarely, have two leaders. Here it never has (`raft_core`
-  says why).
-* A snapshot travels in one piece. With ``snapshot-imports-nothing`` a restarted node finds the
-  snapshot it has installed; the broker says that there is none and builds one. There are no
-  ``.meta`` files. The store is in memory: a restart loads the snapshot and applies the log behind
-  it. Snapshots are taken 5-30 ms after they are due, as the broker's are on an idle machine.
-  Installing one keeps the whole node busy, and not only its group; with ``fast`` for half a second.
-* A learner becomes a voter once it has the log; the broker is content when it lacks fewer than
-  5,000 entries. Joins and leaves are done one after the other.
-* Nodes talk to each other over the gRPC port in a protocol of their own, not in gRPC. The effects
-  of HTTP/2 that can be observed are imitated: shared connections, cancelled calls, keep-alive. Not
-  imitated: a server here never closes a connection after too many cancelled calls, and an attempt
-  to connect ends with its call, where the broker's goes on and can fail the next one. Connections
-  of the broker's own host after a heal recover with the next call; the broker's recovered only
-  after 26 s, so that its lists and ``Heartbeat timeout`` lines stay wrong for longer there.
-* After a restart a leader sends heartbeats to a peer it has not reached yet; the broker only
-  retries to send entries until it has.
-* A disk that is full ends the group that could not write; what the broker does then is not known.
+* Within a term, only a candidate can change its vote. In the broker any voter can switch to a
+  greater candidate, so a term occasionally has two leaders. Here it never does (see `raft_core`).
+* A snapshot is sent in one piece, and there are no ``.meta`` files. With
+  ``snapshot-imports-nothing``, a restarted node finds the snapshot that it installed, whereas the
+  broker finds none and builds a new one.
+* The state machine is in memory. A restart loads the snapshot and replays the log after it.
+* Snapshots are taken 5-30 ms after they are due, like the broker's on an idle machine. Installing
+  one blocks the whole node and not just its Raft group (for 0.5 s with the ``fast`` preset).
+* A learner is promoted once it has the whole log. The broker promotes it when it is fewer than
+  5,000 entries behind. Membership changes are processed one at a time.
+* Nodes use a custom protocol on the gRPC port. It imitates HTTP/2's shared connections, cancelled
+  calls and keepalives. The server never closes a connection after too many cancelled calls. A
+  connection attempt ends with its call, whereas the broker's continues and can fail the next call.
+* After a partition heals, the partitioned host's connections recover with the next call. The
+  broker's took 26 s, so its node lists and ``Heartbeat timeout`` lines stay wrong for longer.
+* A restarted leader sends heartbeats to peers that it has not reached yet. The broker only retries
+  sending entries until it reaches them.
+* A full disk stops the Raft group that could not write. The broker's behaviour is unknown.
 
 Cluster:
 
-* A restart adds two metadata entries (a key that shows that the cluster takes writes, and the
-  registration); the broker's also moves segment leaders, about eight entries more, and pushes that.
-* Of three fresh nodes started at one moment, one can bootstrap while the two others join each other
-  and exit. It lives on; the broker's exited too, in the one recorded round that went so.
-* Without ``cache-gap`` the lists of tenants and nodes also follow the node's own store, and a leader
-  that has just come back keeps its pushes instead of refusing. Both differ from the broker, which has
-  the defect.
+* A restart adds two metadata entries: a readiness key and the node's registration. The broker also
+  moves segment leaders, which adds about eight entries and a cache update.
+* If three new nodes start simultaneously, one can bootstrap while the other two try to join each
+  other and exit. The first keeps running here. The broker exited too, in the one recorded case.
+* Without ``cache-gap``, the cached tenants and nodes also follow the local state machine, and a
+  restarted leader queues its cache updates instead of failing the write. The broker has this bug.
 
 Broker:
 
-* It carries no messages: the protocol ports accept connections and hold them. Nothing writes to
-  ``$SYS`` topics, and inner topics are names in the log. TLS files must exist but are not read, and
-  no port speaks TLS.
-* The admin API knows login, info, health, ``config/get``, ``node/leave`` and tenants; the rest is
-  404. gRPC-web knows ClusterStatus, ListTenant, NodeList, Get, Exists, Set and Delete.
-* ``/metrics`` has the Raft series and one other.
-* ``ROBUST_MQ_SERVER_*`` variables are not read. Values are checked for their type only; of the roles
-  only ``engine`` counts.
-* The file behind ``/proc/PID/exe`` is the Python interpreter; memory is 25 MB instead of 565.
+* No messages are carried. The protocol ports accept connections and keep them open. Nothing is
+  written to ``$SYS`` topics, and inner topics are only names in the log.
+* TLS files must exist but are not read, and no port uses TLS.
+* The admin API supports login, info, health, ``config/get``, ``node/leave`` and tenants. ``/mcp``
+  identifies the simulator, and other paths return 404.
+* gRPC-web supports ClusterStatus, ListTenant, NodeList, Get, Exists, Set and Delete.
+* ``/metrics`` has only the Raft series and the MQTT connection count.
+* ``ROBUST_MQ_SERVER_*`` variables are ignored. Configuration values are checked only for their
+  type, and ``engine`` is the only role that has an effect.
+* ``/proc/PID/exe`` is the Python interpreter, and the process uses 25 MB of memory instead of 565.
 
-Time and log:
+Timing and logs:
 
-* Start-up steps and exits take an even draw from the measured range, without the broker's second
-  mode (a first start that takes 1.5 s to be ready).
-* The banner is another, and openraft logs nothing below info. Missing are lines about membership
-  steps, start-up state, segments and their replicas, storage threads, delay tasks and protocol
-  brokers.
-* Texts that were never recorded are guesses: a busy gRPC, MQTT, NATS or AMQP port, a value of the
-  wrong type, an empty key, a locked data directory, bodies that are valid JSON of the wrong shape.
+* Startup steps and exits take a uniformly random time within the measured range. The broker's
+  occasional slow first start, which takes 1.5 s, is not imitated.
+* The banner differs, and openraft lines below INFO are not written. Lines about membership steps,
+  startup state, segments, storage threads, delay tasks and protocol brokers are missing.
+* Messages that were never recorded from the broker are guesses. They cover a busy gRPC, MQTT, NATS
+  or AMQP port, a value of the wrong type, an empty key, a locked data directory, and valid JSON
+  bodies of the wrong shape.
 """

@@ -1,7 +1,8 @@
-"""The admin API on the HTTP port: routes, login, envelopes, and the lines it leaves in the log.
+"""The simulated broker's admin HTTP API: routes, login, response envelopes and access log.
 
-Every handler under ``/api`` answers ``{"code", "data", "error"}`` as text/plain, with HTTP 200 even
-where it failed; only refused input is a 400. Only the login and the pages that need none differ.
+Handlers under ``/api`` return ``{"code", "data", "error"}`` as text/plain. The status is 200 even
+on failure, except that invalid input gets 400. The login and the unauthenticated pages use other
+formats.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ NO_PPROF = "pprof is disabled. Set runtime.pprof_enable = true in config to enab
 
 
 class FailedError(Exception):
-    """A request failed: HTTP 200, code 100; 400 when the input is at fault."""
+    """An API request failed. It is reported as code 100, with HTTP 200 or, for bad input, 400."""
 
     def __init__(self, text: str, status: int = 200) -> None:
         super().__init__(text)
@@ -57,12 +58,12 @@ class FailedError(Exception):
 
 
 def needs_token(path: str, peer: str) -> bool:
-    """Whether a request must carry a token."""
+    """Return whether a request needs a login token, given its path and client address."""
     return path.startswith("/api/") and path != "/api/v1/login" and not is_loopback(peer)
 
 
 class Admin:
-    """Answers the HTTP port of one node."""
+    """The request handler for one node's admin HTTP port."""
 
     def __init__(
         self,
@@ -102,7 +103,7 @@ class Admin:
         }
 
     def answer(self, request: Request) -> Response | Awaitable[Response]:
-        """Answer a request."""
+        """Authenticate and route a request, and return its response or an awaitable of it."""
         key = (request.method, request.path)
         if needs_token(request.path, request.peer):
             refusal = self._unauthorized(request)
@@ -141,7 +142,7 @@ class Admin:
             self._log.info(TARGET, f"SLOW REQUEST: {text}")
         return response
 
-    # -- open to everybody -----------------------------------------------------------------
+    # -- unauthenticated routes ------------------------------------------------------------
 
     def _unauthorized(self, request: Request) -> Response | None:
         header = request.headers.get("authorization")
@@ -178,7 +179,7 @@ class Admin:
             "start_time": self._started,
             "broker_node_list": nodes,
             "meta": {name: _padded(meta[name]) for name in _shuffled(meta)},
-            # a node that knows no others returns its own address
+            # With an empty cache, the node lists only its own address.
             "nodes": [node["node_ip"] for node in _shuffled(nodes)]
             or [self._settings.tree["broker_ip"]],
         }
@@ -267,7 +268,7 @@ def _health(check: str, *, ready: bool) -> Response:
 
 
 def _padded(status: Json) -> Json:
-    """Return a group's metrics with the keys that only this API shows, where it shows them."""
+    """Add the two fields that only the admin API has to a Raft group's metrics, in order."""
     result = {}
     for key, value in status.items():
         result[key] = value
@@ -294,7 +295,7 @@ DEFAULT_LIMIT = 10
 
 
 def page(tenants: Iterable[Json], query: Mapping[str, str]) -> Json:
-    """Return one page of the tenants; ``tenant_name`` keeps those whose name contains it."""
+    """Return one sorted page of tenants, filtered by the ``tenant_name`` substring."""
     wanted = query.get("tenant_name", "")
     kept = [t for t in tenants if wanted in t["tenant_name"]]
     field = query.get("sort_field", "tenant_name")

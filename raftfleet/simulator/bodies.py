@@ -1,4 +1,4 @@
-"""Request bodies: JSON objects, and the broker's error messages for anything else."""
+"""Parse JSON request bodies, and reject invalid ones with the real broker's error messages."""
 
 from __future__ import annotations
 
@@ -16,13 +16,14 @@ LAST_KEY = re.compile(r'"([^"\\]+)"\s*:\s*$')
 
 
 class BodyError(Exception):
-    """The body does not fit the endpoint."""
+    """A request body is not valid for its endpoint."""
 
 
 def read_body(request: Request, *required: str, **kinds: type) -> Json:
-    """Return the body's object; raises `BodyError`.
+    """Parse a request's JSON object, or raise `BodyError`.
 
-    ``required`` fields must be there; those with a kind must be of it, or null where they may lack.
+    The ``required`` fields must be present. Fields in ``kinds`` must have that type, but optional
+    fields can also be null.
     """
     content_type = request.headers.get("content-type", "").partition(";")[0].strip()
     if content_type != "application/json":
@@ -55,7 +56,7 @@ def _unfit(reason: str, text: str) -> BodyError:
 
 
 def _complaint(text: str, error: json.JSONDecodeError) -> str:
-    """Return a syntax error as serde_json writes it: key, problem and position."""
+    """Format a JSON syntax error as serde_json does, with key, problem and position."""
     if error.pos < len(text.rstrip()):
         return f"expected value at line {error.lineno} column {error.colno}"
     key = LAST_KEY.search(text)

@@ -1,11 +1,11 @@
-"""A broker's cache of tenants, nodes and topics, filled at the start and then updated by pushes.
+"""A broker's cache of tenants, nodes and topics, loaded at startup and updated by pushes.
 
-The cache is not the store. The node that made a change pushes it to all nodes in its own cache. It
-tries three times three times, then gives up: a node that was down misses the change. If the caller
-of a write gave up before it was committed, nothing is pushed.
+The cache is separate from the Raft state machine. The node that made a change pushes it to all
+nodes in its own cache. It gives up after three rounds of three attempts, so a node that is down
+misses the change. Nothing is pushed if the client abandoned the write before it was committed.
 
-With the defect ``cache-gap`` a node misses such a change until its next restart. Without it, the
-cached tenants and nodes also follow the node's own store, and are never older than that.
+With the ``cache-gap`` defect, a missed change stays missing until the node restarts. Without it,
+the cached tenants and nodes also follow the local state machine.
 """
 
 from __future__ import annotations
@@ -28,12 +28,12 @@ BATCH = 100
 ROUNDS = 3
 PAUSE = 0.05
 SETTINGS = 4
-"""How many cluster-wide settings are loaded, which nothing here needs, one call each."""
+"""The number of cluster-wide settings that the broker loads at startup, with one call each."""
 NOT_STARTED = "NodeCallManager global sender is not initialized; call start() before send()"
 
 
 class Cache:
-    """The cache of one broker."""
+    """One broker's in-memory copy of the cluster's tenants, nodes and topics."""
 
     def __init__(self) -> None:
         self.tenants: dict[str, Json] = {}
@@ -42,7 +42,7 @@ class Cache:
         self._pushed = asyncio.Event()
 
     async def load(self, caller: MetaClient) -> Json:
-        """Fill the copy from the first node that answers; raises `GrpcError`."""
+        """Load the cache from the first meta service that responds, or raise `GrpcError`."""
         nodes = await caller.call("NodeList")
         for _ in range(SETTINGS):
             await caller.call("GetResourceConfig")
@@ -54,17 +54,17 @@ class Cache:
         return known
 
     async def learn(self, topic: str) -> None:
-        """Wait until a topic is known here."""
+        """Wait until a topic is in the cache."""
         while topic not in self.topics:
             self._pushed.clear()
             await self._pushed.wait()
 
     def follow(self, what: str, key: str | int, value: Json) -> None:
-        """Update a tenant or a node from the node's own store."""
+        """Apply a tenant or node change from the local state machine to the cache."""
         self.update([[what, key, value]])
 
     def update(self, changes: list[Json]) -> None:
-        """Apply pushed changes: ``[what, key, value]`` each, where no value means gone."""
+        """Apply a list of ``[kind, key, value]`` changes. A value of None deletes the key."""
         for what, key, value in changes:
             if what == "topic":
                 self.topics.add(key)
@@ -78,10 +78,10 @@ class Cache:
 
 
 class Pusher:
-    """Pushes changes in order, all waiting ones at once, to all nodes at the same time.
+    """Pushes cache updates to all brokers in parallel, in ordered batches.
 
-    Before `start` it accepts nothing; a leader that has just restarted can get there. With
-    ``refuses`` such a write fails; without it, the change waits.
+    A leader that has just restarted can commit a write before `start` is called. With ``refuses``
+    that write then fails. Otherwise its update is queued.
     """
 
     def __init__(
@@ -97,19 +97,19 @@ class Pusher:
         self._tasks: list[asyncio.Task[None]] = []
 
     def start(self) -> None:
-        """Begin to push."""
+        """Start pushing, beginning with the updates that were queued earlier."""
         self._started = True
         for change in self._early:
             self._dispatch(change)
         self._early.clear()
 
     def stop(self) -> None:
-        """Push nothing more."""
+        """Stop all push workers."""
         for task in self._tasks:
             task.cancel()
 
     def push(self, what: str, key: str | int, value: Json) -> None:
-        """Send a change to every node this broker knows of, itself too; raises `RefusedError`."""
+        """Queue a change for every cached node, including this one. May raise `RefusedError`."""
         change = [what, key, value]
         if self._started:
             self._dispatch(change)

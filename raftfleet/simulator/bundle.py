@@ -1,9 +1,8 @@
-"""Packs the simulator into one executable file, to be shipped to hosts like the real binary.
+"""Pack the simulator into one executable file that is deployed like the real binary.
 
-The file is a zip archive that Python runs, behind a ``#!`` line. It holds the sources, and beside
-them the bytecode of the Python that packs it: a host with that version starts in half the time,
-any other compiles the sources. Equal sources packed by equal Pythons give equal bytes (names are
-sorted, times fixed, nothing is compressed), so hosts can be compared by digest.
+The file is a zip archive with a ``#!`` line. It contains the sources and their bytecode. A host
+with the same Python version starts twice as fast, and any other version compiles the sources. The
+output is reproducible for a given Python version, so hosts can be compared by digest.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ from pathlib import Path
 __all__ = ["bundle"]
 
 INTERPRETER = b"#!/usr/bin/env -S python3 -IS\n"
-"""Without site packages Python starts faster, so fewer signals arrive before they are handled."""
+"""Skipping site packages speeds up startup, which shortens the time without signal handlers."""
 PACKAGE = "simulator"
 START = """\
 import signal
@@ -33,12 +32,12 @@ main()
 EPOCH = (1980, 1, 1, 0, 0, 0)
 MODE = 0o100644 << 16
 UNCHECKED = (1).to_bytes(4, "little")
-"""The flags of bytecode that belongs to its source by hash and is not checked again (PEP 552)."""
+"""The .pyc flags for hash-based bytecode that is not checked against its source (PEP 552)."""
 
 
 @cache
 def bundle() -> bytes:
-    """Return the bytes of the executable file."""
+    """Return the contents of the simulator's executable file."""
     buffer = io.BytesIO()
     buffer.write(INTERPRETER)
     with zipfile.ZipFile(buffer, "w", zipfile.ZIP_STORED) as archive:
@@ -62,7 +61,7 @@ def _members() -> dict[str, bytes]:
 
 
 def _bytecode(name: str, source: bytes) -> bytes:
-    """Return the source compiled; marshal's version 2 is the last whose bytes never vary."""
+    """Compile a source to .pyc bytes. Marshal version 2 is the newest reproducible format."""
     code = compile(source, name, "exec", dont_inherit=True)
     checksum = importlib.util.source_hash(source)
     return b"".join([importlib.util.MAGIC_NUMBER, UNCHECKED, checksum, marshal.dumps(code, 2)])

@@ -18,8 +18,8 @@ class DeadlineError(Exception):
 
 
 async def within(seconds: float, awaitable: Awaitable[T]) -> T:
-    """Return the result of an awaitable; raises `DeadlineError` after ``seconds``."""
+    """Return the result of an awaitable, or raise `DeadlineError` after ``seconds``."""
     try:
         return await asyncio.wait_for(awaitable, seconds)
-    except asyncio.TimeoutError:  # noqa: UP041 - another than the built-in one before Python 3.11
+    except asyncio.TimeoutError:  # noqa: UP041 - not the built-in TimeoutError before Python 3.11
         raise DeadlineError(f"nothing within {seconds:g}s") from None

@@ -1,33 +1,34 @@
-"""Defects that a simulated node has only on request.
+"""Bugs that can be enabled in a simulated node, to test that drills detect them.
 
-``RAFTFLEET_SIMULATOR_DEFECTS`` names them, with commas between. The real broker has two of them:
+``RAFTFLEET_SIMULATOR_DEFECTS`` is a comma-separated list of their names. The real broker has these
+two:
 
 ``snapshot-imports-nothing``
-    A snapshot that arrives counts as installed although nothing of it reaches the store.
+    A received snapshot is marked as installed, but its data never reaches the state machine.
 ``cache-gap``
-    A node's lists of tenants and nodes miss what was not pushed to them, until its next restart; and a
-    leader that has just come back refuses the first creates after it has carried them out.
+    A node's cached tenants and nodes miss updates that were not delivered, until it restarts. A
+    leader that has just restarted also reports errors for create requests that it has committed.
 
-These it does not have, but drills have to find them wherever they are:
+The real broker does not have these, but drills must detect them in any product:
 
 ``early-acks``
-    A leader acknowledges a write as soon as the entry is on its own disk, before a majority has it.
+    A leader acknowledges a write once it is on its own disk, before a majority has it.
 ``stale-reads``
-    A leader that others replaced goes on answering ``Get`` with what it held when it led, for
-    `STALE` seconds after it has learnt of its successor.
+    A deposed leader keeps serving ``Get`` from its old data for `STALE` seconds.
 ``late-syncs``
-    A node acknowledges what it has only written, and syncs it every `SYNCED_EVERY` seconds: a power
-    failure takes the rest.
+    A node acknowledges writes before fsync, and syncs only every `SYNCED_EVERY` seconds. A power
+    loss discards the unsynced writes.
 
-These need several steps in a row, the last of them within `RECENT` seconds:
+These are triggered only by a sequence of faults, with the last step within `RECENT` seconds:
 
 ``hasty-restart``
-    A leader that has just been started acknowledges too early, as with ``early-acks``.
+    A leader that has just restarted acknowledges writes early, as with ``early-acks``.
 ``old-answers``
-    A leader that was replaced and leads again answers ``Get`` for `STALE` seconds with what it held when it
-    was replaced.
+    A deposed leader that is re-elected serves ``Get`` for `STALE` seconds from the data that it
+    had when it was deposed.
 ``skipped-log``
-    A node that is started twice takes what is in its log for applied: its store lacks it until the next start.
+    A node that is started twice in quick succession treats its log as already applied. Those
+    entries are missing from its state machine until the next start.
 """
 
 from __future__ import annotations
@@ -74,7 +75,7 @@ VARIABLE = "RAFTFLEET_SIMULATOR_DEFECTS"
 
 
 def chosen_defects(environment: Mapping[str, str] = os.environ) -> frozenset[str]:
-    """Return the defects that the environment asks for; raises SystemExit for an unknown name."""
+    """Return the defects enabled in the environment. Raise SystemExit for an unknown name."""
     names = [name.strip() for name in environment.get(VARIABLE, "").split(",")]
     for name in filter(None, names):
         if name not in DEFECTS:

@@ -1,12 +1,7 @@
-"""Errors of nodes and of calls between them, with the broker's messages.
+"""Errors of simulated nodes and of the RPCs between them, worded like the real broker's.
 
-NotLeaderError         only the leader can do this
-LogConflictError       a leader contradicts what is committed here
-CallError              a call brought no result
-UnreachableError     the other node could not be reached
-BrokenError        the connection broke during the call
-LateError            no answer came in time
-RefusedError         the other node refused
+An RPC without a result raises a subclass of `CallError`. The subclass shows whether the peer was
+unreachable, did not respond in time or rejected the request.
 """
 
 from __future__ import annotations
@@ -45,7 +40,7 @@ BROKEN = (
 
 
 class StartError(Exception):
-    """The start failed: the broker writes this into its log and exits with status 1."""
+    """Startup failed. The node logs the message and exits with status 1."""
 
     def __init__(self, target: str, text: str) -> None:
         super().__init__(text)
@@ -53,7 +48,7 @@ class StartError(Exception):
 
 
 class NotLeaderError(Exception):
-    """Only the leader can do this; the text is what the broker answers."""
+    """A request that needs the leader reached another node. The message names the known leader."""
 
     def __init__(self, leader: int | None, address: str | None) -> None:
         self.leader = leader
@@ -66,27 +61,27 @@ class NotLeaderError(Exception):
 
 
 class LogConflictError(Exception):
-    """A leader's log contradicts entries committed here: one of the nodes has lost data."""
+    """A leader's log conflicts with locally committed entries, so some node has lost data."""
 
 
 class CallError(Exception):
-    """A call brought no result; the text is the gRPC status as the broker prints it."""
+    """An RPC returned no result. The message is the gRPC status as the broker prints it."""
 
 
 class UnreachableError(CallError):
-    """The other node could not be reached."""
+    """An RPC failed because the peer could not be reached."""
 
 
 class BrokenError(UnreachableError):
-    """The connection broke during the call: the other node may have carried it out."""
+    """The connection broke during an RPC, so the peer may have executed it."""
 
 
 class LateError(CallError):
-    """No answer came in time; the other node may have carried the call out, or still will."""
+    """An RPC timed out. The peer may have executed it, or may still do so."""
 
 
 class RefusedError(CallError):
-    """The other node refused; ``message`` says why."""
+    """The peer rejected an RPC. ``message`` holds the reason."""
 
     def __init__(self, message: str) -> None:
         quoted = message.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
@@ -95,7 +90,7 @@ class RefusedError(CallError):
 
 
 def connect_failure(address: str, error: OSError) -> UnreachableError:
-    """Return the error for a failed connect, as tonic words it."""
+    """Return the error for a failed connection attempt, worded like tonic's (Rust gRPC)."""
     number = error.errno or 0
     kind, text = KINDS.get(number, ("Uncategorized", os.strerror(number) if number else str(error)))
     cause = f'Os {{ code: {number}, kind: {kind}, message: "{text}" }}'

@@ -1,11 +1,11 @@
-"""Run one Raft group: connect its state machine with clock, network and disk.
+"""Drive one Raft group by connecting its Raft core to the clock, network and disk.
 
-Everything happens on the event loop. `_end_step` ends every step: storage is flushed before any
-message of that step is sent, then newly committed entries are applied.
+Everything runs on the event loop. After each event, `_end_step` flushes storage, applies newly
+committed entries and only then sends messages.
 
-After a pause (SIGSTOP) a node checks its clock before it reads from its sockets, and answers other
-nodes a moment later, as the broker does. So a follower that was paused for longer than its election
-timeout stands for election at once.
+After a pause (SIGSTOP), a node checks its timers before it reads from its sockets, and responds to
+peers slightly later, as the broker does. A follower that was paused for longer than its election
+timeout therefore starts an election immediately.
 """
 
 from __future__ import annotations
@@ -40,15 +40,17 @@ if TYPE_CHECKING:
 __all__ = ["Group"]
 
 BUILDING = (0.005, 0.03)
-"""Seconds between the moment a snapshot is due and that at which it is taken."""
+"""The range of the delay in seconds between a snapshot becoming due and being taken."""
 
 
 class Group:
-    """A node's part in one group: ``metadata_0``, ``offset_0``, ``data_0`` and so on.
+    """One node's replica of a Raft group, such as ``metadata_0``, ``offset_0`` or ``data_0``.
 
-    For ``acks_early`` seconds writes are answered before a majority has them. ``skips_log``: what is committed
-    counts as applied. ``on_deposed`` is called when the node has lost the leadership, before it applies
-    anything of its successor, and ``on_leading`` when it leads.
+    Two options inject defects. For the first ``acks_early`` seconds, writes are acknowledged before
+    a majority has them. With ``skips_log``, committed entries are treated as already applied.
+
+    ``on_leading`` is called when the node becomes leader. ``on_deposed`` is called when it steps
+    down, before it applies any entry from the new leader.
     """
 
     def __init__(
@@ -113,27 +115,27 @@ class Group:
         self._timer = self._loop.call_at(self._due, self._tick)
         self._end_step()
 
-    # -- what others ask -------------------------------------------------------------------
+    # -- queries and RPCs ------------------------------------------------------------------
 
     def status(self) -> Json:
-        """Return the group's metrics as `ClusterStatus` shows them."""
+        """Return the Raft group's metrics in the format of `ClusterStatus`."""
         self._look_at_clock()
         return metrics_of(
             self.core, self._applied, quorum_ack_age=self._ack_age(), stopped=self._stopped
         )
 
     def indexes(self) -> tuple[int, int]:
-        """Return the last log index and the last applied one, 0 for none."""
+        """Return the last log index and the last applied index, with 0 for none."""
         return max(0, self.core.log.next - 1), max(0, self._applied)
 
     def is_leader(self) -> bool:
-        """Whether this node leads the group, in its own eyes."""
+        """Return whether this node considers itself the leader of the Raft group."""
         return not self._stopped and self.core.role == LEADER
 
     def answer(self, method: str, body: list[Json]) -> Json:
-        """Answer another node, or return an awaitable that answers after a pause (SIGSTOP).
+        """Handle a Raft RPC from a peer. Just after a pause, return an awaitable of the reply.
 
-        Raises `RefusedError` once the group has ended.
+        Raises `RefusedError` if the Raft group has stopped.
         """
         self._look_at_clock()
         handler = getattr(self, f"_{method}_arrived")
@@ -148,13 +150,13 @@ class Group:
         return handler(*body)
 
     def _vote_arrived(self, body: Json) -> Json:
-        """Answer a vote request."""
+        """Handle a RequestVote RPC."""
         reply = self.core.vote_requested(VoteRequest.decode(body), self._loop.time())
         self._end_step()
         return reply.encode()
 
     def _snapshot_arrived(self, body: Json, contents: str) -> Json:
-        """Answer a leader that sends its snapshot, in base64."""
+        """Handle an InstallSnapshot RPC whose contents are base64-encoded."""
         request, data = SnapshotRequest.decode(body), base64.b64decode(contents)
         story = self._machine.story
         needed = self.core.needs(request)
@@ -177,7 +179,7 @@ class Group:
         return reply.encode()
 
     def _append_arrived(self, body: Json) -> Json:
-        """Answer a leader."""
+        """Handle an AppendEntries RPC."""
         request = AppendRequest.decode(body)
         try:
             with self._meters.append.timed():
@@ -191,33 +193,35 @@ class Group:
     # -- writes ----------------------------------------------------------------------------
 
     async def write(self, command: Json) -> Json:
-        """Return what applying the command gives once it is committed; raises `RefusedError`.
+        """Propose a command and return its result once it is applied, or raise `RefusedError`.
 
-        Without a quorum it waits for ever: the caller sets the deadline, and the entry stays.
+        Without a quorum this waits forever. If the caller times out, the entry stays in the log.
         """
         with self._meters.write.timed():
             applied = self._propose(COMMAND, command)[1]
             if self._loop.time() < self._acks_early_until:
-                applied.add_done_callback(asyncio.Future.exception)  # nobody else asks for it
+                applied.add_done_callback(
+                    asyncio.Future.exception
+                )  # never awaited, so consume any error
                 return await self._step_over()
             return await applied
 
     async def _step_over(self) -> None:
-        """Wait for the end of a step: what was proposed before is on this node's disk then."""
+        """Wait until the current step ends, when all earlier proposals are on the local disk."""
         self._steps.append(step := self._loop.create_future())
         await step
 
     async def add_learner(self, node: int, address: str) -> None:
-        """Add a node without a vote and wait until it has the log."""
+        """Add a learner and wait until it has caught up with the leader's log."""
         old = self.core.membership
         await self._change(Membership.of(old.configs, {**old.addresses, node: address}))
         while (leadership := self.require_leader()).followers[node].matched < leadership.matched:
             await self._step_over()
 
     async def change_voters(self, voters: tuple[int, ...], *, retain: bool) -> None:
-        """Move to new voters, through the joint membership of both unless they are the same.
+        """Change the set of voters, using joint consensus if it differs from the current set.
 
-        ``retain`` keeps those that lose their vote as learners.
+        With ``retain``, nodes that lose their vote remain as learners.
         """
         old = self.core.membership
         addresses = old.addresses
@@ -229,18 +233,18 @@ class Group:
         self.raft_lines.membership_committed(at, self.core.membership)
 
     def initialize(self, address: str) -> None:
-        """Begin a new one-node group."""
+        """Bootstrap a new Raft group with this node as its only member."""
         node = self.core.node
         self.core.initialize(Membership.of(((node,),), {node: address}), self._loop.time())
         self._end_step()
 
     def watch_leadership(self) -> None:
-        """From now on log when this node becomes leader."""
+        """Start logging a line whenever this node becomes leader."""
         self._watching = True
         self._notice_leader()
 
     def stop(self) -> None:
-        """End in an orderly way; nothing is handed over."""
+        """Shut the Raft group down cleanly, without transferring leadership."""
         self._stopped = True
         self._stamps.stopped()
         self._replication.stop()
@@ -265,7 +269,7 @@ class Group:
         return position, future
 
     def require_leader(self) -> Leadership:
-        """Return the leadership; raises `RefusedError`, which names the leader."""
+        """Return this node's leader state, or raise a `RefusedError` that names the leader."""
         self._require_running()
         try:
             return self.core.require_leader()
@@ -340,7 +344,7 @@ class Group:
         self._applied = core.committed
 
     def _build(self) -> None:
-        """Build a snapshot of what is applied by now."""
+        """Build a snapshot of the entries applied so far."""
         self._building = False
         if self._stopped:
             return

@@ -1,7 +1,8 @@
-"""The gRPC-web face of the meta service, on the gRPC port, over HTTP/1.1.
+"""The meta service's gRPC-web interface, served over HTTP/1.1 on the gRPC port.
 
-A body is a sequence of frames: a flag byte (0 message, 0x80 trailers), a big-endian u32 length,
-the payload. Messages are protobuf with one or two fields, read and written here by hand.
+A body is a sequence of frames. Each has a flag byte (0 for a message, 0x80 for trailers), a
+big-endian u32 length and a payload. The protobuf messages have only one or two fields, so they are
+encoded by hand.
 """
 
 from __future__ import annotations
@@ -32,14 +33,14 @@ HEADERS = {
     "access-control-allow-credentials": "true",
 }
 ESCAPED = b' "#<>`?{}%'
-"""Which printable characters tonic percent-encodes in a grpc-message."""
+"""The printable characters that tonic percent-encodes in a grpc-message header."""
 INTERNAL, UNIMPLEMENTED = 13, 12
 
 Messages = list[bytes]
 
 
 class GrpcWeb:
-    """Answers gRPC-web requests."""
+    """The request handler for gRPC-web calls to the meta service."""
 
     def __init__(self, service: MetaService) -> None:
         self._service = service
@@ -54,7 +55,7 @@ class GrpcWeb:
         }
 
     def answer(self, request: Request) -> Response | Awaitable[Response]:
-        """Answer a request."""
+        """Dispatch a gRPC-web request, and return its response or an awaitable of it."""
         kind = request.headers.get("content-type", "")
         if request.method != "POST" or not kind.startswith("application/grpc-web"):
             return Response(400, HEADERS)
@@ -67,7 +68,7 @@ class GrpcWeb:
         if method is None or not request.path.startswith(PREFIX):
             return _failed(UNIMPLEMENTED, "")
         result = method(message)
-        # the Accept header decides on the answer's form, not the form of the request
+        # The Accept header selects the response encoding, regardless of the request's encoding.
         wants = request.headers.get("accept", "").startswith("application/grpc-web-text")
         if isinstance(result, list):
             return _succeeded(result, in_text=wants)
@@ -115,7 +116,7 @@ class GrpcWeb:
 
 
 def _message(body: bytes, *, in_text: bool) -> bytes:
-    """Return the one message of a request body; raises ValueError when there is none."""
+    """Return the single message in a request body. Raise ValueError if there is none."""
     if in_text:
         body = base64.b64decode(body, validate=True)
     flag, length = FRAME.unpack_from(body)
@@ -165,17 +166,17 @@ def _varint(value: int) -> bytes:
 
 
 def _field(number: int, payload: bytes) -> bytes:
-    """Return a length-delimited field; protobuf leaves out an empty one."""
+    """Encode a length-delimited protobuf field. An empty value is omitted."""
     return _varint(number << 3 | 2) + _varint(len(payload)) + payload if payload else b""
 
 
 def _text(message: bytes, number: int) -> str:
-    """Return a text field, "" when it is missing."""
+    """Return a protobuf string field, or "" if it is missing."""
     return next((v.decode() for n, v in _fields(message) if n == number), "")
 
 
 def _fields(message: bytes) -> Iterable[tuple[int, bytes]]:
-    """Yield the length-delimited fields; a message cut short ends the list."""
+    """Yield (number, value) for each length-delimited field, stopping at truncated input."""
     at = 0
     while at < len(message):
         tag, at = _read_varint(message, at)

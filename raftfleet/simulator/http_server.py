@@ -1,7 +1,7 @@
-"""A small HTTP/1.1 server: keep-alive, one request at a time per connection, answers in a write.
+"""A minimal HTTP/1.1 server with keep-alive, which handles one request per connection at a time.
 
-The gRPC port shares it: a connection that begins with the preface of `peer_frames` is passed to
-that protocol.
+The gRPC port also uses it. A connection that starts with the preface of `peer_frames` is handed
+over to that protocol.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ LONGEST_BODY = 8 << 20
 
 
 class Request(NamedTuple):
-    """A request; header names are in lower case, ``peer`` is the other side's IP address."""
+    """An HTTP request. Header names are lowercase, and ``peer`` is the client's IP address."""
 
     method: str
     path: str
@@ -45,9 +45,9 @@ class Request(NamedTuple):
 
 
 class Response(NamedTuple):
-    """A response; ``headers`` come before its length and date, in this order.
+    """An HTTP response. ``headers`` are sent in order, before the length and date headers.
 
-    ``chunks`` instead of a body are sent with chunked transfer encoding, one chunk each.
+    If ``chunks`` is set, it is sent with chunked transfer encoding instead of ``body``.
     """
 
     status: int
@@ -56,7 +56,7 @@ class Response(NamedTuple):
     chunks: list[bytes] | None = None
 
     def encode(self, *, close: bool) -> bytes:
-        """Return the bytes that go over the wire."""
+        """Serialise the response to HTTP/1.1."""
         lines = [f"HTTP/1.1 {self.status} {REASONS.get(self.status, 'Unknown')}"]
         lines += [f"{name}: {value}" for name, value in self.headers.items()]
         if self.chunks is None:
@@ -73,16 +73,16 @@ class Response(NamedTuple):
 
 
 def http_date() -> str:
-    """Return now as HTTP writes dates."""
+    """Return the current time in the format of the HTTP Date header."""
     return time.strftime("%a, %d %b %Y %H:%M:%S GMT", time.gmtime())
 
 
 class BadRequestError(Exception):
-    """The bytes are no HTTP/1.1 request."""
+    """The received bytes are not a valid HTTP/1.1 request."""
 
 
 class Connection(asyncio.Protocol):
-    """One client's connection."""
+    """The server side of one HTTP client connection."""
 
     def __init__(
         self,
@@ -99,13 +99,13 @@ class Connection(asyncio.Protocol):
         self._fresh = True
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Keep the transport and where it leads."""
+        """Store the transport and the client's address."""
         self._transport: asyncio.Transport = transport  # type: ignore[assignment]
         address = transport.get_extra_info("peername")
         self._peer = str(address[0]) if address else ""
 
     def data_received(self, data: bytes) -> None:
-        """Answer every complete request, one after the other."""
+        """Buffer incoming data and handle each complete request in order."""
         self._buffer += data
         if self._fresh and self._hand_over and self._buffer.startswith(self._preface):
             self._change_protocol(self._hand_over())
@@ -116,7 +116,7 @@ class Connection(asyncio.Protocol):
         self._serve()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Cancel the request in progress; what it has already written stays."""
+        """Cancel the request in progress. Changes that it has already made are not undone."""
         del exc
         if self._task:
             self._task.cancel()
@@ -159,7 +159,7 @@ class Connection(asyncio.Protocol):
             self._transport.close()
 
     def _next_request(self) -> Request | None:
-        """Take one request from the buffer, None while it is not complete."""
+        """Remove and return the next request from the buffer, or None if it is incomplete."""
         end = self._buffer.find(b"\r\n\r\n")
         if end < 0:
             if len(self._buffer) > LONGEST_HEAD:
@@ -200,7 +200,7 @@ def _head(data: bytes) -> tuple[str, str, dict[str, str]]:
 
 
 def _unchunk(buffer: bytearray, at: int) -> tuple[bytes, int] | None:
-    """Return a chunked body and where it ends, None while it is not complete."""
+    """Decode a chunked body and return it with its end offset, or None if it is incomplete."""
     body = bytearray()
     while True:
         end = buffer.find(b"\r\n", at)

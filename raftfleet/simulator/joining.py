@@ -1,4 +1,4 @@
-"""How a node enters its cluster: it recovers, or joins by a peer, or bootstraps alone."""
+"""Bring a starting node into its cluster by recovering, joining a peer or bootstrapping."""
 
 from __future__ import annotations
 
@@ -24,10 +24,11 @@ PROBE = 0.5
 async def enter_cluster(
     settings: Settings, groups: dict[str, Group], caller: MetaClient, node_log: LogFile
 ) -> None:
-    """Recover, join or bootstrap; raises `GrpcError` when a join is refused.
+    """Recover, join or bootstrap the cluster. Raise `GrpcError` if a join is rejected.
 
-    A node with any persisted state recovers. A fresh one joins through the first peer that accepts
-    a TCP connection, in the order of ``meta_addrs``; if none does, it bootstraps a cluster alone.
+    A node with persisted state recovers from it. A new node joins through the first peer in
+    ``meta_addrs`` that accepts a TCP connection. If no peer does, it bootstraps a single-node
+    cluster.
     """
     node = settings.node
     node_log.info(MANAGER, "Starting Multi-Raft")
@@ -65,7 +66,7 @@ async def _reachable_peer(settings: Settings, node_log: LogFile) -> str | None:
 
 
 async def _probe(address: str) -> str | None:
-    """Return None when the address accepts a connection, else why not."""
+    """Try to connect to an address. Return None on success, otherwise the error text."""
     host, _, port = address.rpartition(":")
     opening = asyncio.get_running_loop().create_connection(asyncio.Protocol, host, int(port))
     try:

@@ -1,4 +1,4 @@
-"""The node's ports: bound as the broker binds them, on every address."""
+"""Open the simulated node's ports on all addresses, as the real broker does."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ WEBSOCKET = "network_server::websocket::server"
 
 
 class Listener(NamedTuple):
-    """A port that only accepts connections: its setting, its protocol, and its line in the log."""
+    """A protocol port that only accepts connections, with its setting and startup log line."""
 
     setting: str
     server: str
@@ -60,17 +60,17 @@ PROTOCOLS = (
 
 
 class PortError(Exception):
-    """A port could not be bound; the text is the operating system's, as Rust prints it."""
+    """A port could not be bound. The message is the OS error as Rust prints it."""
 
 
 class Hold(asyncio.Protocol):
-    """Accepts a connection and sends nothing, until the other side closes it."""
+    """A protocol that keeps a connection open and silent until the client closes it."""
 
 
 async def open_port(
     port: int, make: Callable[[], asyncio.BaseProtocol] = Hold
 ) -> asyncio.AbstractServer:
-    """Listen on a TCP port; raises `PortError`."""
+    """Listen on a TCP port, or raise `PortError`."""
     loop = asyncio.get_running_loop()
     try:
         return await loop.create_server(make, EVERYWHERE, port, backlog=1024)
@@ -79,7 +79,7 @@ async def open_port(
 
 
 async def open_datagram(port: int) -> asyncio.DatagramTransport:
-    """Bind a UDP port; raises `PortError`."""
+    """Bind a UDP port, or raise `PortError`."""
     loop = asyncio.get_running_loop()
     try:
         transport, _ = await loop.create_datagram_endpoint(

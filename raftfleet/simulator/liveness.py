@@ -1,8 +1,8 @@
-"""Which brokers are alive: all send heartbeats to every meta node, the metadata leader decides.
+"""Broker heartbeats, with which the metadata leader detects and unregisters dead brokers.
 
-This is independent of Raft's membership. A node that stops stays registered until the leader has
-not heard of it for ``heartbeat_timeout_ms``; a new leader only counts the heartbeats it has
-received itself.
+Every broker sends heartbeats to every meta node. This is independent of Raft membership. A stopped
+node stays registered until the leader has received no heartbeat from it for
+``heartbeat_timeout_ms``. A new leader considers only the heartbeats that it received itself.
 """
 
 from __future__ import annotations
@@ -31,9 +31,10 @@ TARGET = "broker_core::heartbeat"
 
 
 class Presence:
-    """When this node last heard of each broker, by the time of day, as the real one counts.
+    """Tracks the wall clock time of each broker's last heartbeat, as the real broker does.
 
-    So a leader whose clock jumps, forward or back, takes all of them for silent at once.
+    If the leader's clock jumps in either direction, all brokers therefore appear to time out
+    together.
     """
 
     def __init__(self, store: Store, timeout: float, period: float, node_log: LogFile) -> None:
@@ -44,18 +45,18 @@ class Presence:
         self._last_heartbeat: dict[int, float] = {}
 
     def heard(self, body: Json) -> None:
-        """Record a heartbeat; an unregistered broker is refused."""
+        """Record a heartbeat, or raise `RefusedError` if the broker is not registered."""
         node = body["node_id"]
         if node not in self._store.nodes:
             raise RefusedError(f"Node {node} does not exist")
         self.noticed(node)
 
     def noticed(self, node: int) -> None:
-        """Note that a broker is alive now."""
+        """Record that a broker is alive at the current time."""
         self._last_heartbeat[node] = time.time()
 
     def _log_removal(self, node: int, ip: str | None, now: int, heard: int) -> None:
-        silence = (now - heard) % 2**64  # the broker's difference has no sign
+        silence = (now - heard) % 2**64  # the broker uses unsigned arithmetic
         self._log.info(
             "meta_service::core::heartbeat",
             "Heartbeat of the Node times out and is deleted from the cluster. "
@@ -66,13 +67,13 @@ class Presence:
     async def judge(
         self, leads: Callable[[], bool], remove: Callable[[Json], Awaitable[None]]
     ) -> None:
-        """Loop: while this node leads, remove silent brokers from the register."""
+        """Periodically unregister brokers whose heartbeats timed out, while this node is leader."""
         while True:
             await asyncio.sleep(self._period)
             if not leads():
                 continue
             registered = list(self._store.nodes)
-            random.shuffle(registered)  # as they come out of a hash map
+            random.shuffle(registered)  # imitates hash map order
             for node in registered:
                 now = time.time()
                 heard = self._last_heartbeat.setdefault(node, now)
@@ -84,7 +85,7 @@ class Presence:
 
 
 async def _removed(removal: Awaitable[None]) -> bool:
-    """Remove a broker; if this node was deposed meanwhile, its successor does it."""
+    """Await a broker's removal. Return False if this node lost leadership in the meantime."""
     try:
         await removal
     except RefusedError:
@@ -101,12 +102,12 @@ async def send_heartbeats(
     node_log: LogFile,
     register: Callable[[], Awaitable[None]],
 ) -> None:
-    """Loop: send a heartbeat to one meta node after the other, at a steady pace.
+    """Send a heartbeat to each meta node in turn, at a fixed interval, forever.
 
-    A round may take as long as the time between two rounds. A meta node that never answers uses up
-    this time, and those after it in the list get no heartbeat: so the brokers drop out of each
-    other's lists. A broker that every meta node has forgotten registers again. The first round
-    waits a moment, so that a meta node that applies the registration late does not refuse it.
+    The timeout for a round equals the interval. An unresponsive meta node uses up the whole
+    timeout, so later nodes in the list get no heartbeat and may unregister healthy brokers. A
+    broker that no meta node recognises registers again. The first round is delayed briefly, so that
+    all meta nodes have applied the registration.
     """
     clock = asyncio.get_running_loop().time
     await asyncio.sleep(preset.retry_pause)
@@ -127,7 +128,7 @@ async def send_heartbeats(
 
 
 async def _beat(caller: MetaClient, addresses: list[str], node: int) -> GrpcError | None:
-    """Send one heartbeat to each meta node; return the last error when none took it."""
+    """Send one heartbeat to each meta node. Return the last error if none accepted it."""
     acknowledged, last = False, None
     for address in addresses:
         try:
@@ -141,7 +142,7 @@ async def _beat(caller: MetaClient, addresses: list[str], node: int) -> GrpcErro
 async def _answer_failure(
     error: GrpcError, node: Json, node_log: LogFile, register: Callable[[], Awaitable[None]]
 ) -> None:
-    """Register again if the broker was forgotten; log any other error."""
+    """Register again if the broker is no longer registered. Log any other heartbeat error."""
     number = node["node_id"]
     if "does not exist" not in str(error):
         node_log.error(TARGET, f"Heartbeat failed for node {number} ({node['grpc_addr']}): {error}")

@@ -1,12 +1,12 @@
-"""The node's log: lines as Rust's `tracing` writes them, to stdout and to rolling files.
+"""Write log lines in the format of Rust's `tracing` crate, to stdout and to daily files.
 
-Every line carries ANSI colours, in files too::
+Every line contains ANSI colours, even in files::
 
     2026-11-23T18:28:39.440341Z  INFO openraft::...::server_state_handler: become leader id=3
 
-The logger file (TOML) has one section per output: ``kind`` console or rolling_file, ``targets``
-(the longest matching ``path`` decides its ``level``), and for files ``directory`` and ``prefix``.
-Files are named ``<prefix>.<UTC day>.log`` and appended to across restarts.
+The logger's TOML file has one section per output. ``kind`` is console or rolling_file. In
+``targets``, the longest matching ``path`` determines the ``level``. Files are created in
+``directory``, are named ``<prefix>.<UTC day>.log`` and are appended to after a restart.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ STDOUT = 1
 
 
 class Output:
-    """One place lines go to: stdout when ``prefix`` is None, else a file per UTC day."""
+    """A log destination: stdout if ``prefix`` is None, otherwise one file per UTC day."""
 
     def __init__(
         self, targets: Mapping[str, str], directory: str = "", prefix: str | None = None
@@ -44,14 +44,14 @@ class Output:
 
     @classmethod
     def read(cls, section: Mapping[str, Json]) -> Output:
-        """Read one section of the logger file."""
+        """Create an output from one section of the logger configuration."""
         targets = {t["path"]: t["level"] for t in section.get("targets", [])}
         if section.get("kind") != "rolling_file":
             return cls(targets)
         return cls(targets, str(section["directory"]), str(section["prefix"]))
 
     def wants(self, level: str, target: str) -> bool:
-        """Whether lines of this level and target go here."""
+        """Return whether this output accepts lines of the given level and target."""
         key = (level, target)
         if key not in self._wanted:
             paths = [p for p in self._targets if target == p or target.startswith(f"{p}::")]
@@ -62,7 +62,7 @@ class Output:
         return self._wanted[key]
 
     def write(self, day: str, line: bytes) -> None:
-        """Append a line; a full disk or a closed pipe loses it, as it does for the broker."""
+        """Append a line. As in the broker, it is silently lost on a full disk or closed pipe."""
         try:
             os.write(self._open(day), line)
         except OSError:
@@ -83,25 +83,25 @@ class Output:
 
 
 class LogFile:
-    """Writes each line to every output that wants it."""
+    """A node's logger, which writes each line to every output that accepts it."""
 
     def __init__(self, outputs: list[Output]) -> None:
         self._outputs = outputs
 
     def info(self, target: str, message: str, /, **fields: object) -> None:
-        """Write a line; fields are appended as ``name=value``."""
+        """Log an INFO line, with ``fields`` appended as ``name=value``."""
         self._write("INFO", target, message, fields)
 
     def info_in(self, span: str, target: str, message: str) -> None:
-        """Write a line with the span it belongs to before its target."""
+        """Log an INFO line with a tracing span name before its target."""
         self._write("INFO", target, message, {}, f"{BOLD}{span}{PLAIN}{DIM}:{PLAIN} ")
 
     def warn(self, target: str, message: str, /, **fields: object) -> None:
-        """Write a warning."""
+        """Log a WARN line, with ``fields`` appended as ``name=value``."""
         self._write("WARN", target, message, fields)
 
     def error(self, target: str, message: str, /, **fields: object) -> None:
-        """Write an error."""
+        """Log an ERROR line, with ``fields`` appended as ``name=value``."""
         self._write("ERROR", target, message, fields)
 
     def _write(

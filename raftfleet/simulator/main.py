@@ -1,7 +1,7 @@
-"""The command: reads its arguments and files, prints what the broker prints, runs the node.
+"""The simulator's entry point, which parses arguments and configuration and runs the node.
 
-Exit statuses are the broker's: 0 for a stop and for the watchdog, 1 for a start that fails after
-the configuration, 2 for wrong usage, 101 for a configuration or a data directory it cannot use.
+The exit statuses match the broker's: 0 after a shutdown (even a forced one), 1 for a startup
+failure, 2 for a usage error, and 101 for an unusable configuration or data directory.
 """
 
 from __future__ import annotations
@@ -48,8 +48,8 @@ PANIC = 101
 
 
 def main(arguments: list[str] | None = None) -> NoReturn:
-    """Run the command; never returns."""
-    with suppress(OSError):  # only Linux has it: `ps` shows the broker's name, and not python3
+    """Run the simulated broker-server until the process exits."""
+    with suppress(OSError):  # Linux only: make `ps` show broker-server instead of python3
         Path("/proc/self/comm").write_text("broker-server", encoding="ascii")
     path = _configuration_path(sys.argv[1:] if arguments is None else arguments)
     preset, defects = chosen(), chosen_defects()
@@ -127,7 +127,7 @@ async def _run(
 
 
 async def _until(age: float) -> None:
-    """Wait until the process is this old, counted from its exec."""
+    """Sleep until ``age`` seconds after the process started."""
     await asyncio.sleep(max(0.0, age - _age()))
 
 

@@ -1,4 +1,4 @@
-"""The messages between members of a group, and their JSON form."""
+"""The Raft RPC messages and their JSON encoding."""
 
 from __future__ import annotations
 
@@ -10,26 +10,26 @@ __all__ = ["AppendReply", "AppendRequest", "SnapshotRequest", "VoteReply", "Vote
 
 
 class VoteRequest(NamedTuple):
-    """A candidate asks for a vote; ``last`` is the end of its log."""
+    """A RequestVote request. ``last`` is the ID of the candidate's last log entry."""
 
     vote: Vote
     last: LogId | None
 
     def encode(self) -> Json:
-        """Return the JSON form."""
+        """Encode the message as JSON-compatible values."""
         return [self.vote, self.last]
 
     @classmethod
     def decode(cls, data: Json) -> VoteRequest:
-        """Undo `encode`."""
+        """Decode a message from the output of `encode`."""
         return cls(Vote(*data[0]), log_id(data[1]))
 
 
 class VoteReply(NamedTuple):
-    """Whether the vote was granted, and what the other node holds now.
+    """A RequestVote reply: whether the vote was granted, and the voter's vote and last log ID.
 
-    It may hold the vote asked for and not have granted it: a deposed leader takes over the vote
-    that a follower showed it, whatever that candidate's log holds.
+    ``vote`` can equal the requested vote although it was not granted. A deposed leader adopts the
+    higher vote that a follower reports, regardless of that candidate's log.
     """
 
     granted: bool
@@ -37,20 +37,20 @@ class VoteReply(NamedTuple):
     last: LogId | None
 
     def encode(self) -> Json:
-        """Return the JSON form."""
+        """Encode the message as JSON-compatible values."""
         return [self.granted, self.vote, self.last]
 
     @classmethod
     def decode(cls, data: Json) -> VoteReply:
-        """Undo `encode`."""
+        """Decode a message from the output of `encode`."""
         granted, vote, last = data
         return cls(granted, Vote(*vote), log_id(last))
 
 
 class AppendRequest(NamedTuple):
-    """A leader sends entries that follow ``previous``, or none: a heartbeat.
+    """An AppendEntries request with the entries after ``previous``. A heartbeat has no entries.
 
-    ``committed`` is the index up to which the leader's log is committed, -1 for nothing.
+    ``committed`` is the leader's commit index, or -1 if nothing is committed.
     """
 
     vote: Vote
@@ -60,27 +60,27 @@ class AppendRequest(NamedTuple):
 
     @property
     def end(self) -> int:
-        """The index of the last entry the follower holds once it has taken this in."""
+        """The index up to which the follower matches the leader after accepting this request."""
         if self.entries:
             return self.entries[-1].id.index
         return self.previous.index if self.previous else -1
 
     def encode(self) -> Json:
-        """Return the JSON form."""
+        """Encode the message as JSON-compatible values."""
         return [self.vote, self.previous, [e.encode() for e in self.entries], self.committed]
 
     @classmethod
     def decode(cls, data: Json) -> AppendRequest:
-        """Undo `encode`."""
+        """Decode a message from the output of `encode`."""
         vote, previous, entries, committed = data
         decoded = [Entry.decode(entry) for entry in entries]
         return cls(Vote(*vote), log_id(previous), decoded, committed)
 
 
 class SnapshotRequest(NamedTuple):
-    """A leader sends its snapshot, because it no longer has the entries that are needed.
+    """An InstallSnapshot request, sent when a follower needs entries that have been purged.
 
-    The contents are sent separately, because Raft does not need them.
+    The snapshot's contents are sent separately, because the Raft core does not need them.
     """
 
     vote: Vote
@@ -93,37 +93,36 @@ class SnapshotRequest(NamedTuple):
 
     @property
     def committed(self) -> int:
-        """Up to where the follower knows the log to be committed once it has taken this in."""
+        """The follower's commit index after it has installed the snapshot."""
         return self.end
 
     def encode(self) -> Json:
-        """Return the JSON form."""
+        """Encode the message as JSON-compatible values."""
         return [self.vote, self.snapshot.encode()]
 
     @classmethod
     def decode(cls, data: Json) -> SnapshotRequest:
-        """Undo `encode`."""
+        """Decode a message from the output of `encode`."""
         vote, snapshot = data
         return cls(Vote(*vote), Snapshot.decode(snapshot))
 
 
 class AppendReply(NamedTuple):
-    """What became of entries or of a snapshot.
+    """The reply to AppendEntries or InstallSnapshot. Both fields are None on success.
 
-    ``higher`` is the greater vote because of which they were refused. ``conflict`` is the index
-    from which the follower needs entries, because it does not hold the previous one. Neither: all
-    taken in.
+    ``higher`` is the follower's greater vote, which made it reject the request. ``conflict`` is the
+    index from which the leader must resend, because the previous entry did not match.
     """
 
     higher: Vote | None = None
     conflict: int | None = None
 
     def encode(self) -> Json:
-        """Return the JSON form."""
+        """Encode the message as JSON-compatible values."""
         return [self.higher, self.conflict]
 
     @classmethod
     def decode(cls, data: Json) -> AppendReply:
-        """Undo `encode`."""
+        """Decode a message from the output of `encode`."""
         higher, conflict = data
         return cls(Vote(*higher) if higher is not None else None, conflict)

@@ -1,9 +1,11 @@
-"""How a broker calls the meta service: three tries, one redirect each, all logged.
+"""The broker's client for the meta service, with retries, leader redirects and logging.
 
-The leader that a refusal names is remembered per method: a write goes to it until it cannot be
-reached. Everything else is asked in the order of ``meta_addrs``, which is the order of its keys as
-text. A try may take 5 s, but what was redirected has no deadline of its own: with the leader behind
-a dead connection it hangs for as long as the connection does.
+A call is tried three times, and each attempt follows at most one redirect. The leader named in a
+redirect is cached per method, and writes go to it until it becomes unreachable. Other calls try the
+``meta_addrs`` in the lexical order of their keys.
+
+An attempt times out after 5 s, but that timeout does not apply after a redirect. A call that is
+redirected over a dead connection therefore hangs until the channel times out.
 """
 
 from __future__ import annotations
@@ -33,7 +35,7 @@ READS = (
     "ClusterStatus", "GetResourceConfig", "ListTenant", "NodeList", "Summary", "Heartbeat",
     "UpdateCache",
 )  # fmt: skip
-"""Methods that are not sent to the leader remembered."""
+"""The methods for which the leader's address is not cached."""
 GRPC_FAILED = "Grpc call of the node failed,Grpc status was"
 EXPIRED = "code: 'The operation was cancelled', message: \"Timeout expired\""
 FORWARD = "has to forward request to"
@@ -41,11 +43,11 @@ LEADER = re.compile(r'rpc_addr: \\"([^"\\]+)')
 
 
 class GrpcError(Exception):
-    """A call failed after all tries; the text is what the broker's client gets."""
+    """A call failed after all retries. The message is passed on to the broker's client."""
 
 
 class MetaClient:
-    """Calls other nodes, and the own node without the network."""
+    """A meta service client that calls peers over TCP and the local node directly."""
 
     def __init__(
         self,
@@ -66,9 +68,9 @@ class MetaClient:
         self.handler: Handler | None = None
 
     def links_to(self, address: str, pool: str = "broker") -> PeerConnections:
-        """Return the connections to an address; Raft and the broker have separate pools.
+        """Return the connection pool for an address. Raft and the broker use separate pools.
 
-        So a node has no connection of Raft's to one it has never led or asked for a vote.
+        A node therefore has no Raft connection to a peer until it has been a candidate or leader.
         """
         key = (address, pool)
         if key not in self._links:
@@ -85,9 +87,9 @@ class MetaClient:
         service: str = "PlacementService",
         only: str | None = None,
     ) -> Json:
-        """Return the result of a call of the meta service; raises `GrpcError`.
+        """Call a meta service method with retries and return its result, or raise `GrpcError`.
 
-        ``only`` names the one address to ask instead of all in turn.
+        If ``only`` is set, that address is used instead of trying all addresses in turn.
         """
         name = f"{service}/{method}"
         error = GrpcError("no meta service address")
@@ -123,7 +125,7 @@ class MetaClient:
         body: Json,
         refusal: GrpcError,
     ) -> tuple[Json] | None:
-        """Follow a refusal to the leader it names; None when that leads nowhere."""
+        """Follow a redirect to the leader. Return None if the leader is unknown or unreachable."""
         named = LEADER.search(str(refusal))
         if not named:
             text = f"{prefix}: {address} returned a forward error but no leader addr parsed"

@@ -1,7 +1,7 @@
-"""The meta service of one node, which brokers and tools call over the gRPC port.
+"""One node's meta service, which brokers and tools call on the gRPC port.
 
-Writes need the leader of their group; other nodes refuse them and name the leader. Reads answer
-from this node's own store, however old.
+Only the leader of a Raft group accepts writes. Other nodes reject them and name the leader. Reads
+are served from the local state machine and can be stale.
 """
 
 from __future__ import annotations
@@ -31,11 +31,11 @@ __all__ = ["DATA", "METADATA", "MetaService"]
 METADATA, DATA = "metadata_0", "data_0"
 SERVICES = "meta_service::raft::services"
 SMALLEST = 2
-"""A group with this number of voters is not made smaller."""
+"""A voter cannot be removed from a Raft group that has this many voters or fewer."""
 
 
 class MetaService:
-    """Answers calls by method name; `dispatch` is the entry point."""
+    """The RPC handlers of the meta service. `dispatch` selects one by method name."""
 
     def __init__(
         self,
@@ -80,7 +80,7 @@ class MetaService:
         }
 
     def dispatch(self, method: str, body: Json) -> Json:
-        """Return a method's result, or an awaitable of it; raises `RefusedError`."""
+        """Call an RPC handler and return its result or an awaitable. May raise `RefusedError`."""
         handler = self._methods.get(method)
         if handler is None:
             raise RefusedError(f"unknown method {method}")
@@ -89,21 +89,21 @@ class MetaService:
     # -- reads -----------------------------------------------------------------------------
 
     def value(self, key: str) -> str:
-        """Return the value of a key, "" for a missing one."""
+        """Return the value of a key, or "" if it does not exist."""
         return (self.store.keys if self._kept is None else self._kept).get(key, "")
 
     def keep_answers(self) -> None:
-        """For `STALE` seconds answer with the values of now: the defect ``stale-reads``."""
+        """Serve reads from a frozen copy of the data for `STALE` seconds (``stale-reads``)."""
         if self._kept is None:
             self._kept = dict(self.store.keys)
             asyncio.get_running_loop().call_later(STALE, self._answer_anew)
 
     def remember_answers(self) -> None:
-        """Keep the values of now for `answer_as_before`: the defect ``old-answers``."""
+        """Save a copy of the data when leadership is lost, for the ``old-answers`` defect."""
         self._before = asyncio.get_running_loop().time(), dict(self.store.keys)
 
     def answer_as_before(self) -> None:
-        """For `STALE` seconds answer with the values that were remembered, if that was not long ago."""
+        """Serve reads from the saved copy for `STALE` seconds if it is recent (``old-answers``)."""
         loop, (when, values) = asyncio.get_running_loop(), self._before
         if self._kept is None and loop.time() - when < RECENT:
             self._kept = values
@@ -113,7 +113,7 @@ class MetaService:
         self._kept = None
 
     def status(self) -> Json:
-        """Return this node's own view of every group."""
+        """Return the local metrics of every Raft group, by name."""
         return {name: group.status() for name, group in self.groups.items()}
 
     def _summary(self) -> Json:
@@ -130,11 +130,11 @@ class MetaService:
     # -- writes ----------------------------------------------------------------------------
 
     async def set(self, body: Json) -> None:
-        """Set a key."""
+        """Write a key through the metadata Raft group."""
         await self._write({"do": "set", **body})
 
     async def delete(self, body: Json) -> None:
-        """Delete a key."""
+        """Delete a key through the metadata Raft group."""
         await self._write({"do": "delete", **body})
 
     async def _create_tenant(self, body: Json) -> None:
@@ -145,7 +145,7 @@ class MetaService:
             "config": {**TENANT_LIMITS, **(body.get("config") or {})},
             "create_time": int(time.time()),
         }
-        # Every node checks its own store first, even if it does not lead.
+        # As in the broker, even a follower checks its local data first.
         if name in self.store.tenants:
             raise RefusedError(f"Tenant {name} already exists")
         await self._write({"do": "create_tenant", "tenant": tenant})
@@ -193,7 +193,7 @@ class MetaService:
         self._pusher.push("node", node["node_id"], node)
 
     async def remove_node(self, body: Json) -> None:
-        """Remove a node from the register."""
+        """Unregister a broker and push the change to all caches."""
         await self._write({"do": "remove_node", **body})
         self._pusher.push("node", body["node_id"], None)
 
@@ -210,7 +210,7 @@ class MetaService:
     # -- membership ------------------------------------------------------------------------
 
     async def _join(self, body: Json) -> None:
-        """Make a node a voter of every group; only a node that leads them all can."""
+        """Add a node as a voter to every Raft group. This node must be the leader of them all."""
         node, address = body["node_id"], body["rpc_addr"]
         async with self._joining:
             for name, group in self.groups.items():
@@ -226,9 +226,9 @@ class MetaService:
         self._log.info(SERVICES, f"Node {node} ({address}) successfully joined the cluster")
 
     async def _leave(self, body: Json) -> None:
-        """Remove a node from every group; if that would endanger a group, refuse before any change.
+        """Remove a node from every Raft group, unless any would be left with too few voters.
 
-        A removed leader steps down, and the others elect a new one.
+        If the leader removes itself, it steps down and the remaining voters hold an election.
         """
         node = body["node_id"]
         members = [g for g in self.groups.values() if node in g.core.membership.voters]

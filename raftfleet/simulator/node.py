@@ -1,4 +1,4 @@
-"""One simulated broker: its data directory, its groups, and the services on top, put together."""
+"""Assemble a simulated broker from its data directory, Raft groups and services."""
 
 from __future__ import annotations
 
@@ -49,11 +49,11 @@ MANAGER = "meta_service::raft::manager"
 
 
 class LockedError(Exception):
-    """Another process uses the data directory."""
+    """The data directory is locked by another process."""
 
 
 class Node:
-    """A broker, from its start until it gets the signal to stop."""
+    """A simulated broker, which owns the data directory, Raft groups, cache and meta service."""
 
     def __init__(
         self,
@@ -109,17 +109,17 @@ class Node:
 
     @property
     def fresh(self) -> bool:
-        """Whether this is the first start with its data directory."""
+        """Whether this is the first start with this data directory."""
         return self._incarnation == 1
 
     def random(self, purpose: str) -> Random:
-        """Return a random generator; with a seed, each start of each node is repeatable."""
+        """Return a random generator, which is deterministic per node and start if a seed is set."""
         if self._seed is None:
             return Random()
         return Random(f"{self._seed}/{self.settings.node}/{self._incarnation}/{purpose}")
 
     def _open_directory(self) -> int:
-        """Lock the data directory and count this start; raises `LockedError`."""
+        """Lock the data directory and return the incremented start count, or raise `LockedError`."""
         self._directory.mkdir(parents=True, exist_ok=True)
         path = self._directory / "LOCK"
         self._lock = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
@@ -137,7 +137,7 @@ class Node:
     # -- Raft ------------------------------------------------------------------------------
 
     def open_groups(self) -> None:
-        """Open the store of every group; a group that led goes on leading."""
+        """Load every Raft group from disk. A node that was leader resumes as leader."""
         node_log = self.node_log
         names = self.settings.groups
         offsets, datas = (sum(n.startswith(kind) for n in names) for kind in ("offset", "data"))
@@ -181,7 +181,7 @@ class Node:
         node_log.info(MANAGER, "Multi-Raft initialized")
 
     def _acks_early(self) -> float:
-        """Return for how many seconds a leader acknowledges what it has alone."""
+        """Return for how many seconds after startup writes are acknowledged without a quorum."""
         if EARLY_ACKS in self.defects:
             return float("inf")
         return RECENT if HASTY_RESTART in self.defects and not self.fresh else 0.0
@@ -210,19 +210,19 @@ class Node:
         )
 
     def stop_groups(self) -> None:
-        """End Raft; nothing is handed over."""
+        """Stop all Raft groups without transferring leadership."""
         for group in self.groups.values():
             group.stop()
 
-    # -- the rest --------------------------------------------------------------------------
+    # -- background tasks ------------------------------------------------------------------
 
     def spawn(self, work: Coroutine[None, None, None]) -> None:
-        """Run a coroutine for as long as the node runs."""
+        """Run a coroutine as a background task of the node."""
         self._tasks.add(task := asyncio.ensure_future(work))
         task.add_done_callback(self._tasks.discard)
 
     async def refresh_meters(self) -> None:
-        """For ever: set the gauges, once per second as the broker does."""
+        """Update the Prometheus gauges once per second forever, as the broker does."""
         while True:
             for name, group in self.groups.items():
                 self.meters[name].refresh(*group.indexes())

@@ -1,13 +1,13 @@
-"""Calls between nodes: a few TCP connections to each address, many calls on each at a time.
+"""The client side of RPCs between nodes, multiplexed over a few TCP connections per peer.
 
-What a partition does to such connections is what it does to the broker's HTTP/2 channels:
+During a network partition, these connections behave like the broker's HTTP/2 channels:
 
-* A call that misses its deadline is cancelled, and the connection stays. When TCP gets through
-  again, call and cancellation can arrive together: the call is then never made.
-* TCP retries by itself. Packets dropped by the host's own packet filter do not count as sent, so
-  the next call after the heal gets through; on another host TCP waits twice as long each time.
-* A connection without data for 30 s gets a keepalive, and is closed after 60 s more without an
-  answer. So a leader notices 90 s after the cut that a follower was cut off by its own host.
+* A call that times out is cancelled, but its connection stays open. When the partition heals, the
+  call and its cancellation can arrive together, and the call is then never executed.
+* TCP retransmits. Packets dropped by the sender's own firewall do not count as sent, so the first
+  call after healing succeeds. If they are dropped on another host, TCP backs off exponentially.
+* A connection that is silent for 30 s gets a keepalive, and is closed if there is no reply within
+  another 60 s. A leader therefore takes 90 s to notice a follower whose firewall drops packets.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ __all__ = ["PeerConnection", "PeerConnections"]
 
 
 class PeerConnection:
-    """Calls one address; connects when there is something to call and no connection."""
+    """One RPC connection to a peer, which is opened on demand."""
 
     def __init__(self, address: str, preset: Preset) -> None:
         self.address = address
@@ -49,7 +49,7 @@ class PeerConnection:
         self._asked_at: float | None = None
 
     async def call(self, method: str, body: Json, timeout: float) -> Json:  # noqa: ASYNC109
-        """Return the result; raises a `CallError`."""
+        """Send an RPC and return its result, or raise a `CallError`."""
         try:
             return await within(timeout, self._call(method, body))
         except DeadlineError:
@@ -78,7 +78,7 @@ class PeerConnection:
     def _connect_over(self, future: asyncio.Future[PeerProtocol]) -> None:
         self._connecting = None
         if not future.cancelled():
-            future.exception()  # callers that still wait have seen it
+            future.exception()  # waiting callers have already received the error
 
     async def _connect(self) -> PeerProtocol:
         host, _, port = self.address.rpartition(":")
@@ -98,7 +98,7 @@ class PeerConnection:
         return wire
 
     def _look_after(self, wire: PeerProtocol) -> None:
-        """Send a keepalive on a silent connection, close it, or check again later."""
+        """Check a connection's keepalive timer: send a keepalive, close it, or reschedule."""
         if wire.transport is None:
             return
         loop, preset = asyncio.get_running_loop(), self._preset
@@ -112,7 +112,7 @@ class PeerConnection:
         else:
             later = self._asked_at + preset.keep_alive_timeout
             if now >= later:
-                for number in self._waiting:  # a peer that goes on reads what was sent before
+                for number in self._waiting:  # a resumed peer still reads the earlier calls
                     wire.send([number])
                 wire.give_up()
                 self._lost(UnreachableError(KEEP_ALIVE))
@@ -140,12 +140,12 @@ class PeerConnection:
 
 
 class PeerConnections:
-    """The connections to one address: calls of all kinds use them in turn."""
+    """A pool of RPC connections to one address, used round-robin."""
 
     def __init__(self, address: str, preset: Preset, number: int) -> None:
         self._links = [PeerConnection(address, preset) for _ in range(max(1, number))]
         self._turn = itertools.cycle(self._links)
 
     async def call(self, method: str, body: Json, timeout: float) -> Json:  # noqa: ASYNC109
-        """Return the result; raises a `CallError`."""
+        """Send an RPC over the next connection and return its result, or raise a `CallError`."""
         return await next(self._turn).call(method, body, timeout)

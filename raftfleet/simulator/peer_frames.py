@@ -1,8 +1,8 @@
-"""The frames of calls between nodes, and the side that answers them.
+"""The wire format and the server side of RPCs between nodes.
 
-After the preface, both sides send frames: a little-endian u32 length and JSON. A call is ``[number,
-method, body]``, its answer ``[number, error or null, result]``. ``[number]`` alone cancels a call,
-``[]`` is a keepalive, answered by another ``[]``.
+After the preface, each frame is a little-endian u32 length followed by JSON. A call is ``[number,
+method, body]`` and its reply is ``[number, error or null, result]``. ``[number]`` cancels a call.
+``[]`` is a keepalive, and the reply to it is another ``[]``.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ LENGTH = struct.Struct("<I")
 
 
 class PeerProtocol(asyncio.Protocol):
-    """Frames on a connection, in both directions; handles all that arrived at once."""
+    """An asyncio protocol for length-prefixed JSON frames, which it delivers in batches."""
 
     def __init__(
         self, on_frames: Callable[[list[Json]], None], on_lost: Callable[[], None]
@@ -40,12 +40,12 @@ class PeerProtocol(asyncio.Protocol):
         self.heard = 0.0
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Keep the transport."""
+        """Store the transport and start the idle timer."""
         self.transport = transport  # type: ignore[assignment]
         self.heard = asyncio.get_running_loop().time()
 
     def data_received(self, data: bytes) -> None:
-        """Hand on each complete frame."""
+        """Pass all complete frames in the buffer to the ``on_frames`` callback."""
         self.heard = asyncio.get_running_loop().time()
         buffer = self._buffer
         buffer += data
@@ -61,34 +61,34 @@ class PeerProtocol(asyncio.Protocol):
             self._on_frames(frames)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Tell the owner."""
+        """Call the ``on_lost`` callback."""
         del exc
         self.transport = None
         self._on_lost()
 
     def give_up(self) -> None:
-        """Close at once, without notifying the owner, which has called this."""
+        """Abort the connection without calling the ``on_lost`` callback."""
         if self.transport:
             self.transport.abort()
         self.transport = None
         self._on_lost = lambda: None
 
     def send(self, frame: Json) -> None:
-        """Send a frame; it is lost when the connection is gone."""
+        """Send a frame, or drop it if the connection is closed."""
         payload = json.dumps(frame, separators=(",", ":")).encode()
         if self.transport:
             self.transport.write(LENGTH.pack(len(payload)) + payload)
 
 
 def serve_calls(handler: Handler) -> PeerProtocol:
-    """Return a wire that answers calls with the handler's results."""
+    """Return a protocol that serves incoming RPCs with the given handler."""
     return _Calls(handler).wire
 
 
 class _Calls:
-    """The calls that arrive on one connection.
+    """The RPCs in progress on one incoming connection.
 
-    A cancelled call is not started, or stopped where it waits; what it has written stays.
+    A cancelled call is not started, or is interrupted at its next await. Its writes are not undone.
     """
 
     def __init__(self, handler: Handler) -> None:
@@ -130,6 +130,6 @@ class _Calls:
             task.cancel()
 
     def _lost(self) -> None:
-        """Cancel all calls, because nobody waits for them any more."""
+        """Cancel all calls in progress, because their client has disconnected."""
         for number in list(self._tasks):
             self._end(number)

@@ -1,9 +1,8 @@
-"""The timing of a simulated node: elections, start-up and exit.
+"""Timing presets for a simulated node's elections, startup and shutdown.
 
-All figures are seconds, but for two about snapshots, which count entries. A pair is a range
-from which a node draws evenly. The figures of elections, snapshots and connections are openraft
-0.9's and the broker's own; everything else is what was measured on the real broker with each of
-these timings.
+All values are in seconds, except ``snapshot_every`` and ``log_kept``, which count log entries. A
+pair is a range that is sampled uniformly. The election, snapshot and connection values are the
+settings of openraft 0.9 and the broker. The rest were measured on the real broker.
 """
 
 from __future__ import annotations
@@ -23,29 +22,28 @@ PREFIX = "RAFTFLEET_SIMULATOR_"
 
 
 class Preset(NamedTuple):
-    """The timing of one simulated node.
+    """The timing parameters of one simulated node.
 
-    A follower stands for election when the leader's lease and its own draw from ``election`` have
-    passed since the last contact. It looks at that only every ``tick``, and so a leader sends
-    heartbeats only at ticks: `heartbeat` is the least time between two, not the usual one.
+    A follower starts an election when the leader's lease plus its own timeout (drawn from
+    ``election``) have passed since the last contact. Timers are checked only once per ``tick``.
+    `heartbeat` is therefore the minimum interval between heartbeats, not the typical one.
     """
 
     heartbeat: float
     election: Range
     lease: float
-    # Start-up: when signals begin to be handled (from exec; the second for a node without data),
-    # the pauses before the gRPC and admin ports, between two looks whether an own port is open,
-    # between loading the caches and registering, until the storage engine is up, at some inner
-    # topics, and before the protocol ports.
+    # The time from exec until signal handlers are installed, with and without existing data.
     handler: Range
     fresh_handler: Range
-    servers: float
-    look: float
-    register: Range
-    engine: Range
-    topic: float
-    settle: Range
-    # A stop: how often the flag set by the signal is looked at, and how long draining takes.
+    # Startup delays.
+    servers: float  # before the gRPC and admin ports open
+    look: float  # between two checks whether a local port is open
+    register: Range  # between loading the cache and registering
+    engine: Range  # until the storage engine is up
+    topic: float  # when creating a slow inner topic
+    settle: Range  # before the protocol ports open
+    # Shutdown: the interval at which the stop flag is polled, the time to drain connections, and
+    # the time after which the watchdog forces an exit.
     poll: float
     drain: Range
     watchdog: float
@@ -56,27 +54,29 @@ class Preset(NamedTuple):
     retry_pause: float = 0.1
     cluster_pause: float = 1.0
     broker_heartbeat: float = 3.0
-    # After how long without data a connection gets a keep-alive (HTTP/2), and is closed without an
-    # answer; and the deadline of calls that have no shorter one, `channel_timeout`.
+    # The idle time before an HTTP/2 keepalive is sent, the time to wait for its reply, and the
+    # timeout of calls that have no shorter one.
     keep_alive: float = 30.0
     keep_alive_timeout: float = 60.0
     channel_timeout: float = 60.0
-    # How long a group that was kept from running needs before it answers other nodes again.
+    # The delay before a Raft group responds to peers after the process was paused.
     wake: Range = (0.03, 0.3)
-    # Snapshots, in entries: how many are applied between two, how many are kept before the last.
+    # The number of entries applied between snapshots, and the number kept in the log before a
+    # snapshot.
     snapshot_every: float = 100.0
     log_kept: float = 1000.0
-    # How long installing one that was received keeps a node busy: the broker's are too small to say.
+    # How long installing a received snapshot blocks the node. The broker's snapshots were too small
+    # to measure this.
     install: float = 0.0
 
     @property
     def tick(self) -> float:
-        """The period of openraft's clock: one and a half heartbeats."""
+        """The period of openraft's timer, which is 1.5 heartbeat intervals."""
         return 1.5 * self.heartbeat
 
     @property
     def longer_log_wait(self) -> float:
-        """What a node adds to its next election timeout once it has seen a longer log."""
+        """The time added to a node's next election timeout after it has seen a longer log."""
         return 2 * self.election[1]
 
 
@@ -98,11 +98,11 @@ HEAD = Preset(
 )
 
 PRESETS: Mapping[str, Preset] = {
-    # the broker as it is built today
+    # The current broker.
     "head": HEAD,
-    # the broker of the drill document: shorter elections, an exit that waits for connections
+    # An older broker, with shorter elections and a shutdown that waits for connections.
     "seed": HEAD._replace(election=(1.5, 3.0), lease=3.0, poll=1.0, drain=(5.0, 5.9)),
-    # for tests of tools: the same behaviour in a fraction of the time
+    # The same behaviour in a fraction of the time, for tests.
     "fast": Preset(
         heartbeat=0.1,
         election=(0.6, 1.2),
@@ -122,17 +122,16 @@ PRESETS: Mapping[str, Preset] = {
         keep_alive=2.0,
         keep_alive_timeout=4.0,
         wake=(0.01, 0.03),
-        install=0.5,  # a drill can strike meanwhile, as with the snapshots of a large store
+        install=0.5,  # long enough to inject a fault during the installation
     ),
 }
 
 
 def chosen(environment: Mapping[str, str] = os.environ) -> Preset:
-    """Return the preset that the environment asks for.
+    """Return the preset selected by ``RAFTFLEET_SIMULATOR_PRESET``, which defaults to ``head``.
 
-    ``RAFTFLEET_SIMULATOR_PRESET`` names it, ``head`` without one. Any figure can be set by its
-    own variable: ``RAFTFLEET_SIMULATOR_LEASE=60``, ``RAFTFLEET_SIMULATOR_ELECTION=1.5-3``. Raises
-    SystemExit for what is neither.
+    Each field can be overridden by a variable, such as ``RAFTFLEET_SIMULATOR_LEASE=60`` or
+    ``RAFTFLEET_SIMULATOR_ELECTION=1.5-3``. Raises SystemExit for an invalid name or value.
     """
     name = environment.get(f"{PREFIX}PRESET", "head")
     if name not in PRESETS:
@@ -149,7 +148,7 @@ def chosen(environment: Mapping[str, str] = os.environ) -> Preset:
 
 
 def _figure(name: str, text: str, *, spans: bool) -> Any:
-    """Read one figure, or a range of two, of which the second may be left out."""
+    """Parse a number, or a ``LOW-HIGH`` range in which ``-HIGH`` is optional."""
     try:
         numbers = [float(number) for number in text.split("-")]
     except ValueError:
@@ -160,5 +159,5 @@ def _figure(name: str, text: str, *, spans: bool) -> Any:
 
 
 def draw(random: Random, span: Range) -> float:
-    """Draw evenly from a range."""
+    """Return a uniformly distributed value from a range."""
     return random.uniform(*span)

@@ -1,7 +1,7 @@
-"""What `/metrics` shows of Raft: counters, histograms, and gauges refreshed once per second.
+"""The Raft counters, histograms and gauges on a simulated node's `/metrics` page.
 
-The text is the broker's: OpenMetrics, an empty label set written ``{}``, a counter family named
-without its ``_total``, and in each histogram the sum and the count before the buckets.
+The format matches the broker's OpenMetrics output. An empty label set is written as ``{}``, counter
+families are named without ``_total``, and a histogram's sum and count precede its buckets.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ GAUGES = {
 
 
 class Histogram:
-    """Durations in milliseconds, and how many of them ended in an error."""
+    """A histogram of durations in milliseconds, with counts of started and failed operations."""
 
     def __init__(self) -> None:
         self.sum = 0.0
@@ -39,7 +39,7 @@ class Histogram:
 
     @contextmanager
     def timed(self) -> Iterator[None]:
-        """Measure what happens inside; an exception counts as a failure and is passed on."""
+        """Time the ``with`` block. An exception is counted as a failure and re-raised."""
         begin = time.perf_counter()
         self.started += 1
         try:
@@ -55,11 +55,11 @@ class Histogram:
 
     @property
     def succeeded(self) -> int:
-        """How many ended well."""
+        """The number of operations that finished without an error."""
         return self.count - self.failed
 
     def lines(self, name: str, labels: str) -> Iterator[str]:
-        """Yield the samples of one label set."""
+        """Yield the histogram's exposition lines for one label set."""
         yield f"{name}_sum{{{labels}}} {self.sum}"
         yield f"{name}_count{{{labels}}} {self.count}"
         total = 0
@@ -69,7 +69,7 @@ class Histogram:
 
 
 class GroupMeters:
-    """Everything measured of one group on one node."""
+    """The Prometheus metrics of one Raft group on one node."""
 
     def __init__(self) -> None:
         self.write = Histogram()
@@ -79,14 +79,14 @@ class GroupMeters:
         self.gauges = dict.fromkeys(GAUGES, 0)
 
     def refresh(self, last: int, applied: int) -> None:
-        """Set the gauges from the group's indexes."""
+        """Update the gauges from the last log index and the last applied index."""
         self.gauges["raft_apply_lag"] = last - applied
         self.gauges["raft_last_log_index"] = last
         self.gauges["raft_last_applied"] = applied
 
 
 def exposition(groups: Mapping[str, GroupMeters], connections: int) -> str:
-    """Return the page: the Raft series of every group."""
+    """Render the `/metrics` page for all Raft groups."""
     lines = [
         "# HELP mqtt_connections_count Current number of MQTT connections.",
         "# TYPE mqtt_connections_count gauge",

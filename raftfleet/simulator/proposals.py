@@ -1,4 +1,4 @@
-"""Entries that a leader has accepted and not applied yet, with the writers that wait for them."""
+"""Track the entries that a leader has proposed but not yet applied, and their waiting clients."""
 
 from __future__ import annotations
 
@@ -16,20 +16,20 @@ __all__ = ["Proposals"]
 
 
 class Proposals:
-    """The proposed entries of one group by index, with the futures of their results."""
+    """The pending proposals of one Raft group, each with a future for its result."""
 
     def __init__(self, raft_lines: RaftLines) -> None:
         self._raft_lines = raft_lines
         self._waiting: dict[int, tuple[LogId, asyncio.Future[Json]]] = {}
 
     def add(self, position: LogId) -> asyncio.Future[Json]:
-        """Return what will hold the result of the entry at this position."""
+        """Register a proposed entry and return the future for its result."""
         future: asyncio.Future[Json] = asyncio.get_running_loop().create_future()
         self._waiting[position.index] = (position, future)
         return future
 
     def applied(self, position: LogId, result: Json) -> None:
-        """Hand over the result of an entry, if it was proposed here."""
+        """Deliver an applied entry's result to its waiting client, if this node proposed it."""
         known = self._waiting.get(position.index)
         if known is None or known[0] != position:
             return
@@ -40,7 +40,7 @@ class Proposals:
             known[1].set_result(result)
 
     def refuse_replaced(self, core: Core, applied: int) -> None:
-        """Redirect writers to the new leader if its entries replaced theirs."""
+        """Fail proposals that a new leader has overwritten, with a redirect to that leader."""
         replaced = [
             index
             for index, (position, _) in self._waiting.items()

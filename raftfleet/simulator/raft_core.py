@@ -1,26 +1,26 @@
-"""The Raft state machine of one group: pure, without clock, network or disk of its own.
+"""The Raft algorithm for one Raft group, with no clock, network or disk access of its own.
 
-Seen from outside it behaves like openraft 0.9. The caller passes in the time, delivers the
-messages, and flushes the storage before any message is sent. What differs from the Raft paper:
+The caller supplies the time, delivers messages, and flushes storage before sending any message. The
+observable behaviour follows openraft 0.9, which differs from the Raft paper as follows:
 
-* A follower waits the leader's lease **and** its own timeout, which it drew once when it started. A
-  node that lost an election waits only its own timeout.
-* No pre-vote. A vote is refused while the lease of a known leader lasts, and by a longer log; a
-  node that refuses because of the log does not raise its term.
-* A leader never steps down because it has no quorum. It grants votes like any other node: its own
-  contact counts from its election, so it can be deposed by an equal log.
-* A node that starts with a committed vote for itself leads at once, in the same term.
+* A follower waits for the leader's lease plus its own election timeout, which is drawn once at
+  startup. A candidate that lost an election waits only for its own timeout.
+* There is no pre-vote. A vote is refused during a known leader's lease, or if the voter's log is
+  longer. A voter that refuses because of its log does not raise its term.
+* A leader does not step down when it loses its quorum. It grants votes like any other node, and
+  its lease counts from its election, so a candidate with an equal log can depose it.
+* A node that restarts with a committed vote for itself resumes as leader in the same term.
+* A leader sends its snapshot if it has purged entries that a follower needs. The follower then
+  discards its log up to the snapshot's last index and treats that index as committed.
 
-* A leader that has purged what a follower needs sends its snapshot instead. The follower then
-  holds nothing before the snapshot's end, and knows everything up to there to be committed.
+One rule is stricter than openraft's. Within a term, only a candidate can switch its vote to a
+greater candidate, whereas openraft lets any voter switch. That is safe in openraft because it
+orders votes by term and node before the committed flag. Here a leader outranks every candidate of
+its term, and randomised tests with openraft's rule committed two different entries at one index.
 
-One rule is stricter than openraft's: within a term only a candidate may change its vote, to a
-greater candidate; a vote granted to another node stays. In openraft any voter may change it. That
-is safe there because its votes are ordered by term and node before it counts whether they are
-committed; here a leader outranks every candidate of its term, and with openraft's rule alone random
-schedules commit two entries in one place. With its order too the logs are safe, but terms get two
-leaders, which tools that watch a cluster report as a fault. With three nodes the rules differ only
-when two stand for election at once and the third, alive and without a leader, gets both requests.
+Adopting openraft's ordering too would be safe, but allows two leaders in one term, which monitoring
+reports as a violation. With three nodes, the rules differ only if two candidates start concurrently
+and a leaderless third node receives both requests.
 """
 
 from __future__ import annotations
@@ -58,11 +58,11 @@ FOLLOWER = "Follower"
 LEARNER = "Learner"
 
 START = LogId(0, 0, -1)
-"""The end of an empty log, for comparing two ends."""
+"""The last log ID of an empty log, which compares lower than any real log ID."""
 
 
 class Core:
-    """One node's part in one group."""
+    """One node's Raft state and transitions for one Raft group."""
 
     def __init__(
         self,
@@ -93,16 +93,16 @@ class Core:
         if self.vote.committed and self.vote.node == node and node in self.membership.voters:
             self._lead(now)
 
-    # -- what the node is ------------------------------------------------------------------
+    # -- state -----------------------------------------------------------------------------
 
     @property
     def membership(self) -> Membership:
-        """The membership in force."""
+        """The effective membership configuration."""
         return self.log.membership[1]
 
     @property
     def role(self) -> str:
-        """What the node is in this group, in openraft's words."""
+        """The node's Raft role, with openraft's name for it."""
         if self.leadership:
             return LEADER
         if self.node not in self.membership.voters:
@@ -111,11 +111,11 @@ class Core:
 
     @property
     def leader(self) -> int | None:
-        """The leader that the node knows, even a dead one, until the next election."""
+        """The ID of the last known leader, even if it has died, or None during an election."""
         return self.vote.node if self.vote.committed else None
 
     def require_leader(self) -> Leadership:
-        """Return the leadership, or raise `NotLeaderError` with where to ask."""
+        """Return this node's leader state, or raise a `NotLeaderError` that names the leader."""
         if self.leadership:
             return self.leadership
         leader = self.leader
@@ -125,7 +125,7 @@ class Core:
     # -- time ------------------------------------------------------------------------------
 
     def tick(self, now: float) -> None:
-        """Check the clock: send heartbeats as leader, else stand for election when it is time."""
+        """Run the timers: schedule heartbeats as leader, or start an election on timeout."""
         if self.leadership:
             self.leadership.tick(now)
         elif self.node in self.membership.voters and self._impatient(now):
@@ -144,7 +144,7 @@ class Core:
     # -- elections -------------------------------------------------------------------------
 
     def initialize(self, membership: Membership, now: float) -> None:
-        """Begin a new group: the first entry is its membership."""
+        """Bootstrap a new Raft group by appending its initial membership and starting an election."""
         self._append(Entry(LogId(0, 0, 0), MEMBERSHIP, membership))
         self._stand(now)
 
@@ -161,7 +161,7 @@ class Core:
         self.ballots += [(peer, request) for peer in sorted(others)]
 
     def vote_requested(self, request: VoteRequest, now: float) -> VoteReply:
-        """Grant or refuse a vote; the answer holds the vote as it is afterwards."""
+        """Handle a RequestVote request. The reply contains this node's vote after the decision."""
         self.observer.vote_requested(self, request, now)
         refusal = self._refusal(request, now)
         if refusal:
@@ -188,7 +188,7 @@ class Core:
         return vote.committed or vote.term > self.vote.term or is_candidate
 
     def vote_answered(self, peer: int, requested: Vote, reply: VoteReply, now: float) -> None:
-        """Count a vote, or learn from its refusal."""
+        """Handle a RequestVote reply by counting the vote or adopting the voter's higher vote."""
         if self.granted is None or requested != self.vote:
             self.observer.stale(requested, "VoteResponse")
             return
@@ -200,8 +200,8 @@ class Core:
         if self.membership.quorum(self.granted):
             self._win(now)
         else:
-            # A refusal that names a leader's vote sets the vote, but does not count as contact with
-            # the leader.
+            # Adopt a leader's vote as uncommitted, because a refusal is not contact with that
+            # leader.
             vote = reply.vote._replace(committed=False)
             if self._may_follow(vote):
                 self._change_vote(vote, now)
@@ -230,7 +230,7 @@ class Core:
     # -- the log ---------------------------------------------------------------------------
 
     def propose(self, kind: str, data: Json) -> LogId:
-        """Append an entry as leader; raises `NotLeaderError`."""
+        """Append an entry to the leader's log, or raise `NotLeaderError`."""
         leadership = self.require_leader()
         entry = Entry(LogId(self.vote.term, self.node, self.log.next), kind, data)
         self._append(entry)
@@ -239,7 +239,7 @@ class Core:
         return entry.id
 
     def entries_arrived(self, request: AppendRequest, now: float) -> AppendReply:
-        """Handle entries or a heartbeat from the leader."""
+        """Handle an AppendEntries request or heartbeat from the leader."""
         if request.vote < self.vote:
             self.observer.leader_refused(request.vote, self.vote)
             return AppendReply(higher=self.vote)
@@ -262,11 +262,11 @@ class Core:
         return AppendReply()
 
     def needs(self, request: SnapshotRequest) -> bool:
-        """Whether a leader's snapshot would be installed: its contents must be safe by then."""
+        """Return whether a snapshot would be installed, so that its data must be persisted first."""
         return request.vote >= self.vote and request.end > self.committed
 
     def snapshot_arrived(self, request: SnapshotRequest, now: float) -> AppendReply:
-        """Install a leader's snapshot."""
+        """Handle an InstallSnapshot request from the leader."""
         if request.vote < self.vote:
             self.observer.leader_refused(request.vote, self.vote)
             return AppendReply(higher=self.vote)
@@ -281,12 +281,12 @@ class Core:
         return AppendReply()
 
     def snapshot_due(self, applied: int) -> bool:
-        """Whether enough was applied since the last snapshot to build another."""
+        """Return whether enough entries have been applied to take a new snapshot."""
         covered = self.snapshot.last.index if self.snapshot else -1
         return applied - covered >= self.preset.snapshot_every
 
     def snapshot_built(self, snapshot: Snapshot) -> None:
-        """Note a snapshot whose contents are safe; purge the log but for a tail before its end."""
+        """Record a persisted snapshot, and purge the log except for the configured tail."""
         self.snapshot = snapshot
         self.storage.save_snapshot(snapshot)
         end = snapshot.last.index - int(self.preset.log_kept)
@@ -295,7 +295,7 @@ class Core:
             self.storage.purge(end)
 
     def commit(self, index: int) -> None:
-        """Note that the log is committed up to here; never goes back."""
+        """Advance the commit index. A lower index is ignored."""
         if index > self.committed:
             self.committed = index
             self.storage.save_committed(index)
@@ -321,7 +321,7 @@ class Core:
         sent: float,
         now: float,
     ) -> None:
-        """Record the result of a request of this leader, sent at ``sent``."""
+        """Handle the reply to a replication request that was sent at time ``sent``."""
         if self.leadership is None or request.vote != self.vote:
             if reply.higher:
                 self.observer.stale(request.vote, "HigherVote")
@@ -333,14 +333,14 @@ class Core:
             self._step_down_if_out()
 
     def flushed(self) -> None:
-        """The whole log is safe on this node's disk, so the node counts towards the quorum."""
+        """Record that the local log is on disk, so that the leader counts towards the quorum."""
         if self.leadership:
             self.leadership.matched = self.log.next - 1
             self.leadership.advance()
             self._step_down_if_out()
 
     def _step_down_if_out(self) -> None:
-        """Stop leading once a membership without this node is committed."""
+        """Step down once a membership that excludes this node is committed."""
         position, membership = self.log.membership
         out = self.node not in membership.voters
         if out and position and position.index <= self.committed and self.leadership:
@@ -349,14 +349,14 @@ class Core:
 
 
 BATCH = 300
-"""Most entries in one request (openraft's `max_payload_entries`)."""
+"""The maximum number of entries in one request (openraft's `max_payload_entries`)."""
 
 
 class Progress:
-    """How far one follower or learner is.
+    """A leader's replication progress for one follower or learner.
 
-    ``next`` is the index to send from, ``matched`` the last one known to be there (-1: none),
-    ``acked`` when the request left that it answered last.
+    ``next`` is Raft's nextIndex, and ``matched`` is its matchIndex (-1 for none). ``acked`` is the
+    send time of the latest request that the peer acknowledged.
     """
 
     def __init__(self, end: int) -> None:
@@ -368,7 +368,7 @@ class Progress:
 
 
 class Leadership:
-    """One leadership: from an election or a leader's restart until a greater vote is seen."""
+    """A leader's volatile state, from its election or restart until it sees a greater vote."""
 
     def __init__(self, core: Core, now: float) -> None:
         self._core = core
@@ -378,7 +378,7 @@ class Leadership:
         self.follow_membership()
 
     def follow_membership(self) -> None:
-        """Send to all other nodes of the current membership, and only to them."""
+        """Add and remove replication targets to match the current membership."""
         core = self._core
         wanted = set(core.membership.addresses) - {core.node}
         for peer in wanted - self.followers.keys():
@@ -387,7 +387,7 @@ class Leadership:
             del self.followers[peer]
 
     def tick(self, now: float) -> None:
-        """Make heartbeats due."""
+        """Mark a heartbeat as due for every follower if the interval has passed."""
         if now >= self._next_heartbeat:
             self._next_heartbeat = now + self._core.preset.heartbeat
             for progress in self.followers.values():
@@ -396,9 +396,10 @@ class Leadership:
     # -- replication -----------------------------------------------------------------------
 
     def request_for(self, peer: int) -> AppendRequest | SnapshotRequest | None:
-        """Return what to send to the peer now: entries, a new commit index, a heartbeat, or None.
+        """Return the next request for a peer, or None if there is nothing to send.
 
-        A peer that needs purged entries gets the snapshot.
+        The request carries entries, a new commit index or a heartbeat. A peer that needs purged
+        entries gets the snapshot.
         """
         progress = self.followers.get(peer)
         if progress is None:
@@ -417,7 +418,7 @@ class Leadership:
         )
 
     def has_news(self, peer: int) -> bool:
-        """Whether there are entries or commits that the peer was not sent yet."""
+        """Return whether there are entries or a commit index that the peer has not received."""
         core = self._core
         progress = self.followers.get(peer)
         return progress is not None and (
@@ -427,13 +428,13 @@ class Leadership:
     def answered(
         self, peer: int, request: AppendRequest | SnapshotRequest, reply: AppendReply, sent: float
     ) -> None:
-        """Record an answer; an outdated one changes nothing."""
+        """Update a peer's progress from its reply. An outdated success changes nothing."""
         progress = self.followers.get(peer)
         if progress is None:
             return
         progress.acked = max(sent, progress.acked or sent)
         if reply.conflict is not None:
-            # A follower that lost its data starts over: what it once had no longer counts.
+            # If the follower has lost its data, its earlier matchIndex is no longer valid.
             lost = self._core.log.position(progress.matched)
             if lost and reply.conflict <= lost.index:
                 self._core.observer.log_lost(lost)
@@ -447,7 +448,7 @@ class Leadership:
     # -- commitment ------------------------------------------------------------------------
 
     def advance(self) -> None:
-        """Commit what a quorum holds, if it is of this term (Raft paper, 5.4.2)."""
+        """Commit the highest entry that a quorum holds, if it is of this term (Raft paper, 5.4.2)."""
         core = self._core
         matched = {peer: p.matched for peer, p in self.followers.items()}
         index = min(
@@ -459,7 +460,7 @@ class Leadership:
             core.commit(entry.id.index)
 
     def quorum_acked(self, now: float) -> float | None:
-        """Return when the latest request left that a quorum answered, None before the first."""
+        """Return the send time of the latest request that a quorum acknowledged, or None."""
         acked = {p: f.acked for p, f in self.followers.items() if f.acked is not None}
         times = [_reached(config, {**acked, self._core.node: now}) for config in self._configs]
         latest = min(times, default=-1.0)
@@ -471,46 +472,46 @@ class Leadership:
 
 
 def _reached(config: tuple[int, ...], values: Mapping[int, float]) -> float:
-    """Return the greatest value that a majority of the config has reached, -1 for unknown ones."""
+    """Return the highest value that a majority of the voters has reached. Missing values are -1."""
     ranked = sorted((values.get(node, -1) for node in config), reverse=True)
     return ranked[len(config) // 2]
 
 
 class Observer:
-    """Is notified of events, for the log; the base class does nothing."""
+    """Callbacks for Raft events, used for logging. The base class ignores all events."""
 
     def timed_out(self) -> None:
-        """There was no contact with a leader for too long."""
+        """Called when the election timeout expires."""
 
     def became_candidate(self, core: Core, vote: Vote) -> None:
-        """The node is about to stand for election."""
+        """Called just before the node starts an election."""
 
     def vote_changed(self, old: Vote, new: Vote) -> None:
-        """The vote changed."""
+        """Called when the node's vote changes."""
 
     def vote_requested(self, core: Core, request: VoteRequest, now: float) -> None:
-        """A candidate requests a vote; ``core`` is still unchanged."""
+        """Called when a RequestVote request arrives, before ``core`` handles it."""
 
     def vote_refused(self, reason: str) -> None:
-        """The vote was refused."""
+        """Called when the node refuses a vote request."""
 
     def vote_answered(self, core: Core, reply: VoteReply, peer: int) -> None:
-        """A vote for this candidate was granted or refused."""
+        """Called when a RequestVote reply arrives."""
 
     def leader_refused(self, vote: Vote, mine: Vote) -> None:
-        """A leader of an older vote sends entries."""
+        """Called when the node rejects a request from an outdated leader."""
 
     def stale(self, vote: Vote, what: str) -> None:
-        """A message is ignored, because it belongs to an old vote."""
+        """Called when a message is ignored because it belongs to an old vote."""
 
     def log_lost(self, position: LogId) -> None:
-        """A follower has lost entries up to here that it had confirmed."""
+        """Called when a follower has lost entries that it had acknowledged up to ``position``."""
 
     def elected(self, core: Core) -> None:
-        """A quorum granted the vote."""
+        """Called when a quorum has voted for this node."""
 
     def leading(self, core: Core) -> None:
-        """The node starts to lead."""
+        """Called when the node becomes leader."""
 
     def deposed(self) -> None:
-        """The node stops leading."""
+        """Called when the node steps down as leader."""

@@ -1,4 +1,4 @@
-"""Log the events of a group, with openraft's texts and targets."""
+"""Log Raft events with the same messages and log targets as openraft."""
 
 from __future__ import annotations
 
@@ -36,13 +36,13 @@ BACKOFF = (
 
 
 def moment() -> str:
-    """Return the time of day as openraft prints instants."""
+    """Return the current time of day in openraft's format."""
     now = time.time()
     return time.strftime("%H:%M:%S", time.gmtime(now)) + f".{int(now % 1 * 1_000_000):06}"
 
 
 class RaftLines(Observer):
-    """Logs the events of one group on one node; openraft's lines do not name the group."""
+    """The Raft event logger of one Raft group. As in openraft, its lines do not name the group."""
 
     def __init__(self, node_log: LogFile, node: int, snapshots: SnapshotLines) -> None:
         self._log = node_log
@@ -52,12 +52,12 @@ class RaftLines(Observer):
     # -- elections -------------------------------------------------------------------------
 
     def timed_out(self) -> None:
-        """There was no contact with a leader for too long."""
+        """Log that the election timeout expired."""
         self._log.info(CORE, "election timeout passed, check if it is a voter for election")
         self._log.info(CORE, "do trigger election")
 
     def became_candidate(self, core: Core, vote: Vote) -> None:
-        """The node stands for election."""
+        """Log that the node is starting an election."""
         progress = ", ".join(f"{n}: false" for n in sorted(core.membership.voters))
         self._log.info(
             ENGINE,
@@ -66,7 +66,7 @@ class RaftLines(Observer):
         )
 
     def vote_changed(self, old: Vote, new: Vote) -> None:
-        """The vote changed; openraft then ignores its own answer to a vote for another."""
+        """Log a vote change, plus openraft's "ignored" warning if the vote is for another node."""
         self._log.info(VOTES, f"vote is changing from {old} to {new}")
         if new.node == self._node:
             return
@@ -76,7 +76,7 @@ class RaftLines(Observer):
         self.stale(new, "VoteResponse")
 
     def vote_requested(self, core: Core, request: VoteRequest, now: float) -> None:
-        """A candidate requests a vote."""
+        """Log an incoming RequestVote request."""
         text = f"{{vote:{request.vote}, last_log:{request.last}}}"
         self._log.info("openraft::raft", "Raft::vote()", rpc=text)
         self._log.info(ENGINE, "Engine::handle_vote_req", req=text)
@@ -96,11 +96,11 @@ class RaftLines(Observer):
             )
 
     def vote_refused(self, reason: str) -> None:
-        """The vote was refused."""
+        """Log that a vote request was refused."""
         self._log.info(ENGINE, f"reject vote-request: {reason}")
 
     def vote_answered(self, core: Core, reply: VoteReply, peer: int) -> None:
-        """A vote was granted or refused."""
+        """Log a RequestVote reply."""
         last = f'Some("{reply.last}")' if reply.last else "None"
         response = f"{{{reply.vote}, last_log:{last}}}"
         received = f"received Notify::VoteResponse: {HANDLE}::handle_notify"
@@ -115,7 +115,7 @@ class RaftLines(Observer):
         )
 
     def vote_took(self, group: str, address: str, seconds: float, limit: float | None) -> None:
-        """A voter was slow to answer, or did not answer within ``limit`` seconds."""
+        """Log a warning if a RequestVote RPC was slow, or timed out after ``limit`` seconds."""
         what = f"machine={group}, op=vote, target={address}"
         if limit is not None:
             self._log.warn(CONNECTION, f"Raft RPC timed out. {what}, timeout={limit:g}s")
@@ -124,23 +124,23 @@ class RaftLines(Observer):
             self._log.warn(CONNECTION, text)
 
     def result_unclaimed(self) -> None:
-        """An entry is decided, but its writer no longer waits for it."""
+        """Log that the client of a proposal stopped waiting before its result was available."""
         text = "OneshotConsumer.tx.send: is_ok: false"
         self._log.warn("openraft::raft::responder::impls", text)
 
     def vote_unanswered(self, peer: int, address: str, error: CallError, limit: float) -> None:
-        """The candidate could not reach a voter."""
+        """Log that a RequestVote RPC failed."""
         cause = _unreachable("Vote", error)
         if isinstance(error, LateError):
             cause = f"{UNREACHABLE} Vote RPC to {address} timed out after {limit:g}s"
         self._log.error(CORE, "while requesting vote", error=f"{cause} target={peer}")
 
     def leader_refused(self, vote: Vote, mine: Vote) -> None:
-        """A leader of an older vote sends entries."""
+        """Log that a request from an outdated leader was rejected."""
         self._log.info(VOTES, f"vote {vote} is rejected by local vote: {mine}")
 
     def stale(self, vote: Vote, what: str) -> None:
-        """A message belongs to an old vote."""
+        """Log that a message was ignored because it belongs to an old vote."""
         self._log.warn(
             CORE,
             f"A message will be ignored because vote changed: msg sent by vote: {vote}; "
@@ -148,7 +148,7 @@ class RaftLines(Observer):
         )
 
     def log_lost(self, position: LogId) -> None:
-        """A follower has lost its log."""
+        """Log that a follower has lost entries that it had acknowledged."""
         self._log.warn(
             "openraft::progress::entry",
             f"conflict {position.index} < last matching {position}: follower log is reverted; "
@@ -156,22 +156,22 @@ class RaftLines(Observer):
         )
 
     def elected(self, core: Core) -> None:
-        """A quorum granted the vote."""
+        """Log that a quorum has voted for this node."""
         del core
         self._log.info(ENGINE, "a quorum granted my vote")
         self._log.info(ENGINE, "openraft::engine::engine_impl::Engine<_>::establish_leader")
 
     def leading(self, core: Core) -> None:
-        """The node leads."""
+        """Log that the node became leader."""
         self._log.info(STATES, "become leader", id=core.node)
         self._log.info(CORE, "remove all replication")
 
     def deposed(self) -> None:
-        """The node leads no longer."""
+        """Log that the node stepped down as leader."""
         self._log.info(STATES, "quit leader", id=self._node)
 
     def transition(self, previous: int | None) -> None:
-        """The node has become leader of the metadata group."""
+        """Log that the node became leader of the metadata Raft group."""
         before = "None" if previous is None else f"Some({previous})"
         self._log.info(
             LEADERSHIP,
@@ -185,7 +185,7 @@ class RaftLines(Observer):
     def append_failed(
         self, peer: int, error: CallError, number: int, milliseconds: int, *, pause: bool
     ) -> None:
-        """A request got no answer; ``number`` counts requests with entries, 0 for a heartbeat."""
+        """Log a failed AppendEntries RPC. ``number`` is its request ID, or 0 for a heartbeat."""
         if isinstance(error, LateError):
             cause = f"timeout after {milliseconds}ms when AppendEntries {self._node}->{peer}"
         else:
@@ -200,14 +200,14 @@ class RaftLines(Observer):
             self._log.warn(PROGRESS, f"heartbeat error: {cause}, no update to inflight data")
 
     def higher_vote(self, peer: int, higher: Vote, mine: Vote) -> None:
-        """A follower holds a greater vote than its leader's."""
+        """Log that a follower replied with a greater vote than this leader's."""
         cause = f"seen a higher vote: {higher} GT mine: {mine}"
         self._log.warn(REPLICATION, f"error replication to target={peer}", error=cause)
         received = f"received Notify::HigherVote: {HANDLE}::handle_notify"
         self._log.info(CORE, received, target=peer, higher_vote=higher, sender_vote=mine)
 
     def membership_changed(self, before: object, after: object, followers: int) -> None:
-        """A membership was appended; answers to requests sent before it are ignored."""
+        """Log openraft's warnings about replies that a membership change has made obsolete."""
         for _ in range(followers):
             self._log.warn(
                 CORE,
@@ -216,7 +216,7 @@ class RaftLines(Observer):
             )
 
     def membership_committed(self, at: object, membership: Membership) -> None:
-        """The last step of a membership change is committed."""
+        """Log that the final step of a membership change was committed."""
         configs = ", ".join("{" + ", ".join(map(str, c)) + "}" for c in membership.configs)
         nodes = ", ".join(
             f'{n}: Node {{ node_id: {n}, rpc_addr: "{address}" }}'
@@ -230,14 +230,14 @@ class RaftLines(Observer):
             f"nodes: {{{nodes}}} }})",
         )
 
-    # -- the end ---------------------------------------------------------------------------
+    # -- shutdown --------------------------------------------------------------------------
 
     def quit_on_error(self, error: Exception) -> None:
-        """The group cannot go on, for instance because its disk is full."""
+        """Log that the Raft group stopped on a fatal error, such as a full disk."""
         self._log.error(CORE, "quit RaftCore::main on error", error=error)
 
     def shut_down(self) -> None:
-        """The group stops normally."""
+        """Log a clean shutdown of the Raft group."""
         self._log.info("openraft::raft", "sending shutdown signal to RaftCore, sending res: Ok(())")
         self._log.info(CORE, "recv from rx_shutdown")
         self._log.info(CORE, "RaftCore shutdown complete")

@@ -1,4 +1,4 @@
-"""A group's log in memory: its entries, and the memberships among them."""
+"""The in-memory Raft log."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ __all__ = ["Log"]
 
 
 class Log:
-    """The entries of a group, with the memberships among them.
+    """The entries of a Raft log, with an index of its membership entries.
 
-    ``purged`` is the last position that was removed because a snapshot replaces it.
+    ``purged`` is the ID of the last entry that was removed by compaction.
     """
 
     def __init__(self, entries: Sequence[Entry] = ()) -> None:
@@ -29,59 +29,61 @@ class Log:
 
     @property
     def first(self) -> int:
-        """The index of the first entry that is or would be held."""
+        """The first index that has not been purged."""
         return self.purged.index + 1 if self.purged else 0
 
     @property
     def next(self) -> int:
-        """The index the next entry gets."""
+        """The index at which the next entry will be appended."""
         return self.first + len(self.entries)
 
     @property
     def last(self) -> LogId | None:
-        """The position of the last entry, held or purged."""
+        """The ID of the last entry, even if it has been purged."""
         return self.entries[-1].id if self.entries else self.purged
 
     @property
     def membership(self) -> tuple[LogId | None, Membership]:
-        """The current membership: the last one in the log, committed or not."""
+        """The effective membership and its log ID. It is the latest in the log, committed or not."""
         return self.memberships[-1] if self.memberships else (None, Membership((), ()))
 
     def membership_at(self, index: int) -> tuple[LogId | None, Membership]:
-        """Return the membership in force at an index that is held or the last one purged."""
+        """Return the membership that was effective at an index, and its log ID."""
         known = [m for m in self.memberships if _index(m[0]) <= index]
         return known[-1] if known else (None, Membership((), ()))
 
     def at(self, index: int) -> Entry | None:
-        """Return the entry at an index, if it is held."""
+        """Return the entry at an index, or None if it is purged or beyond the end."""
         place = index - self.first
         return self.entries[place] if 0 <= place < len(self.entries) else None
 
     def position(self, index: int) -> LogId | None:
-        """Return the position at an index: of an entry held, or the last one purged."""
+        """Return the log ID at an index, which must be in the log or be the last purged index."""
         if self.purged and index == self.purged.index:
             return self.purged
         entry = self.at(index)
         return entry.id if entry else None
 
     def holds(self, position: LogId | None) -> bool:
-        """Whether exactly this entry is in the log; the start of the log always is.
+        """Return whether the log contains an entry with this ID. None (the start) always matches.
 
-        What lies before the last purged position is committed, so that no leader has another.
+        Earlier purged entries also match, because they are committed and no leader can have
+        different ones.
         """
         if position is None or position.index < self.first - 1:
             return True
         return self.position(position.index) == position
 
     def between(self, start: int, end: int) -> list[Entry]:
-        """Return the entries of indexes start <= i < end that are held."""
+        """Return the available entries with ``start <= index < end``."""
         low = max(0, start - self.first)
         return self.entries[low : max(low, end - self.first)]
 
     def needed_from(self, previous: LogId, committed: int) -> int:
-        """Return the index from which a leader must send that believes ``previous`` is held here.
+        """Return the index from which the leader must resend after ``previous`` did not match.
 
-        It is the end of the log, or the start of the term that differs; never a committed entry.
+        This is the end of the log or the start of the conflicting term, but never a committed
+        index.
         """
         index = min(previous.index, self.next)
         wrong = self.at(index)
@@ -94,7 +96,7 @@ class Log:
         return entry is not None and entry.id[:2] == position[:2]
 
     def append(self, entry: Entry) -> None:
-        """Add an entry at the end; its index must be `next`."""
+        """Append an entry, whose index must equal `next`."""
         if entry.id.index != self.next:
             raise ValueError(f"entry {entry.id} does not fit at {self.next}")
         self.entries.append(entry)
@@ -102,13 +104,13 @@ class Log:
             self.memberships.append((entry.id, entry.data))
 
     def cut(self, index: int) -> None:
-        """Drop this entry and everything after it."""
+        """Truncate the log, removing the entry at ``index`` and all later entries."""
         del self.entries[max(0, index - self.first) :]
         while self.memberships and _index(self.memberships[-1][0]) >= index:
             self.memberships.pop()
 
     def purge(self, index: int) -> None:
-        """Drop this entry and everything before it, but for the membership in force there."""
+        """Remove all entries up to and including ``index``, but keep the effective membership."""
         position = self.position(index)
         if position is None:
             raise ValueError(f"entry {index} is not held and cannot be purged")
@@ -118,7 +120,7 @@ class Log:
             del self.memberships[0]
 
     def install(self, snapshot: Snapshot) -> None:
-        """Replace the log by a snapshot up to its end; later entries stay if they fit."""
+        """Replace the log up to a snapshot's last entry. Later entries are kept if they match it."""
         if self.position(snapshot.last.index) == snapshot.last:
             self.purge(snapshot.last.index)
             return

@@ -1,4 +1,4 @@
-"""A group's metrics, as the broker's `ClusterStatus` shows those of openraft."""
+"""A Raft group's openraft metrics, in the format of the broker's `ClusterStatus` call."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ __all__ = ["metrics_of"]
 
 
 def metrics_of(core: Core, applied: int, *, quorum_ack_age: int | None, stopped: bool) -> Json:
-    """Return the metrics; ``quorum_ack_age`` is in milliseconds, and only leaders have it."""
+    """Return a Raft group's metrics. ``quorum_ack_age`` is in ms and is shown only for a leader."""
     last_applied = core.log.position(applied)
     position, membership = core.log.membership
     return {
@@ -36,7 +36,7 @@ def metrics_of(core: Core, applied: int, *, quorum_ack_age: int | None, stopped:
 
 
 def _replication(core: Core) -> Json:
-    """Return how far each node's log is known to match the leader's, None on other nodes."""
+    """Return each node's last matched log ID, or None if this node is not the leader."""
     if core.leadership is None:
         return None
     matched = {core.node: core.log.next - 1}

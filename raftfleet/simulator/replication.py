@@ -1,8 +1,8 @@
-"""Send a group's messages: vote requests to all, entries to each follower at its own pace.
+"""Send a Raft group's RPCs: vote requests to all voters, and entries to each follower.
 
-Each follower has at most one request in progress. After a connection failure, every further failure
-is followed by a pause, until the follower answers again: it gets entries at most every half second
-and, when it lacks none, the next heartbeat, as in openraft. A timeout alone causes no pause.
+Each follower has at most one request in flight. After a connection failure, the sender backs off
+until the follower responds again, as in openraft. It then retries entries every half second, or
+waits for the next heartbeat if there are none. A timeout alone does not cause a backoff.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ __all__ = ["Replication"]
 
 
 class Replication:
-    """The sending side of one group on one node; ``after_step`` is called after every answer."""
+    """The RPC sender of one Raft group. ``after_step`` is called after every reply."""
 
     def __init__(
         self,
@@ -55,7 +55,7 @@ class Replication:
         self._stopped = False
 
     def send(self) -> None:
-        """Send waiting vote requests, and wake the sender of every follower."""
+        """Send the pending vote requests, and wake each follower's replication task."""
         for peer, request in self._core.ballots:
             self._votes.add(task := self._loop.create_task(self._ask_vote(peer, request)))
             task.add_done_callback(self._votes.discard)
@@ -68,7 +68,7 @@ class Replication:
             self._followers[peer][0].set()
 
     def stop(self) -> None:
-        """Stop sending."""
+        """Cancel all vote requests and replication tasks."""
         self._stopped = True
         for task in [*self._votes, *(task for _, task in self._followers.values())]:
             task.cancel()
@@ -91,9 +91,10 @@ class Replication:
         self._step_over()
 
     async def _serve(self, peer: int, wake: asyncio.Event) -> None:
-        """Loop: send to one peer what it should get."""
+        """Replicate to one peer until the Raft group stops."""
         number = 0
-        # A task that is cancelled runs on until it waits, and would send what no disk has taken.
+        # A cancelled task runs until its next await, and could send entries that were never
+        # flushed.
         while not self._stopped:
             leadership = self._core.leadership
             request = leadership.request_for(peer) if leadership else None

@@ -1,7 +1,7 @@
-"""The configuration file: the broker's keys with its defaults, read as the broker reads it.
+"""Load the broker's configuration file, with the real broker's keys and defaults.
 
-Unknown keys and sections are silently ignored, as by the broker. Relative paths are resolved
-against the working directory, by opening them as they stand.
+As in the broker, unknown keys and sections are silently ignored, and relative paths are resolved
+against the working directory.
 """
 
 from __future__ import annotations
@@ -185,15 +185,15 @@ DEFAULTS: Json = {
 VERSION = "0.4.3"
 
 OPEN_TABLES = {"meta_addrs"}
-"""Tables whose keys the user chooses."""
+"""The configuration tables that allow arbitrary keys."""
 
 
 class SettingsError(Exception):
-    """The file cannot be used: the broker panics with this text and exits with 101."""
+    """A configuration file is unusable. The node panics with this message and exits with 101."""
 
 
 class Settings:
-    """The configuration in use; ``tree`` is what the broker prints when it starts."""
+    """The effective configuration. ``tree`` is the merged document that is logged at startup."""
 
     def __init__(self, tree: Json, version: str) -> None:
         self.tree = tree
@@ -204,13 +204,13 @@ class Settings:
 
     @property
     def groups(self) -> tuple[str, ...]:
-        """The Raft groups: one for metadata, the configured number of the other two kinds."""
+        """The names of the Raft groups: one for metadata, plus the offset and data groups."""
         runtime = self.tree["meta_runtime"]
         offsets, datas = runtime["offset_raft_group_num"], runtime["data_raft_group_num"]
         return (
             "metadata_0",
             *(f"offset_{number}" for number in range(offsets)),
-            *(f"data_{number}" for number in range(max(1, datas))),  # shards are made in the first
+            *(f"data_{number}" for number in range(max(1, datas))),  # shards need data_0
         )
 
     @property
@@ -219,30 +219,30 @@ class Settings:
         return self.meta_addrs.get(str(self.node))
 
     def port(self, path: str) -> int:
-        """Return the port at a path such as ``nats_runtime.tcp_port``."""
+        """Return the port number at a dotted key such as ``nats_runtime.tcp_port``."""
         value = self.tree
         for key in path.split("."):
             value = value[key]
         return int(value)
 
     def dump(self) -> str:
-        """Return the JSON text that goes into the log, secrets included."""
+        """Return the configuration as JSON for the log. Like the broker's, it includes secrets."""
         return json.dumps(self.tree, indent=2, ensure_ascii=False)
 
 
 def load(path: str) -> Settings:
-    """Read the configuration file; raises `SettingsError`."""
+    """Load the configuration file, or raise `SettingsError`."""
     tree = _merged(DEFAULTS, _read(path, f"Failed to read configuration file {path}"), "")
     return Settings(tree, _version())
 
 
 def load_outputs(path: str) -> Json:
-    """Read the logger file: its sections by name; raises `SettingsError`."""
+    """Return the sections of the logger configuration by name, or raise `SettingsError`."""
     return _read(path, f'Logging configuration file "{path}" does not exist')
 
 
 def _version() -> str:
-    """Return what ``config/version.ini`` of the working directory says."""
+    """Return the version in ``config/version.ini``, or the default version."""
     try:
         return Path("config/version.ini").read_text(encoding="utf-8").strip() or VERSION
     except OSError:
@@ -261,7 +261,7 @@ def _read(path: str, missing: str) -> Json:
 
 
 def _merged(defaults: Json, given: Json, where: str) -> Json:
-    """Return the defaults, overridden by the given values of known keys; refuse other types."""
+    """Merge the given values of known keys over the defaults, rejecting wrong types."""
     if where in OPEN_TABLES:
         return {str(key): _fitting("", value, f"{where}.{key}") for key, value in given.items()}
     result = dict(defaults)

@@ -1,7 +1,7 @@
-"""How a broker ends: signals, the normal stop, and the watchdog that ends a stop that hangs.
+"""Signal handling, graceful shutdown, and the watchdog that ends a shutdown that hangs.
 
-SIGINT and SIGTERM only set a flag. The watchdog's time starts at once, but the stop itself only
-begins when start-up is complete. So a node that still waits for its cluster is ended by the
+SIGINT and SIGTERM only set a flag. The watchdog starts immediately, but the shutdown begins only
+after startup has completed. A node that is still waiting for its cluster is therefore ended by the
 watchdog.
 """
 
@@ -40,18 +40,18 @@ STOPPED = (
 )
 
 SILENT_WATCHDOG = 1 / 8
-"""How often the watchdog ends the process before its line reaches the log."""
+"""The probability that the watchdog exits before its message reaches the log."""
 SILENT_RAFT = 1 / 10
-"""How often the process ends before the last line of a stop is logged."""
+"""The probability that the process exits before the last shutdown message is logged."""
 
 
 def leave(status: int) -> NoReturn:
-    """End the process now, as Rust's `std::process::exit` does."""
+    """Exit immediately without cleanup, like Rust's `std::process::exit`."""
     os._exit(status)
 
 
 class Shutdown:
-    """Waits for signals from `install` on."""
+    """The handler that shuts a node down on SIGINT or SIGTERM, once `install` has been called."""
 
     def __init__(self, node: Node) -> None:
         self._node = node
@@ -61,7 +61,7 @@ class Shutdown:
         self.started = asyncio.Event()
 
     def install(self) -> None:
-        """Handle SIGINT and SIGTERM from now on, also where they were ignored so far."""
+        """Install the SIGINT and SIGTERM handlers, even if those signals were being ignored."""
         loop = asyncio.get_running_loop()
         for number in (signal.SIGINT, signal.SIGTERM):
             loop.add_signal_handler(number, self._ask)
@@ -82,7 +82,7 @@ class Shutdown:
         self._node.node_log.info(DAEMON, text)
 
     async def _next_poll(self) -> None:
-        """Wait until the flag is checked."""
+        """Sleep until the real broker would next poll its stop flag."""
         await asyncio.sleep(self._random.uniform(0, self._preset.poll))
 
     async def _stop(self) -> None:

@@ -1,4 +1,4 @@
-"""Log what a group does with snapshots, with the broker's texts."""
+"""Log snapshot events with the same messages as the real broker."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ STREAM = "openraft::replication::ReplicationCore<_, _, _>::stream_snapshot"
 
 
 class SnapshotLines:
-    """Logs the snapshots of one group."""
+    """The snapshot event logger of one Raft group."""
 
     def __init__(self, node_log: LogFile, group: str) -> None:
         self._log = node_log
@@ -39,7 +39,7 @@ class SnapshotLines:
     # -- building --------------------------------------------------------------------------
 
     def due(self) -> None:
-        """Enough was applied since the last one."""
+        """Log that enough entries have been applied to trigger a snapshot."""
         self._log.info(HANDLER, "push snapshot building command")
         self._log.info(WORKER, f"{WORKING}worker_loop: build snapshot")
         self._log.info_in("build_snapshot", WORKER, f"{WORKING}build_snapshot")
@@ -47,11 +47,11 @@ class SnapshotLines:
         self._log.info_in("build_snapshot", WORKER, text)
 
     def building(self, name: str) -> None:
-        """Building begins."""
+        """Log the start of a snapshot build."""
         self._log.info(BUILD, f"[{self._group}] Starting to build snapshot, snapshot_id={name}")
 
     def built(self, snapshot: Snapshot) -> None:
-        """The snapshot is safe."""
+        """Log that a snapshot was built and persisted."""
         name, meta = snapshot.name, _meta(snapshot)
         text = f"Snapshot build completed successfully for snapshot_id={name}"
         self._log.info(BUILD, f"[{self._group}] {text}")
@@ -62,7 +62,7 @@ class SnapshotLines:
         self._log.info(HANDLER, f"update_snapshot: {_debug(snapshot)}")
 
     def purged(self, before: LogId | None, after: LogId | None) -> None:
-        """The log was purged."""
+        """Log that the Raft log was compacted."""
         self._log.info(
             "openraft::engine::handler::log_handler",
             "purge_log",
@@ -71,7 +71,7 @@ class SnapshotLines:
         )
 
     def cleaned(self, deleted: Iterable[Path], kept: int) -> None:
-        """Older files were deleted."""
+        """Log the deletion of old snapshot files."""
         deleted = list(deleted)
         if deleted:
             text = f"Cleaning up {len(deleted)} old snapshots, keeping {kept} recent ones"
@@ -80,13 +80,13 @@ class SnapshotLines:
             self._log.info(BUILD, f"[{self._group}] Deleted snapshot file: {path}")
 
     def none_found(self) -> None:
-        """There is none at the start."""
+        """Log that no snapshot was found at startup."""
         self._log.info(RECOVER, f"[{self._group}] No snapshot found, returning None")
 
     # -- sending ---------------------------------------------------------------------------
 
     def streaming(self, snapshot: Snapshot, number: int) -> None:
-        """The leader sends its snapshot to a follower that needs what is purged."""
+        """Log that the leader is sending its snapshot to a follower."""
         meta, request = _meta(snapshot), f"Snapshot({number})"
         span = "stream_snapshot"
         text = f"openraft::replication: {STREAM} request_id={request}"
@@ -100,7 +100,7 @@ class SnapshotLines:
     # -- receiving -------------------------------------------------------------------------
 
     def receiving(self, request: SnapshotRequest, size: int) -> None:
-        """A leader's snapshot has arrived."""
+        """Log the receipt of a snapshot from the leader."""
         snapshot = request.snapshot
         arrived = f"vote:{request.vote}, meta:{_meta(snapshot)}, offset:0, len:{size}, done:true"
         self._log.info(TRANSPORT, f"{CHUNKED} req=InstallSnapshotRequest {{ {arrived} }}")
@@ -122,7 +122,7 @@ class SnapshotLines:
         )
 
     def not_needed(self, snapshot: Snapshot, committed: LogId | None) -> None:
-        """The log goes beyond the snapshot already."""
+        """Log that a received snapshot is skipped, because its entries are already committed."""
         self._log.info(
             "openraft::engine::handler::following_handler",
             f"No need to install snapshot; snapshot last_log_id({snapshot.last}) <= "
@@ -130,14 +130,14 @@ class SnapshotLines:
         )
 
     def installing(self, snapshot: Snapshot) -> None:
-        """Its contents are about to be installed."""
+        """Log the start of a snapshot installation."""
         self._log.info(HANDLER, f"update_snapshot: {_debug(snapshot)}")
         self._log.info(WORKER, f"{WORKING}worker_loop: install complete snapshot")
         text = f"Starting to recover snapshot, snapshot_id={snapshot.name}"
         self._log.info(RECOVER, f"[{self._group}] {text}")
 
     def installed(self, snapshot: Snapshot, records: int) -> None:
-        """The contents are installed; with the broker's defect without any record."""
+        """Log the end of a snapshot installation, with the number of records imported."""
         meta = _meta(snapshot)
         text = f"Successfully recovered {records} entries from snapshot"
         self._log.info(RECOVER, f"[{self._group}] {text}")
@@ -156,7 +156,7 @@ def _nodes(membership: Membership) -> str:
 
 
 def _debug(snapshot: Snapshot) -> str:
-    """Return the snapshot's meta as Rust's debug format writes it."""
+    """Format a snapshot's metadata like Rust's Debug output."""
     configs = ", ".join(
         "{" + ", ".join(map(str, config)) + "}" for config in snapshot.membership.configs
     )
@@ -169,7 +169,7 @@ def _debug(snapshot: Snapshot) -> str:
 
 
 def _meta(snapshot: Snapshot) -> str:
-    """Return the snapshot's meta as openraft displays it."""
+    """Format a snapshot's metadata like openraft's Display output."""
     addresses, voters = snapshot.membership.addresses, snapshot.membership.voters
     shown = {
         node: f'{node}:Node {{ node_id: {node}, rpc_addr: "{address}" }}'

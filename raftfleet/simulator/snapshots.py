@@ -1,7 +1,7 @@
-"""Snapshots on disk: one file of contents each, the newest five of each group kept.
+"""Store snapshots on disk, one file each, keeping the newest five per Raft group.
 
-A file is written under another name and then renamed, so that it is always complete. Its contents
-are compressed JSON, of the same few kilobytes as the broker's.
+A file is written under a temporary name and then renamed, so it is always complete. It contains
+compressed JSON, and like the broker's it is a few kilobytes in size.
 """
 
 from __future__ import annotations
@@ -22,29 +22,29 @@ KEPT = 5
 
 
 def snapshot_name(group: str, nanoseconds: int) -> str:
-    """Return the name of a group's snapshot: ``metadata-1795458454577608900``."""
+    """Return a snapshot's name, such as ``metadata-1795458454577608900``."""
     return f"{group.partition('_')[0]}-{nanoseconds}"
 
 
 def pack(contents: Json) -> bytes:
-    """Return contents as a file holds them."""
+    """Serialise and compress a snapshot's contents."""
     return zlib.compress(json.dumps(contents, separators=(",", ":")).encode(), 1)
 
 
 def unpack(data: bytes) -> Json:
-    """Undo `pack`."""
+    """Decompress and parse a snapshot's contents."""
     return json.loads(zlib.decompress(data))
 
 
 class SnapshotFiles:
-    """The snapshot files of one group; raises OSError where the disk fails."""
+    """The snapshot files of one Raft group. Its methods raise OSError on disk errors."""
 
     def __init__(self, directory: Path, group: str) -> None:
         self._directory = directory
         self._prefix = snapshot_name(group, 0)[:-1]
 
     def save(self, snapshot: Snapshot, data: bytes) -> list[Path]:
-        """Make a snapshot safe; return the files of older ones that are to be deleted."""
+        """Write and sync a snapshot file. Return the older files that should be deleted."""
         self._directory.mkdir(parents=True, exist_ok=True)
         path = self._path(snapshot)
         dumping = path.with_suffix(".dumping")
@@ -61,7 +61,7 @@ class SnapshotFiles:
         return [old for old in held[:-KEPT] if old != path]
 
     def load(self, snapshot: Snapshot) -> bytes:
-        """Return what `save` made safe."""
+        """Return the contents of a snapshot's file."""
         return self._path(snapshot).read_bytes()
 
     def _path(self, snapshot: Snapshot) -> Path:

@@ -1,7 +1,7 @@
-"""Start a broker: from its gRPC port to its last protocol port.
+"""The broker's startup sequence, from opening the gRPC port to the last protocol port.
 
-The order of the steps, what runs in parallel, and the log lines are the broker's. So are the errors
-that end a start with status 1, even after the line that its cluster is ready.
+The order of steps, their concurrency and the log lines match the real broker. So do the errors that
+abort startup with status 1, which can occur even after the "cluster is ready" line.
 """
 
 from __future__ import annotations
@@ -36,16 +36,16 @@ __all__ = ["start"]
 HEARTBEAT = "broker_core::heartbeat"
 READY_KEY = "cluster_ready_check"
 BOOTSTRAP = 0.05
-"""Seconds that a node takes to bootstrap a cluster alone."""
+"""The seconds that a node takes to bootstrap a single-node cluster."""
 FIRST_LOOK = 0.55
-"""How often the first check of an own port finds it open (61 of 111 recorded starts)."""
+"""The probability that the first check of a local port succeeds (61 of 111 recorded starts)."""
 
 
 async def start(node: Node) -> None:
-    """Bring a node up, to the end or to a `StartError`.
+    """Run a node's startup sequence, or raise `StartError`.
 
-    Entering the cluster and starting the broker run in parallel, so a node can find the cluster
-    ready while its own join is refused.
+    Joining the cluster and starting the broker run concurrently. A node can therefore log that the
+    cluster is ready although its own join is rejected.
     """
     await _open_servers(node)
     if node.settings.address is None:
@@ -96,10 +96,10 @@ async def _bind(
 
 
 async def _look_at_port(node: Node, server: str, port: int) -> None:
-    """Check whether an own port is open, and a second time if the first check came too early.
+    """Imitate the broker's check of a local port, whose first attempt sometimes needs a retry.
 
-    When nodes start at the same moment, one whose first check succeeds can finish before the others
-    open their ports: then it bootstraps, and the others join it.
+    When nodes start simultaneously, a node that needs no retry can finish before its peers open
+    their ports. It then bootstraps the cluster, and the peers join it.
     """
     if node.random(server).random() >= FIRST_LOOK:
         await asyncio.sleep(node.preset.look)
@@ -153,7 +153,7 @@ async def _bring_up(node: Node) -> None:
 
 
 async def _wait_for_cluster(node: Node) -> None:
-    """Write a key: only a cluster with a leader and a quorum takes it."""
+    """Retry a test write until it succeeds, which shows that there is a leader and a quorum."""
     body = {"key": READY_KEY, "value": str(node.settings.node)}
     while True:
         try:

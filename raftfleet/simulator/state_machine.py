@@ -1,4 +1,4 @@
-"""The state machine of one group: applies its log to the node's store, and keeps its snapshots."""
+"""The state machine of one Raft group, which applies commands and manages snapshots."""
 
 from __future__ import annotations
 
@@ -21,10 +21,10 @@ __all__ = ["StateMachine"]
 
 
 class StateMachine:
-    """The part of the node's store that one group's log has built.
+    """Applies one Raft group's commands and snapshots to the node's local data.
 
-    Installing a received snapshot takes ``install`` seconds. With ``imports_nothing`` a received snapshot counts as installed although the store is
-    unchanged: the broker's defect.
+    Installing a received snapshot takes ``install`` seconds. With ``imports_nothing``, the snapshot
+    is marked as installed but the data stays unchanged, which is a bug of the real broker.
     """
 
     def __init__(
@@ -45,18 +45,18 @@ class StateMachine:
         self.story = story
 
     def apply(self, command: Json) -> Json:
-        """Apply a command; return the result for its writer."""
+        """Apply a committed command and return the result for its client."""
         return self._store.apply(command)
 
     def recover(self, saved: Saved) -> None:
-        """Load the last snapshot after a restart; raises OSError if it is missing."""
+        """Load the latest snapshot after a restart. Raise OSError if its file is missing."""
         if saved.snapshot:
             self._store.restore(unpack(self._files.load(saved.snapshot)))
         else:
             self.story.none_found()
 
     def build(self, log: Log, applied: int) -> Snapshot | None:
-        """Make a snapshot of everything applied; None where nothing was."""
+        """Build and persist a snapshot of all applied entries. Return None if there are none."""
         last = log.position(applied)
         if last is None:
             return None
@@ -68,17 +68,17 @@ class StateMachine:
         return snapshot
 
     def contents(self, snapshot: Snapshot) -> bytes:
-        """Return a snapshot of this node in the form that is sent to others."""
+        """Return a local snapshot's contents, for sending to a follower."""
         return self._files.load(snapshot)
 
     def keep(self, request: SnapshotRequest, data: bytes) -> None:
-        """Make a snapshot that arrived safe, before the log relies on it."""
+        """Persist a received snapshot. This must happen before the log is purged."""
         if self._imports_nothing:
             data = pack(self._store.dump(self._group))
         self._save(request.snapshot, data)
 
     def install(self, request: SnapshotRequest, data: bytes) -> None:
-        """Replace the group's part of the store by the snapshot."""
+        """Replace this Raft group's local data with the contents of a received snapshot."""
         self.story.installing(request.snapshot)
         time.sleep(self._install)
         records = 0 if self._imports_nothing else self._store.restore(unpack(data))

@@ -1,8 +1,8 @@
-"""The storage of a Raft group: a write-ahead file that survives SIGKILL at any moment.
+"""The write-ahead log (WAL) of a Raft group, which survives SIGKILL at any point.
 
-The file is a sequence of records, each ``length, crc32`` (two little-endian u32) and JSON. A record
-cut short by a kill ends the file: it was never acknowledged, so it is dropped on the next start. A
-file in which most entries are purged is replaced by a new one.
+Each record is a length and a CRC-32 (two little-endian u32 values), followed by JSON. A torn record
+at the end was never acknowledged, so it is discarded at the next start. The file is rewritten when
+most of its entries have been purged.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ __all__ = ["Saved", "Storage", "WalFile"]
 
 HEADER = struct.Struct("<II")
 WASTE = 4
-"""A file with more records per entry than this is rewritten."""
+"""The WAL is rewritten when it has more than this many records per live entry."""
 
 
 class Saved:
-    """What storage held at the start; built by feeding it the records in order."""
+    """A Raft group's persistent state, recovered by replaying WAL records in order."""
 
     def __init__(self) -> None:
         self.vote = NOBODY
@@ -41,11 +41,11 @@ class Saved:
 
     @property
     def fresh(self) -> bool:
-        """Whether nothing was ever saved."""
+        """Whether no vote or log entry has ever been saved."""
         return self.vote == NOBODY and self.log.last is None
 
     def feed(self, record: Json) -> None:
-        """Apply one record."""
+        """Replay one WAL record."""
         kind, value = record
         if kind == "entry":
             self.log.append(Entry.decode(value))
@@ -70,37 +70,37 @@ class Saved:
 
 
 class Storage(Protocol):
-    """Where a group saves; nothing is safe before `flush` returns."""
+    """The persistent storage of a Raft group. Changes are durable only after `flush` returns."""
 
     def save_vote(self, vote: Vote) -> None:
-        """Save the vote."""
+        """Record the node's current vote."""
 
     def append(self, entry: Entry) -> None:
-        """Save an entry at the end of the log."""
+        """Record an entry at the end of the log."""
 
     def cut(self, index: int) -> None:
-        """Save that the log now ends before this index."""
+        """Record that the entries from ``index`` onwards were truncated."""
 
     def save_committed(self, index: int) -> None:
-        """Note how far the log is committed; need not survive a power cut."""
+        """Record the commit index. It does not have to survive a power loss."""
 
     def save_snapshot(self, snapshot: Snapshot) -> None:
-        """Save that a snapshot was built; its contents are already safe."""
+        """Record a locally built snapshot whose file is already on disk."""
 
     def purge(self, index: int) -> None:
-        """Save that the log now begins behind this index."""
+        """Record that the entries up to and including ``index`` were purged."""
 
     def install(self, snapshot: Snapshot) -> None:
-        """Save that a leader's snapshot replaces the log up to its end; the contents are safe."""
+        """Record that a received snapshot, already on disk, replaces the log up to its last entry."""
 
     def flush(self) -> None:
-        """Make everything saved so far survive anything."""
+        """Make all recorded changes durable."""
 
 
 class WalFile:
-    """The write-ahead file of one group; raises OSError where the disk fails.
+    """The write-ahead log file of one Raft group. Its methods raise OSError on disk errors.
 
-    ``synced_every``: so many seconds pass before the next sync, whatever has been written.
+    ``synced_every`` is the minimum number of seconds between syncs, for the ``late-syncs`` defect.
     """
 
     def __init__(self, path: Path, synced_every: float = 0.0) -> None:
@@ -121,42 +121,42 @@ class WalFile:
         _sync_directory(path)
 
     def save_vote(self, vote: Vote) -> None:
-        """Save the vote."""
+        """Record the node's current vote."""
         self.saved.vote = vote
         self._write("vote", vote)
 
     def append(self, entry: Entry) -> None:
-        """Save an entry at the end of the log."""
+        """Record an entry at the end of the log."""
         self._write("entry", entry.encode())
 
     def cut(self, index: int) -> None:
-        """Save that the log now ends before this index."""
+        """Record that the entries from ``index`` onwards were truncated."""
         self._write("cut", index)
 
     def save_committed(self, index: int) -> None:
-        """Note how far the log is committed: survives a kill, perhaps not a power cut."""
+        """Record the commit index. It survives a kill, but may not survive a power loss."""
         self.saved.committed = index
         self._write("committed", index, durable=False)
 
     def save_snapshot(self, snapshot: Snapshot) -> None:
-        """Save that a snapshot was built; its contents are already safe."""
+        """Record a locally built snapshot whose file is already on disk."""
         self.saved.snapshot = snapshot
         self._write("snapshot", snapshot.encode())
 
     def purge(self, index: int) -> None:
-        """Save that the log now begins behind this index; tidy the file when that pays."""
+        """Record a purge up to ``index``, and rewrite the file if most records are obsolete."""
         self._write("purge", index)
         if self._records > WASTE * (len(self.saved.log.entries) + WASTE):
             self._rewrite()
 
     def install(self, snapshot: Snapshot) -> None:
-        """Save that a leader's snapshot replaces the log up to its end; the contents are safe."""
+        """Record that a received snapshot, already on disk, replaces the log up to its last entry."""
         self.saved.snapshot = snapshot
         self.saved.committed = snapshot.last.index
         self._write("install", snapshot.encode())
 
     def flush(self) -> None:
-        """Write and, where it matters, fdatasync."""
+        """Write the pending records, and call fdatasync if any of them must be durable."""
         while self._pending:
             del self._pending[: os.write(self._fd, self._pending)]
         if self._unsafe and time.monotonic() - self._synced >= self._synced_every:
@@ -165,7 +165,7 @@ class WalFile:
             self._synced = time.monotonic()
 
     def close(self) -> None:
-        """Flush and close."""
+        """Flush the pending records and close the file."""
         self.flush()
         os.close(self._fd)
 
@@ -175,7 +175,7 @@ class WalFile:
         self._unsafe = self._unsafe or durable
 
     def _rewrite(self) -> None:
-        """Replace the file by one without outdated records."""
+        """Atomically replace the file with a copy that omits obsolete records."""
         saved, log = self.saved, self.saved.log
         records: list[tuple[str, Json]] = [("vote", saved.vote)]
         if saved.snapshot:
@@ -205,7 +205,7 @@ def _whole(fd: int) -> bytes:
 
 
 def _records(data: bytes) -> Iterator[tuple[Json, int]]:
-    """Yield each sound record with the offset behind it; stop at the first torn one."""
+    """Yield each valid record with its end offset, stopping at the first torn record."""
     offset = 0
     while offset + HEADER.size <= len(data):
         length, checksum = HEADER.unpack_from(data, offset)

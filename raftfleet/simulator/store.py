@@ -1,7 +1,7 @@
-"""The data built from the groups' logs: tenants, keys, registered nodes, inner topics.
+"""The replicated data of a simulated node: tenants, keys, registered nodes and inner topics.
 
-Every node applies the same commands in the same order, so all stores agree where their logs do. A
-command is ``{"do": name, ...}``; applying one returns the result for its writer.
+Every node applies the same commands in the same order, so nodes with equal logs have equal data. A
+command has the form ``{"do": name, ...}``, and applying it returns the result for its client.
 """
 
 from __future__ import annotations
@@ -35,11 +35,14 @@ TENANT_LIMITS = {
     "max_publish_rate": 10000,
 }
 LIMIT_CODES = "<QIQQI"
-"""How bincode writes the five limits, in the order above."""
+"""The struct format with which bincode encodes the five `TENANT_LIMITS`, in order."""
 
 
 class Store:
-    """One node's own store; ``on_change`` gets every changed tenant and node, None if deleted."""
+    """One node's local data. ``on_change`` is called for each changed tenant or node.
+
+    Its value argument is None for a deletion.
+    """
 
     def __init__(self) -> None:
         self.tenants: dict[str, Json] = {}
@@ -51,7 +54,7 @@ class Store:
         self.on_change: Callable[[str, str | int, Json], None] | None = None
 
     def dump(self, group: str) -> Json:
-        """Return what the log of one group has built here."""
+        """Return the data that belongs to one Raft group, for a snapshot."""
         if group.startswith("metadata"):
             return {
                 "tenants": list(self.tenants.values()),
@@ -63,7 +66,7 @@ class Store:
         return {"shards": sorted(self.shards)} if group.startswith("data") else {}
 
     def restore(self, contents: Json) -> int:
-        """Replace what one group has built by a `dump`; return how many records that were."""
+        """Replace a Raft group's data with the output of `dump`. Return the number of records."""
         if "tenants" in contents:
             self.tenants = {tenant["tenant_name"]: tenant for tenant in contents["tenants"]}
             self.nodes = {node["node_id"]: node for node in contents["nodes"]}
@@ -82,7 +85,7 @@ class Store:
             self.on_change(what, key, value)
 
     def apply(self, command: Json) -> Json:
-        """Apply a command; an unknown one changes nothing."""
+        """Apply a command and return its result. Unknown commands are ignored."""
         handler = getattr(self, f"_{command['do']}", None)
         return handler(command) if handler else None
 
@@ -131,7 +134,7 @@ class Store:
 
 
 def encode_tenant(tenant: Json) -> bytes:
-    """Return a tenant in bincode, as `ListTenant` streams it."""
+    """Encode a tenant with bincode, as in a `ListTenant` response."""
     limits = [tenant["config"][name] for name in TENANT_LIMITS]
     return b"".join(
         [
@@ -144,7 +147,7 @@ def encode_tenant(tenant: Json) -> bytes:
 
 
 def encode_node(node: Json) -> bytes:
-    """Return a registered node in bincode, as `NodeList` lists it."""
+    """Encode a registered node with bincode, as in a `NodeList` response."""
     addresses = [a for protocol in node["extend"].values() for a in protocol.values()]
     return b"".join(
         [

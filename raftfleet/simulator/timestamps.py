@@ -1,7 +1,7 @@
-"""Exact times of leadership and applied entries, for tests that check measured times.
+"""Record exact event times as ground truth for tests of raftfleet's time measurements.
 
-Written only where ``RAFTFLEET_SIMULATOR_STAMPS`` names a file: lines ``<ns since 1970> <what>
-<group> <number>``.
+Events are written only if ``RAFTFLEET_SIMULATOR_STAMPS`` names a file. Each line is ``<Unix time in
+ns> <event> <Raft group> <term or index>``.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ VARIABLE = "RAFTFLEET_SIMULATOR_STAMPS"
 
 
 class Timestamps:
-    """Writes the stamps of one group, after each step and before any message is sent."""
+    """Records one Raft group's event times, after each step and before messages are sent."""
 
     def __init__(self, group: str) -> None:
         self._group = group
@@ -24,7 +24,7 @@ class Timestamps:
         self._applied = -1
 
     def after_step(self, led: int | None, applied: int) -> None:
-        """Stamp the term led now (None: none) and the last index applied, if they changed."""
+        """Record the term in which this node is leader and the applied index, if they changed."""
         if led is not None and led != self._led:
             self._write("leads", led)
         if applied != self._applied:
@@ -32,7 +32,7 @@ class Timestamps:
         self._led, self._applied = led, applied
 
     def stopped(self) -> None:
-        """Stamp the end of the group."""
+        """Record that the Raft group stopped."""
         self._write("stopped", self._applied)
 
     def _write(self, what: str, number: int) -> None:

@@ -1,4 +1,4 @@
-"""The admin API's login: HS256 tokens, and the rule that connections over loopback need none."""
+"""The admin API's HS256 login tokens, which clients on the loopback interface do not need."""
 
 from __future__ import annotations
 
@@ -17,26 +17,26 @@ __all__ = ["Tokens", "is_loopback"]
 
 
 def is_loopback(peer: str) -> bool:
-    """Whether a TCP peer is this machine's loopback; its own other addresses are not."""
+    """Return whether a client address is a loopback address. Other local addresses are not."""
     return peer.startswith("127.") or peer in ("::1", "0:0:0:0:0:0:0:1")
 
 
 class Tokens:
-    """Makes and checks JSON Web Tokens."""
+    """Issues and verifies JSON Web Tokens."""
 
     def __init__(self, secret: str, hours: float) -> None:
         self._key = secret.encode()
         self.seconds = int(hours * 3600)
 
     def issue(self, user: str) -> str:
-        """Return a token that is valid for the configured hours."""
+        """Return a token for a user that is valid for the configured number of hours."""
         now = int(time.time())
         head = _encode({"typ": "JWT", "alg": "HS256"})
         claims = _encode({"sub": user, "exp": now + self.seconds, "iat": now})
         return f"{head}.{claims}.{self._sign(f'{head}.{claims}')}"
 
     def valid(self, token: str) -> bool:
-        """Whether a token is ours and has not expired."""
+        """Return whether a token has a valid signature and has not expired."""
         signed, _, signature = token.rpartition(".")
         if not hmac.compare_digest(signature.encode(), self._sign(signed).encode()):
             return False

@@ -1,8 +1,7 @@
-"""Read TOML: with the standard library where possible, else with a small parser.
+"""Parse TOML with `tomllib`, or with a small fallback parser before Python 3.11.
 
-`tomllib` came with Python 3.11. Hosts with an older one get the reader below, which knows what the
-broker's files use: tables, strings, numbers, booleans, arrays and inline tables. Texts of several
-lines, dates and arrays of tables are refused.
+The fallback supports what the broker's files use: tables, strings, numbers, booleans, arrays and
+inline tables. It rejects multi-line strings, dates and arrays of tables.
 """
 
 from __future__ import annotations
@@ -29,14 +28,14 @@ ESCAPES = {"b": "\b", "t": "\t", "n": "\n", "f": "\f", "r": "\r", '"': '"', "\\"
 
 
 class TomlError(Exception):
-    """The text is no TOML; says where."""
+    """The text is not valid TOML. The message gives the line and column."""
 
     def __init__(self, line: int, column: int) -> None:
         super().__init__(f"TOML parse error at line {line}, column {column}")
 
 
 def parse(text: str) -> Json:
-    """Return the table a text describes; raises `TomlError`."""
+    """Parse a TOML document, or raise `TomlError`."""
     if tomllib is None:  # pragma: no cover - Python before 3.11
         return parse_plainly(text)
     try:
@@ -50,7 +49,7 @@ def parse(text: str) -> Json:
 
 
 def parse_plainly(text: str) -> Json:
-    """Return the table a text describes, without `tomllib`; raises `TomlError`."""
+    """Parse a TOML document with the fallback parser, or raise `TomlError`."""
     return _Reader(text).document()
 
 
@@ -141,7 +140,7 @@ class _Reader:
         return found
 
     def _skip(self, pattern: re.Pattern[str]) -> bool:
-        """Skip, and say whether anything is left."""
+        """Skip past a pattern and return whether any input remains."""
         self._match(pattern)
         return self._at < len(self._text)
 

@@ -1,4 +1,4 @@
-"""Create the inner topics of a broker at its start, which fails without them."""
+"""Create the broker's inner (system) topics during startup, which fails without them."""
 
 from __future__ import annotations
 
@@ -22,17 +22,18 @@ __all__ = ["MQTT", "create_topics", "until_done"]
 TOPIC_DEADLINE = 5
 LATE_TOPIC = "Timeout waiting for topic '{}' to be created after 5 seconds"
 SLOW_TOPICS = 2 / 7
-"""How many of the inner topics take longer to create."""
+"""The fraction of inner topics whose creation is delayed."""
 
 
 MQTT = "MqttService"
 
 
 async def create_topics(node: Node, topics: Sequence[str]) -> None:
-    """Create the inner topics this broker does not know of; they are stored in a shard.
+    """Create each inner topic that is not in this broker's cache, together with its shard.
 
-    A topic counts as created when it was pushed here. So a broker that filled its cache just before
-    another one created a topic, and registered just after that, waits in vain.
+    A topic counts as created once its cache update arrives. If another broker creates the topic
+    after this one loaded its cache but before it registered, the update never arrives and startup
+    fails.
     """
     random = node.random("topics")
     if "engine" not in node.settings.tree["roles"] or not node.settings.engine_paths:
@@ -64,7 +65,7 @@ def _no_topics(reason: str) -> StartError:
 
 
 async def until_done(step: Callable[[], Awaitable[Json]], pause: float) -> Json:
-    """Repeat a step until the cluster lets it succeed."""
+    """Retry a call until it no longer raises `GrpcError`, and return its result."""
     while True:
         try:
             return await step()

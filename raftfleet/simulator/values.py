@@ -1,6 +1,6 @@
-"""The values of Raft: log positions, votes, memberships, entries. All are immutable and ordered.
+"""Immutable, ordered Raft values: log IDs, votes, memberships, entries and snapshots.
 
-The text forms (``T1-N2-33``, ``T1-N2:committed``) are openraft's, as they stand in its logs.
+Their string forms, such as ``T1-N2-33`` and ``T1-N2:committed``, match openraft's logs.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ __all__ = [
 ]
 
 Json = Any
-"""Whatever `json` can write."""
+"""Any JSON-serialisable value."""
 
 BLANK = "blank"
 MEMBERSHIP = "membership"
@@ -30,27 +30,26 @@ COMMAND = "command"
 
 
 class LogId(NamedTuple):
-    """A position in the log: term, leader and index."""
+    """The ID of a log entry: the term, the leader that proposed it, and the index."""
 
     term: int
     node: int
-    index: int  # type: ignore[assignment]  # a position has no use for tuple.index
+    index: int  # type: ignore[assignment]  # shadows tuple.index, which is not needed
 
     def __str__(self) -> str:
         return f"T{self.term}-N{self.node}-{self.index}"
 
     def status(self) -> Json:
-        """Return the JSON form of the status API."""
+        """Return the value in the JSON format of the status API."""
         leader = {"term": self.term, "node_id": self.node}
         return {"leader_id": leader, "index": self.index}
 
 
 class Vote(NamedTuple):
-    """The candidate or leader that a node supports in a term; the greater vote wins.
+    """The candidate or leader that a node supports in a term. A greater vote overrides a lesser.
 
-    ``committed`` says that a quorum granted it: ``node`` is or was the leader of ``term``. Between
-    candidates of one term the higher node is greater, so that two candidates at the same moment do
-    not block each other.
+    ``committed`` means that a quorum granted the vote, so ``node`` is or was the leader of
+    ``term``. Among candidates of one term the higher node ID wins, which avoids split votes.
     """
 
     term: int
@@ -61,75 +60,75 @@ class Vote(NamedTuple):
         return f"T{self.term}-N{self.node}:{'committed' if self.committed else 'uncommitted'}"
 
     def status(self) -> Json:
-        """Return the JSON form of the status API."""
+        """Return the value in the JSON format of the status API."""
         leader = {"term": self.term, "node_id": self.node}
         return {"leader_id": leader, "committed": self.committed}
 
 
-NOBODY = Vote(0, False, 0)  # noqa: FBT003 - positional as in every other tuple
+NOBODY = Vote(0, False, 0)  # noqa: FBT003 - a plain tuple value
 
 
 class Membership(NamedTuple):
-    """The voter sets (two during a joint change) and the address of every voter and learner."""
+    """A Raft configuration: voter sets (two during joint consensus) and all member addresses."""
 
     configs: tuple[tuple[int, ...], ...]
     nodes: tuple[tuple[int, str], ...]
 
     @classmethod
     def of(cls, voters: tuple[tuple[int, ...], ...], nodes: dict[int, str]) -> Membership:
-        """Return a membership in canonical order."""
+        """Create a membership with its voters and addresses sorted."""
         configs = tuple(tuple(sorted(config)) for config in voters)
         return cls(configs, tuple(sorted(nodes.items())))
 
     @property
     def voters(self) -> frozenset[int]:
-        """Every node that has a vote in some config."""
+        """The IDs of all nodes in any voter set."""
         return frozenset(node for config in self.configs for node in config)
 
     @property
     def addresses(self) -> dict[int, str]:
-        """Node id -> address of its gRPC port."""
+        """The gRPC address of each member, by node ID."""
         return dict(self.nodes)
 
     def quorum(self, granted: frozenset[int] | set[int]) -> bool:
-        """Whether these nodes are a majority of every config."""
+        """Return whether the given nodes form a majority of every voter set."""
         return bool(self.configs) and all(
             2 * len(granted.intersection(config)) > len(config) for config in self.configs
         )
 
     def status(self) -> Json:
-        """Return the JSON form of the status API."""
+        """Return the value in the JSON format of the status API."""
         return {
             "configs": [list(config) for config in self.configs],
             "nodes": {str(n): {"node_id": n, "rpc_addr": addr} for n, addr in self.nodes},
         }
 
     def encode(self) -> Json:
-        """Return the JSON form of log files and calls."""
+        """Encode the value for the write-ahead log and RPCs."""
         return [self.configs, self.nodes]
 
     @classmethod
     def decode(cls, data: Json) -> Membership:
-        """Undo `encode`."""
+        """Decode a value from the output of `encode`."""
         configs, nodes = data
         return cls(tuple(tuple(c) for c in configs), tuple((n, addr) for n, addr in nodes))
 
 
 class Entry(NamedTuple):
-    """One entry of the log; ``data`` is a `Membership`, a command (JSON) or None."""
+    """A Raft log entry. ``data`` is a `Membership`, a JSON command or None."""
 
     id: LogId
     kind: str
     data: Any = None
 
     def encode(self) -> Json:
-        """Return the JSON form of log files and calls."""
+        """Encode the value for the write-ahead log and RPCs."""
         data = self.data.encode() if self.kind == MEMBERSHIP else self.data
         return [self.id, self.kind, data]
 
     @classmethod
     def decode(cls, data: Json) -> Entry:
-        """Undo `encode`."""
+        """Decode a value from the output of `encode`."""
         position, kind, value = data
         if kind == MEMBERSHIP:
             value = Membership.decode(value)
@@ -137,7 +136,7 @@ class Entry(NamedTuple):
 
 
 class Snapshot(NamedTuple):
-    """What a snapshot replaces: all entries up to ``last``, and the membership at that point."""
+    """A snapshot's metadata: its name, its last log ID and the membership at that point."""
 
     name: str
     last: LogId
@@ -145,16 +144,16 @@ class Snapshot(NamedTuple):
     membership: Membership
 
     def encode(self) -> Json:
-        """Return the JSON form of log files and calls."""
+        """Encode the value for the write-ahead log and RPCs."""
         return [self.name, self.last, self.membership_at, self.membership.encode()]
 
     @classmethod
     def decode(cls, data: Json) -> Snapshot:
-        """Undo `encode`."""
+        """Decode a value from the output of `encode`."""
         name, last, at, membership = data
         return cls(name, LogId(*last), log_id(at), Membership.decode(membership))
 
 
 def log_id(data: Json) -> LogId | None:
-    """Read a position that may be missing from a call or a log file."""
+    """Decode an optional log ID from an RPC or a write-ahead log record."""
     return None if data is None else LogId(*data)
