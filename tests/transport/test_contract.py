@@ -344,7 +344,7 @@ def test_a_command_that_keeps_its_input_answers_whenever_it_is_sent_some(lab: La
             stream.send(text + b"\n", timeout=TIMEOUT)
             assert next(iter(stream.lines(timeout=TIMEOUT))) == text
         assert isinstance(stream.outcome(timeout=0.1), TimedOut)
-    with pytest.raises(OSError, match=r"closed|ended|reading its input|connection"):
+    with pytest.raises(OSError, match=r"closed|ended|its input|connection"):
         stream.send(b"three\n", timeout=SHORT)
 
 

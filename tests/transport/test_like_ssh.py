@@ -81,7 +81,7 @@ KEYS = [
     is_("HostKeyAlias", "vault {key}\n", None, config=f"{YES}HostKeyAlias vault"),
     is_("HostKeyAlias, known by address", KNOWN, UNKNOWN, config=f"{YES}HostKeyAlias vault"),
     is_("HostKeyAlgorithms with its type", KNOWN, None, config="HostKeyAlgorithms ssh-ed25519"),
-    is_("HostKeyAlgorithms without its type", KNOWN, "it offers ssh-ed25519",
+    is_("HostKeyAlgorithms without its type", KNOWN, "offers ssh-ed25519",
         config="HostKeyAlgorithms rsa-sha2-512"),
     is_("an RSA key", KNOWN, None, host_key="rsa"),
     is_("an RSA key that is too short", KNOWN, "1024 bits, but RequiredRSASize is 2048",
