@@ -70,13 +70,13 @@ class Admin:
         settings: Settings,
         *,
         cache: Cache,
-        caller: MetaClient,
+        meta_client: MetaClient,
         meters: dict[str, GroupMeters],
         node_log: LogFile,
     ) -> None:
         self._settings = settings
         self._cache = cache
-        self._caller = caller
+        self._meta_client = meta_client
         self._meters = meters
         self._log = node_log
         self._started = int(time.time())
@@ -171,7 +171,7 @@ class Admin:
     # -- the cluster -----------------------------------------------------------------------
 
     async def _info(self, _: Request) -> Json:
-        meta = await self._caller.call("ClusterStatus")
+        meta = await self._meta_client.call("ClusterStatus")
         nodes = _shuffled(self._cache.nodes.values())
         return {
             "version": self._settings.version,
@@ -200,7 +200,7 @@ class Admin:
                 f"Node {node} is still registered (alive). Stop its process first, or pass "
                 "force=true. Removing a live node would orphan it."
             )
-        await self._caller.call("LeaveCluster", {"node_id": node})
+        await self._meta_client.call("LeaveCluster", {"node_id": node})
         return (
             f"Node {node} removed from the cluster. "
             "Wipe its data directory before rejoining as a new node."
@@ -216,15 +216,15 @@ class Admin:
         if not 1 <= len(body["tenant_name"]) <= 128:  # characters, not bytes
             text = "Parameter validation failed: Tenant name length must be between 1-128"
             raise FailedError(text, 400)
-        await self._caller.call("CreateTenant", body)
+        await self._meta_client.call("CreateTenant", body)
         return "success"
 
     async def _update_tenant(self, request: Request) -> Json:
-        await self._caller.call("UpdateTenant", _tenant(request))
+        await self._meta_client.call("UpdateTenant", _tenant(request))
         return "success"
 
     async def _delete_tenant(self, request: Request) -> Json:
-        await self._caller.call("DeleteTenant", _tenant(request))
+        await self._meta_client.call("DeleteTenant", _tenant(request))
         return "success"
 
 

@@ -33,21 +33,21 @@ def read_body(request: Request, *required: str, **kinds: type) -> Json:
         body = json.loads(text)
     except json.JSONDecodeError as error:
         raise BodyError(
-            f"Failed to parse the request body as JSON: {_complaint(text, error)}"
+            f"Failed to parse the request body as JSON: {_syntax_error(text, error)}"
         ) from error
     if not isinstance(body, dict):
-        raise _unfit("invalid type: expected struct", text)
+        raise _deserialize_error("invalid type: expected struct", text)
     for name in required:
         if name not in body:
-            raise _unfit(f"missing field `{name}`", text)
+            raise _deserialize_error(f"missing field `{name}`", text)
     for name, kind in kinds.items():
         value = body.get(name)
         if not isinstance(value, kind) and (name in required or value is not None):
-            raise _unfit(f"invalid type for field `{name}`", text)
+            raise _deserialize_error(f"invalid type for field `{name}`", text)
     return body
 
 
-def _unfit(reason: str, text: str) -> BodyError:
+def _deserialize_error(reason: str, text: str) -> BodyError:
     lines = text.rstrip("\n").split("\n")
     place = f"line {len(lines)} column {len(lines[-1])}"
     return BodyError(
@@ -55,7 +55,7 @@ def _unfit(reason: str, text: str) -> BodyError:
     )
 
 
-def _complaint(text: str, error: json.JSONDecodeError) -> str:
+def _syntax_error(text: str, error: json.JSONDecodeError) -> str:
     """Format a JSON syntax error as serde_json does, with key, problem and position."""
     if error.pos < len(text.rstrip()):
         return f"expected value at line {error.lineno} column {error.colno}"

@@ -41,13 +41,13 @@ class Cache:
         self.topics: set[str] = set()
         self._pushed = asyncio.Event()
 
-    async def load(self, caller: MetaClient) -> Json:
+    async def load(self, meta_client: MetaClient) -> Json:
         """Load the cache from the first meta service that responds, or raise `GrpcError`."""
-        nodes = await caller.call("NodeList")
+        nodes = await meta_client.call("NodeList")
         for _ in range(SETTINGS):
-            await caller.call("GetResourceConfig")
-        tenants = await caller.call("ListTenant")
-        known = await caller.call("Summary")
+            await meta_client.call("GetResourceConfig")
+        tenants = await meta_client.call("ListTenant")
+        known = await meta_client.call("Summary")
         self.nodes.update({node["node_id"]: node for node in nodes})
         self.tenants.update({tenant["tenant_name"]: tenant for tenant in tenants})
         self.topics.update(known["topics"])
@@ -85,10 +85,10 @@ class Pusher:
     """
 
     def __init__(
-        self, cache: Cache, caller: MetaClient, node_log: LogFile, *, refuses: bool = False
+        self, cache: Cache, meta_client: MetaClient, node_log: LogFile, *, refuses: bool = False
     ) -> None:
         self.cache = cache
-        self._caller = caller
+        self._meta_client = meta_client
         self._log = node_log
         self._refuses = refuses
         self._started = False
@@ -151,7 +151,9 @@ class Pusher:
         for number in range(ROUNDS):
             await asyncio.sleep(number * PAUSE)
             try:
-                await self._caller.call("UpdateCache", batch, service="BrokerService", only=address)
+                await self._meta_client.call(
+                    "UpdateCache", batch, service="BrokerService", only=address
+                )
             except GrpcError as failure:
                 error = failure
             else:

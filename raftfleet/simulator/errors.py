@@ -14,7 +14,7 @@ __all__ = [
     "KEEP_ALIVE",
     "BrokenError",
     "CallError",
-    "LateError",
+    "CallTimeoutError",
     "LogConflictError",
     "NotLeaderError",
     "RefusedError",
@@ -76,7 +76,7 @@ class BrokenError(UnreachableError):
     """The connection broke during an RPC, so the peer may have executed it."""
 
 
-class LateError(CallError):
+class CallTimeoutError(CallError):
     """An RPC timed out. The peer may have executed it, or may still do so."""
 
 

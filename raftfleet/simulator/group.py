@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Group"]
 
-BUILDING = (0.005, 0.03)
+SNAPSHOT_DELAY = (0.005, 0.03)
 """The range of the delay in seconds between a snapshot becoming due and being taken."""
 
 
@@ -61,7 +61,7 @@ class Group:
         wal: WalFile,
         *,
         random: Random,
-        links_to: Callable[[str, str], PeerConnections],
+        connections_to: Callable[[str, str], PeerConnections],
         machine: StateMachine,
         raft_lines: RaftLines,
         meters: GroupMeters,
@@ -82,35 +82,35 @@ class Group:
         self._applied = wal.saved.snapshot.last.index if wal.saved.snapshot else -1
         self._building = False
         self._acked: float | None = None
-        self._looked = 0.0
+        self._ack_checked_at = 0.0
         self._steps: list[asyncio.Future[None]] = []
         self._proposals = Proposals(raft_lines)
-        self._settling = False
+        self._step_scheduled = False
         self._stopped = False
         self._watching = False
-        self._stamps = Timestamps(name)
-        self._led_by: int | None = None
+        self._timestamps = Timestamps(name)
+        self._last_leader: int | None = None
         self._acks_early_until = self._loop.time() + acks_early
         self._on_deposed = on_deposed
         self._on_leading = on_leading
-        self._leads = False
+        self._was_leader = False
         self.core = Core(
             node, preset, wal.saved, wal, now=self._loop.time(), random=random, observer=raft_lines
         )
         if skips_log:
             self._applied = max(self._applied, self.core.committed)
         if self.core.leader != node:
-            self._led_by = self.core.leader
+            self._last_leader = self.core.leader
         self._replication = Replication(
             self.core,
             name,
             raft_lines,
             meters,
-            links_to=links_to,
+            connections_to=connections_to,
             after_step=self._end_step,
             contents=machine.contents,
         )
-        self._answers_from = 0.0
+        self._responsive_at = 0.0
         self._due = self._loop.time() + preset.tick
         self._timer = self._loop.call_at(self._due, self._tick)
         self._end_step()
@@ -119,7 +119,7 @@ class Group:
 
     def status(self) -> Json:
         """Return the Raft group's metrics in the format of `ClusterStatus`."""
-        self._look_at_clock()
+        self._run_due_tick()
         return metrics_of(
             self.core, self._applied, quorum_ack_age=self._ack_age(), stopped=self._stopped
         )
@@ -137,15 +137,15 @@ class Group:
 
         Raises `RefusedError` if the Raft group has stopped.
         """
-        self._look_at_clock()
+        self._run_due_tick()
         handler = getattr(self, f"_{method}_arrived")
-        if self._loop.time() < self._answers_from:
+        if self._loop.time() < self._responsive_at:
             return self._answer_later(handler, body)
         self._require_running()
         return handler(*body)
 
     async def _answer_later(self, handler: Callable[..., Json], body: list[Json]) -> Json:
-        await asyncio.sleep(self._answers_from - self._loop.time())
+        await asyncio.sleep(self._responsive_at - self._loop.time())
         self._require_running()
         return handler(*body)
 
@@ -158,20 +158,22 @@ class Group:
     def _snapshot_arrived(self, body: Json, contents: str) -> Json:
         """Handle an InstallSnapshot RPC whose contents are base64-encoded."""
         request, data = SnapshotRequest.decode(body), base64.b64decode(contents)
-        story = self._machine.story
+        snapshot_lines = self._machine.snapshot_lines
         needed = self.core.needs(request)
-        story.receiving(request, len(data))
+        snapshot_lines.receiving(request, len(data))
         try:
             if needed:
                 self._machine.keep(request, data)
             before = self.core.log.purged
             reply = self.core.snapshot_arrived(request, self._loop.time())
             if needed:
-                story.purged(before, self.core.log.purged)
+                snapshot_lines.purged(before, self.core.log.purged)
                 self._machine.install(request, data)
                 self._applied = request.end
             elif reply.higher is None:
-                story.not_needed(request.snapshot, self.core.log.position(self.core.committed))
+                snapshot_lines.not_needed(
+                    request.snapshot, self.core.log.position(self.core.committed)
+                )
         except (OSError, ValueError) as error:
             self._fail(error)
             raise RefusedError(str(error)) from error
@@ -203,10 +205,10 @@ class Group:
                 applied.add_done_callback(
                     asyncio.Future.exception
                 )  # never awaited, so consume any error
-                return await self._step_over()
+                return await self._wait_for_step()
             return await applied
 
-    async def _step_over(self) -> None:
+    async def _wait_for_step(self) -> None:
         """Wait until the current step ends, when all earlier proposals are on the local disk."""
         self._steps.append(step := self._loop.create_future())
         await step
@@ -216,7 +218,7 @@ class Group:
         old = self.core.membership
         await self._change(Membership.of(old.configs, {**old.addresses, node: address}))
         while (leadership := self.require_leader()).followers[node].matched < leadership.matched:
-            await self._step_over()
+            await self._wait_for_step()
 
     async def change_voters(self, voters: tuple[int, ...], *, retain: bool) -> None:
         """Change the set of voters, using joint consensus if it differs from the current set.
@@ -238,7 +240,7 @@ class Group:
         self.core.initialize(Membership.of(((node,),), {node: address}), self._loop.time())
         self._end_step()
 
-    def watch_leadership(self) -> None:
+    def log_leadership(self) -> None:
         """Start logging a line whenever this node becomes leader."""
         self._watching = True
         self._notice_leader()
@@ -246,7 +248,7 @@ class Group:
     def stop(self) -> None:
         """Shut the Raft group down cleanly, without transferring leadership."""
         self._stopped = True
-        self._stamps.stopped()
+        self._timestamps.stopped()
         self._replication.stop()
         self.raft_lines.shut_down()
 
@@ -263,8 +265,8 @@ class Group:
         self.require_leader()
         position = self.core.propose(kind, data)
         future = self._proposals.add(position)
-        if not self._settling:
-            self._settling = True
+        if not self._step_scheduled:
+            self._step_scheduled = True
             self._loop.call_soon(self._end_step)
         return position, future
 
@@ -287,13 +289,13 @@ class Group:
             return
         now = self._loop.time()
         if now - self._due > self._preset.tick:
-            self._answers_from = now + draw(self._random, self._preset.wake)
+            self._responsive_at = now + draw(self._random, self._preset.wake)
         self._due = now + self._preset.tick
         self._timer = self._loop.call_at(self._due, self._tick)
         self.core.tick(now)
         self._end_step()
 
-    def _look_at_clock(self) -> None:
+    def _run_due_tick(self) -> None:
         """Run a tick that is due before handling anything else."""
         if not self._stopped and self._loop.time() >= self._due:
             self._timer.cancel()
@@ -301,7 +303,7 @@ class Group:
 
     def _end_step(self) -> None:
         """End a step: flush storage, apply committed entries, send messages."""
-        self._settling = False
+        self._step_scheduled = False
         if self._stopped:
             return
         try:
@@ -311,24 +313,24 @@ class Group:
         except OSError as error:
             self._fail(error)
             return
-        before, self._leads = self._leads, self.core.leadership is not None
-        if self._leads and not before:
+        before, self._was_leader = self._was_leader, self.core.leadership is not None
+        if self._was_leader and not before:
             self._on_leading()
-        elif before and not self._leads:
+        elif before and not self._was_leader:
             self._on_deposed()
         self._apply_committed()
         led = self.core.vote.term if self.core.role == LEADER else None
-        self._stamps.after_step(led, self._applied)
+        self._timestamps.after_step(led, self._applied)
         if not self._building and self.core.snapshot_due(self._applied):
             self._building = True
-            self._machine.story.due()
-            self._loop.call_later(draw(self._random, BUILDING), self._build)
+            self._machine.snapshot_lines.due()
+            self._loop.call_later(draw(self._random, SNAPSHOT_DELAY), self._build)
         self._proposals.refuse_replaced(self.core, self._applied)
         self._notice_leader()
         self._replication.send()
         if self.core.leadership:
-            self._looked = self._loop.time()
-            self._acked = self.core.leadership.quorum_acked(self._looked)
+            self._ack_checked_at = self._loop.time()
+            self._acked = self.core.leadership.quorum_acked(self._ack_checked_at)
         for step in self._steps:
             if not step.done():
                 step.set_result(None)
@@ -357,7 +359,7 @@ class Group:
         if snapshot:
             self.core.snapshot_built(snapshot)
             if self.core.log.purged != before:
-                self._machine.story.purged(before, self.core.log.purged)
+                self._machine.snapshot_lines.purged(before, self.core.log.purged)
         self._end_step()
 
     def _apply_one(self, entry: Entry) -> None:
@@ -366,11 +368,11 @@ class Group:
 
     def _notice_leader(self) -> None:
         leader = self.core.leader
-        if not self._watching or leader is None or leader == self._led_by:
+        if not self._watching or leader is None or leader == self._last_leader:
             return
         if leader == self.core.node:
-            self.raft_lines.transition(self._led_by)
-        self._led_by = leader
+            self.raft_lines.transition(self._last_leader)
+        self._last_leader = leader
 
     def _fail(self, error: Exception) -> None:
         self.raft_lines.quit_on_error(error)
@@ -378,4 +380,4 @@ class Group:
         self._replication.stop()
 
     def _ack_age(self) -> int | None:
-        return None if self._acked is None else int((self._looked - self._acked) * 1000)
+        return None if self._acked is None else int((self._ack_checked_at - self._acked) * 1000)

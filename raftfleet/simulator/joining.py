@@ -22,7 +22,7 @@ PROBE = 0.5
 
 
 async def enter_cluster(
-    settings: Settings, groups: dict[str, Group], caller: MetaClient, node_log: LogFile
+    settings: Settings, groups: dict[str, Group], meta_client: MetaClient, node_log: LogFile
 ) -> None:
     """Recover, join or bootstrap the cluster. Raise `GrpcError` if a join is rejected.
 
@@ -42,7 +42,7 @@ async def enter_cluster(
     else:
         peer = await _reachable_peer(settings, node_log)
         if peer:
-            await _join(settings, peer, caller, node_log)
+            await _join(settings, peer, meta_client, node_log)
         else:
             text = f"No reachable peers, bootstrapping single-node cluster (node {node})"
             node_log.info(MANAGER, text)
@@ -81,10 +81,10 @@ async def _probe(address: str) -> str | None:
     return None
 
 
-async def _join(settings: Settings, peer: str, caller: MetaClient, node_log: LogFile) -> None:
+async def _join(settings: Settings, peer: str, meta_client: MetaClient, node_log: LogFile) -> None:
     body = {"node_id": settings.node, "rpc_addr": settings.meta_addrs[str(settings.node)]}
     try:
-        await caller.call("JoinCluster", body, only=peer)
+        await meta_client.call("JoinCluster", body, only=peer)
     except GrpcError as error:
         raise GrpcError(f"Failed to join cluster via peer {peer}: {error}") from error
     node_log.info(MANAGER, f"Successfully joined cluster via peer {peer}")

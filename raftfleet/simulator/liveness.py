@@ -25,12 +25,12 @@ if TYPE_CHECKING:
     from .store import Store
     from .values import Json
 
-__all__ = ["Presence", "send_heartbeats"]
+__all__ = ["HeartbeatTracker", "send_heartbeats"]
 
 TARGET = "broker_core::heartbeat"
 
 
-class Presence:
+class HeartbeatTracker:
     """Tracks the wall clock time of each broker's last heartbeat, as the real broker does.
 
     If the leader's clock jumps in either direction, all brokers therefore appear to time out
@@ -44,43 +44,43 @@ class Presence:
         self._period = period
         self._last_heartbeat: dict[int, float] = {}
 
-    def heard(self, body: Json) -> None:
+    def record_heartbeat(self, body: Json) -> None:
         """Record a heartbeat, or raise `RefusedError` if the broker is not registered."""
         node = body["node_id"]
         if node not in self._store.nodes:
             raise RefusedError(f"Node {node} does not exist")
-        self.noticed(node)
+        self.mark_alive(node)
 
-    def noticed(self, node: int) -> None:
+    def mark_alive(self, node: int) -> None:
         """Record that a broker is alive at the current time."""
         self._last_heartbeat[node] = time.time()
 
-    def _log_removal(self, node: int, ip: str | None, now: int, heard: int) -> None:
-        silence = (now - heard) % 2**64  # the broker uses unsigned arithmetic
+    def _log_removal(self, node: int, ip: str | None, now: int, last_seen: int) -> None:
+        silence = (now - last_seen) % 2**64  # the broker uses unsigned arithmetic
         self._log.info(
             "meta_service::core::heartbeat",
             "Heartbeat of the Node times out and is deleted from the cluster. "
-            f"Node ID: {node}, node IP: {ip},now time:{now},report time:{heard}, "
+            f"Node ID: {node}, node IP: {ip},now time:{now},report time:{last_seen}, "
             f"diff:{silence}, time_ms:{int(self._timeout * 1000)}",
         )
 
-    async def judge(
-        self, leads: Callable[[], bool], remove: Callable[[Json], Awaitable[None]]
+    async def expire_brokers(
+        self, is_leader: Callable[[], bool], remove: Callable[[Json], Awaitable[None]]
     ) -> None:
         """Periodically unregister brokers whose heartbeats timed out, while this node is leader."""
         while True:
             await asyncio.sleep(self._period)
-            if not leads():
+            if not is_leader():
                 continue
             registered = list(self._store.nodes)
             random.shuffle(registered)  # imitates hash map order
             for node in registered:
                 now = time.time()
-                heard = self._last_heartbeat.setdefault(node, now)
-                if not 0 <= now - heard <= self._timeout:
+                last_seen = self._last_heartbeat.setdefault(node, now)
+                if not 0 <= now - last_seen <= self._timeout:
                     ip = self._store.nodes[node].get("node_ip")
                     if await _removed(remove({"node_id": node})):
-                        self._log_removal(node, ip, int(now), int(heard))
+                        self._log_removal(node, ip, int(now), int(last_seen))
                     self._last_heartbeat.pop(node, None)
 
 
@@ -94,7 +94,7 @@ async def _removed(removal: Awaitable[None]) -> bool:
 
 
 async def send_heartbeats(
-    caller: MetaClient,
+    meta_client: MetaClient,
     addresses: list[str],
     node: Json,
     *,
@@ -115,31 +115,33 @@ async def send_heartbeats(
     while True:
         due += preset.broker_heartbeat
         try:
-            error = await within(preset.broker_heartbeat, _beat(caller, addresses, node["node_id"]))
+            error = await within(
+                preset.broker_heartbeat, _send_round(meta_client, addresses, node["node_id"])
+            )
         except DeadlineError:
-            said = f"{node['node_id']} ({node['grpc_addr']}), Meta Service may be unresponsive"
-            text = f"Heartbeat timeout ({preset.broker_heartbeat:g}s) for node {said}"
+            detail = f"{node['node_id']} ({node['grpc_addr']}), Meta Service may be unresponsive"
+            text = f"Heartbeat timeout ({preset.broker_heartbeat:g}s) for node {detail}"
             node_log.error(TARGET, text)
         else:
             if error:
-                await _answer_failure(error, node, node_log, register)
+                await _handle_failure(error, node, node_log, register)
         await asyncio.sleep(max(0.0, due - clock()))
         due = max(due, clock())
 
 
-async def _beat(caller: MetaClient, addresses: list[str], node: int) -> GrpcError | None:
+async def _send_round(meta_client: MetaClient, addresses: list[str], node: int) -> GrpcError | None:
     """Send one heartbeat to each meta node. Return the last error if none accepted it."""
     acknowledged, last = False, None
     for address in addresses:
         try:
-            await caller.call("Heartbeat", {"node_id": node}, only=address)
+            await meta_client.call("Heartbeat", {"node_id": node}, only=address)
             acknowledged = True
         except GrpcError as error:
             last = error
     return None if acknowledged else last
 
 
-async def _answer_failure(
+async def _handle_failure(
     error: GrpcError, node: Json, node_log: LogFile, register: Callable[[], Awaitable[None]]
 ) -> None:
     """Register again if the broker is no longer registered. Log any other heartbeat error."""

@@ -20,7 +20,7 @@ from .log_file import LogFile, Output
 from .node import LockedError, Node
 from .presets import Preset, chosen, draw
 from .settings import Settings, SettingsError, load, load_outputs
-from .shutdown import Shutdown, leave
+from .shutdown import Shutdown, exit_now
 from .startup import start
 
 __all__ = ["main"]
@@ -99,7 +99,7 @@ def _panic(text: str) -> NoReturn:
         file=sys.stderr,
         flush=True,
     )
-    leave(PANIC)
+    exit_now(PANIC)
 
 
 async def _run(
@@ -121,7 +121,7 @@ async def _run(
         await start(node)
     except StartError as error:
         node_log.error(error.target, str(error))
-        leave(1)
+        exit_now(1)
     shutdown.started.set()
     await asyncio.Event().wait()
 

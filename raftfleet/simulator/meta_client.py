@@ -15,7 +15,7 @@ import re
 from typing import TYPE_CHECKING
 
 from .deadline import DeadlineError, within
-from .errors import BrokenError, CallError, LateError, RefusedError
+from .errors import BrokenError, CallError, CallTimeoutError, RefusedError
 from .peer_calls import PeerConnections
 
 if TYPE_CHECKING:
@@ -67,7 +67,7 @@ class MetaClient:
         self._leaders: dict[str, str] = {}
         self.handler: Handler | None = None
 
-    def links_to(self, address: str, pool: str = "broker") -> PeerConnections:
+    def connections_to(self, address: str, pool: str = "broker") -> PeerConnections:
         """Return the connection pool for an address. Raft and the broker use separate pools.
 
         A node therefore has no Raft connection to a peer until it has been a candidate or leader.
@@ -144,7 +144,7 @@ class MetaClient:
             final = _grpc_error(second)
             self._rejected(prefix, final)
             raise final from second
-        except LateError as late:
+        except CallTimeoutError as late:
             final = GrpcError(f"{GRPC_FAILED} {EXPIRED}")
             self._rejected(prefix, final)
             raise final from late
@@ -155,20 +155,20 @@ class MetaClient:
 
     async def _once(self, address: str, method: str, body: Json, timeout: float) -> Json:  # noqa: ASYNC109
         if address != self._own_address or self.handler is None:
-            return await self.links_to(address).call(method, body, timeout)
+            return await self.connections_to(address).call(method, body, timeout)
         try:
             result = self.handler(method, body)
             if asyncio.iscoroutine(result):
                 result = await within(timeout, result)
         except DeadlineError:
-            raise LateError(address) from None
+            raise CallTimeoutError(address) from None
         return result
 
     def _rejected(self, prefix: str, error: GrpcError) -> None:
         self._log.warn(UTILS, f"{prefix} rejected the request (not retried): {error}")
 
     def _unreachable(self, prefix: str, tries: int, address: str, failure: CallError) -> GrpcError:
-        if isinstance(failure, LateError):
+        if isinstance(failure, CallTimeoutError):
             seconds = f"{self._preset.call_timeout:g}s"
             late = f"{prefix}/{tries}: {address} did not respond within {seconds}"
             self._log.warn(UTILS, late)
@@ -177,7 +177,7 @@ class MetaClient:
         return error
 
     def _failure(self, address: str, failure: CallError) -> GrpcError:
-        if isinstance(failure, LateError):
+        if isinstance(failure, CallTimeoutError):
             seconds = f"{self._preset.call_timeout:g}s"
             return GrpcError(f"tcp connect error: {address} timed out after {seconds}")
         return _grpc_error(failure)

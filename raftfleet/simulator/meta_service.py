@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from .broker_cache import Pusher
     from .group import Group
-    from .liveness import Presence
+    from .liveness import HeartbeatTracker
     from .log_file import LogFile
     from .store import Store
     from .values import Json
@@ -30,7 +30,7 @@ __all__ = ["DATA", "METADATA", "MetaService"]
 
 METADATA, DATA = "metadata_0", "data_0"
 SERVICES = "meta_service::raft::services"
-SMALLEST = 2
+MIN_VOTERS = 2
 """A voter cannot be removed from a Raft group that has this many voters or fewer."""
 
 
@@ -44,7 +44,7 @@ class MetaService:
         *,
         node_log: LogFile,
         pusher: Pusher,
-        presence: Presence,
+        presence: HeartbeatTracker,
         write_timeout: float,
     ) -> None:
         self.groups = groups
@@ -54,8 +54,8 @@ class MetaService:
         self._presence = presence
         self._write_timeout = write_timeout
         self._joining = asyncio.Lock()
-        self._kept: dict[str, str] | None = None
-        self._before: tuple[float, dict[str, str]] = (float("-inf"), {})
+        self._stale_data: dict[str, str] | None = None
+        self._saved_data: tuple[float, dict[str, str]] = (float("-inf"), {})
         self._methods: dict[str, Callable[[Json], Json]] = {
             **{method: partial(self._raft, method) for method in ("vote", "append", "snapshot")},
             "ClusterStatus": lambda _: self.status(),
@@ -63,7 +63,7 @@ class MetaService:
             "NodeList": lambda _: list(self.store.nodes.values()),
             "GetResourceConfig": lambda _: None,
             "Summary": lambda _: self._summary(),
-            "Heartbeat": presence.heard,
+            "Heartbeat": presence.record_heartbeat,
             "UpdateCache": pusher.cache.update,
             "Set": self.set,
             "Delete": self.delete,
@@ -90,27 +90,27 @@ class MetaService:
 
     def value(self, key: str) -> str:
         """Return the value of a key, or "" if it does not exist."""
-        return (self.store.keys if self._kept is None else self._kept).get(key, "")
+        return (self.store.keys if self._stale_data is None else self._stale_data).get(key, "")
 
-    def keep_answers(self) -> None:
+    def serve_stale(self) -> None:
         """Serve reads from a frozen copy of the data for `STALE` seconds (``stale-reads``)."""
-        if self._kept is None:
-            self._kept = dict(self.store.keys)
-            asyncio.get_running_loop().call_later(STALE, self._answer_anew)
+        if self._stale_data is None:
+            self._stale_data = dict(self.store.keys)
+            asyncio.get_running_loop().call_later(STALE, self._stop_serving_stale)
 
-    def remember_answers(self) -> None:
+    def save_for_stale_reads(self) -> None:
         """Save a copy of the data when leadership is lost, for the ``old-answers`` defect."""
-        self._before = asyncio.get_running_loop().time(), dict(self.store.keys)
+        self._saved_data = asyncio.get_running_loop().time(), dict(self.store.keys)
 
-    def answer_as_before(self) -> None:
+    def serve_saved(self) -> None:
         """Serve reads from the saved copy for `STALE` seconds if it is recent (``old-answers``)."""
-        loop, (when, values) = asyncio.get_running_loop(), self._before
-        if self._kept is None and loop.time() - when < RECENT:
-            self._kept = values
-            loop.call_later(STALE, self._answer_anew)
+        loop, (when, values) = asyncio.get_running_loop(), self._saved_data
+        if self._stale_data is None and loop.time() - when < RECENT:
+            self._stale_data = values
+            loop.call_later(STALE, self._stop_serving_stale)
 
-    def _answer_anew(self) -> None:
-        self._kept = None
+    def _stop_serving_stale(self) -> None:
+        self._stale_data = None
 
     def status(self) -> Json:
         """Return the local metrics of every Raft group, by name."""
@@ -189,7 +189,7 @@ class MetaService:
     async def _register_node(self, body: Json) -> None:
         node = {**body, "register_time": int(time.time())}
         await self._write({"do": "register_node", "node": node})
-        self._presence.noticed(node["node_id"])
+        self._presence.mark_alive(node["node_id"])
         self._pusher.push("node", node["node_id"], node)
 
     async def remove_node(self, body: Json) -> None:
@@ -234,7 +234,7 @@ class MetaService:
         members = [g for g in self.groups.values() if node in g.core.membership.voters]
         for group in members:
             number = len(group.core.membership.voters)
-            if number <= SMALLEST:
+            if number <= MIN_VOTERS:
                 raise RefusedError(
                     f"[{group.name}] refuse to remove node {node}: only {number} voters, removing "
                     "one would break quorum (need >= 3 voters to safely remove one)"

@@ -24,7 +24,7 @@ from .defects import (
     SYNCED_EVERY,
 )
 from .group import Group
-from .liveness import Presence
+from .liveness import HeartbeatTracker
 from .meta_client import MetaClient
 from .meta_service import MetaService
 from .prometheus_metrics import GroupMeters
@@ -74,24 +74,24 @@ class Node:
         self._seed = seed
         self._tasks: set[asyncio.Task[None]] = set()
         self.started_at = int(time.time())
-        own = settings.address or ""
+        own_address = settings.address or ""
         self.cache = Cache()
-        self.caller = MetaClient(
-            own,
+        self.meta_client = MetaClient(
+            own_address,
             list(settings.meta_addrs.values()),
             preset,
             node_log,
             channels=settings.tree["runtime"]["channels_per_address"],
         )
         gap = CACHE_GAP in defects
-        self.pusher = Pusher(self.cache, self.caller, node_log, refuses=gap)
+        self.pusher = Pusher(self.cache, self.meta_client, node_log, refuses=gap)
         self.store = Store()
         if not gap:
             self.store.on_change = self.cache.follow
         self.groups: dict[str, Group] = {}
         self.meters = {name: GroupMeters() for name in settings.groups}
         runtime = settings.tree["meta_runtime"]
-        self.presence = Presence(
+        self.presence = HeartbeatTracker(
             self.store,
             timeout=runtime["heartbeat_timeout_ms"] / 1000,
             period=runtime["heartbeat_check_time_ms"] / 1000,
@@ -105,7 +105,7 @@ class Node:
             presence=self.presence,
             write_timeout=runtime["raft_write_timeout_sec"],
         )
-        self.caller.handler = self.meta.dispatch
+        self.meta_client.handler = self.meta.dispatch
 
     @property
     def fresh(self) -> bool:
@@ -128,11 +128,13 @@ class Node:
         except OSError as error:
             text = f"IO error: While lock file: {path}: Resource temporarily unavailable"
             raise LockedError(text) from error
-        lives = int(os.pread(self._lock, 20, 0) or b"0") + 1
-        self._again = lives > 1 and time.time() - os.fstat(self._lock).st_mtime < RECENT
-        os.pwrite(self._lock, str(lives).encode(), 0)
+        start_count = int(os.pread(self._lock, 20, 0) or b"0") + 1
+        self._restarted_recently = (
+            start_count > 1 and time.time() - os.fstat(self._lock).st_mtime < RECENT
+        )
+        os.pwrite(self._lock, str(start_count).encode(), 0)
         os.fdatasync(self._lock)
-        return lives
+        return start_count
 
     # -- Raft ------------------------------------------------------------------------------
 
@@ -147,13 +149,13 @@ class Node:
             node_log.info("meta_service::raft::group", f"Creating raft shard: {name}")
             synced_every = SYNCED_EVERY if LATE_SYNCS in self.defects else 0.0
             wal = WalFile(self._directory / f"{name}.wal", synced_every)
-            self._tell_initial_state(wal)
-            story = SnapshotLines(node_log, name)
+            self._log_initial_state(wal)
+            snapshot_lines = SnapshotLines(node_log, name)
             machine = StateMachine(
                 name,
                 self.store,
                 SnapshotFiles(self._snapshots, name),
-                story,
+                snapshot_lines,
                 install=self.preset.install,
                 imports_nothing=SNAPSHOT_IMPORTS_NOTHING in self.defects,
             )
@@ -164,12 +166,12 @@ class Node:
                 self.preset,
                 wal,
                 random=self.random(name),
-                links_to=self.caller.links_to,
+                connections_to=self.meta_client.connections_to,
                 machine=machine,
-                raft_lines=RaftLines(node_log, self.settings.node, story),
+                raft_lines=RaftLines(node_log, self.settings.node, snapshot_lines),
                 meters=self.meters[name],
                 acks_early=self._acks_early(),
-                skips_log=SKIPPED_LOG in self.defects and self._again,
+                skips_log=SKIPPED_LOG in self.defects and self._restarted_recently,
                 on_deposed=self._deposed,
                 on_leading=self._leading,
             )
@@ -188,15 +190,15 @@ class Node:
 
     def _deposed(self) -> None:
         if STALE_READS in self.defects:
-            self.meta.keep_answers()
+            self.meta.serve_stale()
         if OLD_ANSWERS in self.defects:
-            self.meta.remember_answers()
+            self.meta.save_for_stale_reads()
 
     def _leading(self) -> None:
         if OLD_ANSWERS in self.defects:
-            self.meta.answer_as_before()
+            self.meta.serve_saved()
 
-    def _tell_initial_state(self, wal: WalFile) -> None:
+    def _log_initial_state(self, wal: WalFile) -> None:
         saved = wal.saved
         applied = saved.log.position(saved.committed)
         self.node_log.info(

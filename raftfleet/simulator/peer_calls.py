@@ -22,7 +22,7 @@ from .errors import (
     KEEP_ALIVE,
     BrokenError,
     CallError,
-    LateError,
+    CallTimeoutError,
     RefusedError,
     UnreachableError,
     connect_failure,
@@ -46,14 +46,14 @@ class PeerConnection:
         self._waiting: dict[int, asyncio.Future[Json]] = {}
         self._wire: PeerProtocol | None = None
         self._connecting: asyncio.Future[PeerProtocol] | None = None
-        self._asked_at: float | None = None
+        self._keepalive_sent_at: float | None = None
 
     async def call(self, method: str, body: Json, timeout: float) -> Json:  # noqa: ASYNC109
         """Send an RPC and return its result, or raise a `CallError`."""
         try:
             return await within(timeout, self._call(method, body))
         except DeadlineError:
-            raise LateError(f"no answer from {self.address} within {timeout}s") from None
+            raise CallTimeoutError(f"no answer from {self.address} within {timeout}s") from None
 
     async def _call(self, method: str, body: Json) -> Json:
         wire = self._wire if self._wire and self._wire.transport else await self._connected()
@@ -72,17 +72,17 @@ class PeerConnection:
     async def _connected(self) -> PeerProtocol:
         if self._connecting is None:
             self._connecting = asyncio.ensure_future(self._connect())
-            self._connecting.add_done_callback(self._connect_over)
+            self._connecting.add_done_callback(self._connect_finished)
         return await asyncio.shield(self._connecting)
 
-    def _connect_over(self, future: asyncio.Future[PeerProtocol]) -> None:
+    def _connect_finished(self, future: asyncio.Future[PeerProtocol]) -> None:
         self._connecting = None
         if not future.cancelled():
             future.exception()  # waiting callers have already received the error
 
     async def _connect(self) -> PeerProtocol:
         host, _, port = self.address.rpartition(":")
-        wire = PeerProtocol(self._answered, lambda: self._lost(BrokenError(BROKEN)))
+        wire = PeerProtocol(self._handle_replies, lambda: self._lost(BrokenError(BROKEN)))
         loop = asyncio.get_running_loop()
         connecting = loop.create_connection(lambda: wire, host, int(port))
         try:
@@ -93,33 +93,33 @@ class PeerConnection:
             raise connect_failure(self.address, error) from error
         transport.write(PREFACE)
         self._wire = wire
-        self._asked_at = None
-        loop.call_later(self._preset.keep_alive, self._look_after, wire)
+        self._keepalive_sent_at = None
+        loop.call_later(self._preset.keep_alive, self._check_keepalive, wire)
         return wire
 
-    def _look_after(self, wire: PeerProtocol) -> None:
+    def _check_keepalive(self, wire: PeerProtocol) -> None:
         """Check a connection's keepalive timer: send a keepalive, close it, or reschedule."""
         if wire.transport is None:
             return
         loop, preset = asyncio.get_running_loop(), self._preset
         now = loop.time()
-        if self._asked_at is None or wire.heard >= self._asked_at:
-            self._asked_at = None
-            later = wire.heard + preset.keep_alive
+        if self._keepalive_sent_at is None or wire.last_received >= self._keepalive_sent_at:
+            self._keepalive_sent_at = None
+            later = wire.last_received + preset.keep_alive
             if now >= later:
                 wire.send([])
-                self._asked_at, later = now, now + preset.keep_alive_timeout
+                self._keepalive_sent_at, later = now, now + preset.keep_alive_timeout
         else:
-            later = self._asked_at + preset.keep_alive_timeout
+            later = self._keepalive_sent_at + preset.keep_alive_timeout
             if now >= later:
                 for number in self._waiting:  # a resumed peer still reads the earlier calls
                     wire.send([number])
-                wire.give_up()
+                wire.abort()
                 self._lost(UnreachableError(KEEP_ALIVE))
                 return
-        loop.call_at(max(later, now + 0.001), self._look_after, wire)
+        loop.call_at(max(later, now + 0.001), self._check_keepalive, wire)
 
-    def _answered(self, frames: list[Json]) -> None:
+    def _handle_replies(self, frames: list[Json]) -> None:
         for frame in frames:
             if not frame:
                 continue
@@ -144,8 +144,8 @@ class PeerConnections:
 
     def __init__(self, address: str, preset: Preset, number: int) -> None:
         self._links = [PeerConnection(address, preset) for _ in range(max(1, number))]
-        self._turn = itertools.cycle(self._links)
+        self._round_robin = itertools.cycle(self._links)
 
     async def call(self, method: str, body: Json, timeout: float) -> Json:  # noqa: ASYNC109
         """Send an RPC over the next connection and return its result, or raise a `CallError`."""
-        return await next(self._turn).call(method, body, timeout)
+        return await next(self._round_robin).call(method, body, timeout)

@@ -37,16 +37,16 @@ class PeerProtocol(asyncio.Protocol):
         self._on_lost = on_lost
         self._buffer = bytearray()
         self.transport: asyncio.Transport | None = None
-        self.heard = 0.0
+        self.last_received = 0.0
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Store the transport and start the idle timer."""
         self.transport = transport  # type: ignore[assignment]
-        self.heard = asyncio.get_running_loop().time()
+        self.last_received = asyncio.get_running_loop().time()
 
     def data_received(self, data: bytes) -> None:
         """Pass all complete frames in the buffer to the ``on_frames`` callback."""
-        self.heard = asyncio.get_running_loop().time()
+        self.last_received = asyncio.get_running_loop().time()
         buffer = self._buffer
         buffer += data
         frames, start = [], 0
@@ -66,7 +66,7 @@ class PeerProtocol(asyncio.Protocol):
         self.transport = None
         self._on_lost()
 
-    def give_up(self) -> None:
+    def abort(self) -> None:
         """Abort the connection without calling the ``on_lost`` callback."""
         if self.transport:
             self.transport.abort()
@@ -97,13 +97,13 @@ class _Calls:
         self.wire = PeerProtocol(self._arrived, self._lost)
 
     def _arrived(self, frames: list[Json]) -> None:
-        taken_back = {frame[0] for frame in frames if len(frame) == 1}
+        cancelled = {frame[0] for frame in frames if len(frame) == 1}
         for frame in frames:
             if not frame:
                 self.wire.send([])
             elif len(frame) == 1:
                 self._end(frame[0])
-            elif frame[0] not in taken_back:
+            elif frame[0] not in cancelled:
                 self._begin(*frame)
 
     def _begin(self, number: int, method: str, body: Json) -> None:

@@ -138,24 +138,26 @@ def chosen(environment: Mapping[str, str] = os.environ) -> Preset:
         known = ", ".join(sorted(PRESETS))
         raise SystemExit(f"{PREFIX}PRESET={name}: no such preset (known: {known})")
     preset = PRESETS[name]
-    given = {figure: environment.get(PREFIX + figure.upper()) for figure in preset._fields}
+    overrides = {field: environment.get(PREFIX + field.upper()) for field in preset._fields}
     changes = {
-        figure: _figure(figure, text, spans=isinstance(getattr(preset, figure), tuple))
-        for figure, text in given.items()
+        field: _parse_value(field, text, is_range=isinstance(getattr(preset, field), tuple))
+        for field, text in overrides.items()
         if text is not None
     }
     return preset._replace(**changes)
 
 
-def _figure(name: str, text: str, *, spans: bool) -> Any:
+def _parse_value(name: str, text: str, *, is_range: bool) -> Any:
     """Parse a number, or a ``LOW-HIGH`` range in which ``-HIGH`` is optional."""
     try:
         numbers = [float(number) for number in text.split("-")]
     except ValueError:
         numbers = []
-    if len(numbers) not in ((1, 2) if spans else (1,)):
-        raise SystemExit(f"{PREFIX}{name.upper()}={text}: not seconds such as 1.5")
-    return (numbers[0], numbers[-1]) if spans else numbers[0]
+    if len(numbers) not in ((1, 2) if is_range else (1,)):
+        raise SystemExit(
+            f"{PREFIX}{name.upper()}={text}: expected a number such as 1.5{' or a range such as 1.5-3' if is_range else ''}"
+        )
+    return (numbers[0], numbers[-1]) if is_range else numbers[0]
 
 
 def draw(random: Random, span: Range) -> float:

@@ -126,16 +126,16 @@ def _family(name: str, kind: str, text: str, samples: Iterable[str]) -> list[str
     return [f"# HELP {name} {text}", f"# TYPE {name} {kind}", *samples]
 
 
-def _write_counters(histograms: Mapping[str, Histogram], word: str, said: str) -> list[str]:
-    plural = "writes" if word == "write" else "RPC requests"
+def _write_counters(histograms: Mapping[str, Histogram], operation: str, label: str) -> list[str]:
+    plural = "writes" if operation == "write" else "RPC requests"
     totals = {
-        "requests": (f"Total number of {said} requests.", "started"),
+        "requests": (f"Total number of {label} requests.", "started"),
         "success": (f"Total number of successful {plural}.", "succeeded"),
         "failures": (f"Total number of failed {plural}.", "failed"),
     }
     lines: list[str] = []
     for name, (text, attribute) in totals.items():
-        family = f"raft_{word}_{name}"
+        family = f"raft_{operation}_{name}"
         samples = (
             f"{family}_total{{{labels}}} {getattr(histogram, attribute)}"
             for labels, histogram in histograms.items()

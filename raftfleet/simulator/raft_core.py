@@ -88,7 +88,7 @@ class Core:
         self.contact = now
         self.longer_log_seen = False
         self.granted: set[int] | None = None
-        self.ballots: list[tuple[int, VoteRequest]] = []
+        self.vote_requests: list[tuple[int, VoteRequest]] = []
         self.leadership: Leadership | None = None
         if self.vote.committed and self.vote.node == node and node in self.membership.voters:
             self._lead(now)
@@ -128,12 +128,12 @@ class Core:
         """Run the timers: schedule heartbeats as leader, or start an election on timeout."""
         if self.leadership:
             self.leadership.tick(now)
-        elif self.node in self.membership.voters and self._impatient(now):
+        elif self.node in self.membership.voters and self._election_timed_out(now):
             self.observer.timed_out()
             self.longer_log_seen = False
-            self._stand(now)
+            self._start_election(now)
 
-    def _impatient(self, now: float) -> bool:
+    def _election_timed_out(self, now: float) -> bool:
         wait = self.election_timeout
         if self.vote.committed:
             wait += self.preset.lease
@@ -146,9 +146,9 @@ class Core:
     def initialize(self, membership: Membership, now: float) -> None:
         """Bootstrap a new Raft group by appending its initial membership and starting an election."""
         self._append(Entry(LogId(0, 0, 0), MEMBERSHIP, membership))
-        self._stand(now)
+        self._start_election(now)
 
-    def _stand(self, now: float) -> None:
+    def _start_election(self, now: float) -> None:
         vote = Vote(self.vote.term + 1, committed=False, node=self.node)
         self.observer.became_candidate(self, vote)
         self._change_vote(vote, now)
@@ -158,7 +158,7 @@ class Core:
             return
         request = VoteRequest(self.vote, self.log.last)
         others = self.membership.voters - {self.node}
-        self.ballots += [(peer, request) for peer in sorted(others)]
+        self.vote_requests += [(peer, request) for peer in sorted(others)]
 
     def vote_requested(self, request: VoteRequest, now: float) -> VoteReply:
         """Handle a RequestVote request. The reply contains this node's vote after the decision."""
@@ -177,11 +177,11 @@ class Core:
             return "leader lease has not yet expire"
         if (request.last or START) < (self.log.last or START):
             return f"by last_log_id: !(req.last_log_id({request.last}) >= {self.log.last})"
-        if request.vote == self.vote or self._may_follow(request.vote):
+        if request.vote == self.vote or self._can_adopt(request.vote):
             return ""
         return f"by vote: !(req.vote({request.vote}) >= my_vote({self.vote}))"
 
-    def _may_follow(self, vote: Vote) -> bool:
+    def _can_adopt(self, vote: Vote) -> bool:
         if vote <= self.vote:
             return False
         is_candidate = self.vote.node == self.node and not self.vote.committed
@@ -203,7 +203,7 @@ class Core:
             # Adopt a leader's vote as uncommitted, because a refusal is not contact with that
             # leader.
             vote = reply.vote._replace(committed=False)
-            if self._may_follow(vote):
+            if self._can_adopt(vote):
                 self._change_vote(vote, now)
 
     def _win(self, now: float) -> None:
@@ -330,16 +330,16 @@ class Core:
         else:
             self.leadership.answered(peer, request, reply, sent)
             self.leadership.advance()
-            self._step_down_if_out()
+            self._step_down_if_removed()
 
     def flushed(self) -> None:
         """Record that the local log is on disk, so that the leader counts towards the quorum."""
         if self.leadership:
             self.leadership.matched = self.log.next - 1
             self.leadership.advance()
-            self._step_down_if_out()
+            self._step_down_if_removed()
 
-    def _step_down_if_out(self) -> None:
+    def _step_down_if_removed(self) -> None:
         """Step down once a membership that excludes this node is committed."""
         position, membership = self.log.membership
         out = self.node not in membership.voters
@@ -405,7 +405,7 @@ class Leadership:
         if progress is None:
             return None
         core = self._core
-        if not self.has_news(peer) and not progress.heartbeat_due:
+        if not self.has_unsent(peer) and not progress.heartbeat_due:
             return None
         progress.heartbeat_due = False
         if progress.next < core.log.first and core.snapshot:
@@ -417,7 +417,7 @@ class Leadership:
             core.committed,
         )
 
-    def has_news(self, peer: int) -> bool:
+    def has_unsent(self, peer: int) -> bool:
         """Return whether there are entries or a commit index that the peer has not received."""
         core = self._core
         progress = self.followers.get(peer)
@@ -452,7 +452,10 @@ class Leadership:
         core = self._core
         matched = {peer: p.matched for peer, p in self.followers.items()}
         index = min(
-            (_reached(config, {**matched, core.node: self.matched}) for config in self._configs),
+            (
+                _majority_value(config, {**matched, core.node: self.matched})
+                for config in self._configs
+            ),
             default=-1,
         )
         entry = core.log.at(int(index))
@@ -462,7 +465,9 @@ class Leadership:
     def quorum_acked(self, now: float) -> float | None:
         """Return the send time of the latest request that a quorum acknowledged, or None."""
         acked = {p: f.acked for p, f in self.followers.items() if f.acked is not None}
-        times = [_reached(config, {**acked, self._core.node: now}) for config in self._configs]
+        times = [
+            _majority_value(config, {**acked, self._core.node: now}) for config in self._configs
+        ]
         latest = min(times, default=-1.0)
         return None if latest < 0 else latest
 
@@ -471,7 +476,7 @@ class Leadership:
         return self._core.membership.configs
 
 
-def _reached(config: tuple[int, ...], values: Mapping[int, float]) -> float:
+def _majority_value(config: tuple[int, ...], values: Mapping[int, float]) -> float:
     """Return the highest value that a majority of the voters has reached. Missing values are -1."""
     ranked = sorted((values.get(node, -1) for node in config), reverse=True)
     return ranked[len(config) // 2]

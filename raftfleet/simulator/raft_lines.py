@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from .errors import LateError
+from .errors import CallTimeoutError
 from .raft_core import Observer
 
 if TYPE_CHECKING:
@@ -114,7 +114,7 @@ class RaftLines(Observer):
             my_last_log_id=f"Some({core.log.last})",
         )
 
-    def vote_took(self, group: str, address: str, seconds: float, limit: float | None) -> None:
+    def vote_duration(self, group: str, address: str, seconds: float, limit: float | None) -> None:
         """Log a warning if a RequestVote RPC was slow, or timed out after ``limit`` seconds."""
         what = f"machine={group}, op=vote, target={address}"
         if limit is not None:
@@ -131,7 +131,7 @@ class RaftLines(Observer):
     def vote_unanswered(self, peer: int, address: str, error: CallError, limit: float) -> None:
         """Log that a RequestVote RPC failed."""
         cause = _unreachable("Vote", error)
-        if isinstance(error, LateError):
+        if isinstance(error, CallTimeoutError):
             cause = f"{UNREACHABLE} Vote RPC to {address} timed out after {limit:g}s"
         self._log.error(CORE, "while requesting vote", error=f"{cause} target={peer}")
 
@@ -186,7 +186,7 @@ class RaftLines(Observer):
         self, peer: int, error: CallError, number: int, milliseconds: int, *, pause: bool
     ) -> None:
         """Log a failed AppendEntries RPC. ``number`` is its request ID, or 0 for a heartbeat."""
-        if isinstance(error, LateError):
+        if isinstance(error, CallTimeoutError):
             cause = f"timeout after {milliseconds}ms when AppendEntries {self._node}->{peer}"
         else:
             cause = _unreachable("AppendEntries", error)

@@ -11,7 +11,7 @@ import asyncio
 import base64
 from typing import TYPE_CHECKING
 
-from .errors import CallError, LateError, UnreachableError
+from .errors import CallError, CallTimeoutError, UnreachableError
 from .messages import AppendReply, AppendRequest, SnapshotRequest, VoteReply
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ class Replication:
         raft_lines: RaftLines,
         meters: GroupMeters,
         *,
-        links_to: Callable[[str, str], PeerConnections],
+        connections_to: Callable[[str, str], PeerConnections],
         after_step: Callable[[], None],
         contents: Callable[[Snapshot], bytes],
     ) -> None:
@@ -45,8 +45,8 @@ class Replication:
         self._name = name
         self._raft_lines = raft_lines
         self._meters = meters
-        self._links_to = links_to
-        self._step_over = after_step
+        self._connections_to = connections_to
+        self._after_step = after_step
         self._contents = contents
         self._loop = asyncio.get_running_loop()
         self._followers: dict[int, tuple[asyncio.Event, asyncio.Task[None]]] = {}
@@ -56,15 +56,15 @@ class Replication:
 
     def send(self) -> None:
         """Send the pending vote requests, and wake each follower's replication task."""
-        for peer, request in self._core.ballots:
-            self._votes.add(task := self._loop.create_task(self._ask_vote(peer, request)))
+        for peer, request in self._core.vote_requests:
+            self._votes.add(task := self._loop.create_task(self._request_vote(peer, request)))
             task.add_done_callback(self._votes.discard)
-        self._core.ballots.clear()
+        self._core.vote_requests.clear()
         leadership = self._core.leadership
         for peer in leadership.followers if leadership else ():
             if peer not in self._followers:
                 wake = asyncio.Event()
-                self._followers[peer] = (wake, self._loop.create_task(self._serve(peer, wake)))
+                self._followers[peer] = (wake, self._loop.create_task(self._replicate(peer, wake)))
             self._followers[peer][0].set()
 
     def stop(self) -> None:
@@ -73,24 +73,24 @@ class Replication:
         for task in [*self._votes, *(task for _, task in self._followers.values())]:
             task.cancel()
 
-    async def _ask_vote(self, peer: int, request: VoteRequest) -> None:
+    async def _request_vote(self, peer: int, request: VoteRequest) -> None:
         timeout = self._core.preset.election[0]
         began = self._loop.time()
         address = self._core.membership.addresses.get(peer, "")
         try:
             with self._meters.rpc["vote"].timed():
-                answer = await self._call(peer, "vote", [request.encode()], timeout)
+                response = await self._call(peer, "vote", [request.encode()], timeout)
         except CallError as error:
-            limit = timeout if isinstance(error, LateError) else None
-            self._raft_lines.vote_took(self._name, address, self._loop.time() - began, limit)
+            limit = timeout if isinstance(error, CallTimeoutError) else None
+            self._raft_lines.vote_duration(self._name, address, self._loop.time() - began, limit)
             self._raft_lines.vote_unanswered(peer, address, error, timeout)
             return
-        self._raft_lines.vote_took(self._name, address, self._loop.time() - began, None)
-        reply = VoteReply.decode(answer)
+        self._raft_lines.vote_duration(self._name, address, self._loop.time() - began, None)
+        reply = VoteReply.decode(response)
         self._core.vote_answered(peer, request.vote, reply, self._loop.time())
-        self._step_over()
+        self._after_step()
 
-    async def _serve(self, peer: int, wake: asyncio.Event) -> None:
+    async def _replicate(self, peer: int, wake: asyncio.Event) -> None:
         """Replicate to one peer until the Raft group stops."""
         number = 0
         # A cancelled task runs until its next await, and could send entries that were never
@@ -107,7 +107,7 @@ class Replication:
             try:
                 await self._append(peer, request, number)
             except CallError as error:
-                if not isinstance(error, LateError):
+                if not isinstance(error, CallTimeoutError):
                     self._backing_off.add(peer)
                 self._log_failure(peer, error, 0 if heartbeat else number)
                 if peer in self._backing_off:
@@ -120,17 +120,17 @@ class Replication:
     ) -> None:
         sent = self._loop.time()
         if isinstance(request, SnapshotRequest):
-            answer = await self._stream(peer, request, number)
+            response = await self._stream(peer, request, number)
         else:
             timeout = self._core.preset.append_timeout
             with self._meters.rpc["append_entries"].timed():
-                answer = await self._call(peer, "append", [request.encode()], timeout)
-        reply = AppendReply.decode(answer)
+                response = await self._call(peer, "append", [request.encode()], timeout)
+        reply = AppendReply.decode(response)
         if reply.higher:
             self._raft_lines.higher_vote(peer, reply.higher, request.vote)
         now = self._loop.time()
         self._core.append_answered(peer, request, reply, sent=sent, now=now)
-        self._step_over()
+        self._after_step()
 
     async def _stream(self, peer: int, request: SnapshotRequest, number: int) -> Json:
         """Send a snapshot with its contents."""
@@ -148,11 +148,11 @@ class Replication:
         self._raft_lines.append_failed(
             peer, error, number, milliseconds, pause=peer in self._backing_off
         )
-        self._step_over()
+        self._after_step()
 
     async def _back_off(self, peer: int, wake: asyncio.Event) -> None:
         leadership = self._core.leadership
-        if leadership and leadership.has_news(peer):
+        if leadership and leadership.has_unsent(peer):
             await asyncio.sleep(self._core.preset.append_timeout)
         else:
             wake.clear()
@@ -160,4 +160,6 @@ class Replication:
 
     async def _call(self, peer: int, method: str, body: list[Json], timeout: float) -> Json:  # noqa: ASYNC109
         address = self._core.membership.addresses.get(peer, "")
-        return await self._links_to(address, "raft").call(method, [self._name, *body], timeout)
+        return await self._connections_to(address, "raft").call(
+            method, [self._name, *body], timeout
+        )

@@ -263,19 +263,21 @@ def _read(path: str, missing: str) -> Json:
 def _merged(defaults: Json, given: Json, where: str) -> Json:
     """Merge the given values of known keys over the defaults, rejecting wrong types."""
     if where in OPEN_TABLES:
-        return {str(key): _fitting("", value, f"{where}.{key}") for key, value in given.items()}
+        return {
+            str(key): _checked_type("", value, f"{where}.{key}") for key, value in given.items()
+        }
     result = dict(defaults)
     for key in defaults.keys() & given.keys():
         path = f"{where}.{key}" if where else key
         if isinstance(defaults[key], dict):
-            table = _fitting(defaults[key], given[key], path)
+            table = _checked_type(defaults[key], given[key], path)
             result[key] = _merged(defaults[key], table, path)
         else:
-            result[key] = _fitting(defaults[key], given[key], path)
+            result[key] = _checked_type(defaults[key], given[key], path)
     return result
 
 
-def _fitting(example: Json, value: Json, path: str) -> Json:
+def _checked_type(example: Json, value: Json, path: str) -> Json:
     kinds = (int, float) if isinstance(example, float) else type(example)
     if example is not None and (
         not isinstance(value, kinds) or isinstance(value, bool) != isinstance(example, bool)

@@ -17,7 +17,7 @@ from .presets import draw
 if TYPE_CHECKING:
     from .node import Node
 
-__all__ = ["Shutdown", "leave"]
+__all__ = ["Shutdown", "exit_now"]
 
 DAEMON = "broker_server::daemon"
 
@@ -45,7 +45,7 @@ SILENT_RAFT = 1 / 10
 """The probability that the process exits before the last shutdown message is logged."""
 
 
-def leave(status: int) -> NoReturn:
+def exit_now(status: int) -> NoReturn:
     """Exit immediately without cleanup, like Rust's `std::process::exit`."""
     os._exit(status)
 
@@ -64,9 +64,9 @@ class Shutdown:
         """Install the SIGINT and SIGTERM handlers, even if those signals were being ignored."""
         loop = asyncio.get_running_loop()
         for number in (signal.SIGINT, signal.SIGTERM):
-            loop.add_signal_handler(number, self._ask)
+            loop.add_signal_handler(number, self._request_stop)
 
-    def _ask(self) -> None:
+    def _request_stop(self) -> None:
         if not self._requested:
             self._requested = True
             late = self._random.uniform(0.04, 0.1)
@@ -98,11 +98,11 @@ class Shutdown:
         self._node.stop_groups()
         if self._random.random() >= SILENT_RAFT:
             node_log.info("meta_service", "Raft node shutdown successfully.")
-        leave(0)
+        exit_now(0)
 
     def _force(self) -> None:
         if self._random.random() >= SILENT_WATCHDOG:
             limit = f"{self._preset.watchdog:g}s"
             text = f"Graceful shutdown did not finish in {limit}, forcing exit"
             self._node.node_log.error(DAEMON, text)
-        leave(0)
+        exit_now(0)

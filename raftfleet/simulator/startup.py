@@ -37,7 +37,7 @@ HEARTBEAT = "broker_core::heartbeat"
 READY_KEY = "cluster_ready_check"
 BOOTSTRAP = 0.05
 """The seconds that a node takes to bootstrap a single-node cluster."""
-FIRST_LOOK = 0.55
+FIRST_CHECK_SUCCEEDS = 0.55
 """The probability that the first check of a local port succeeds (61 of 111 recorded starts)."""
 
 
@@ -66,7 +66,7 @@ async def _open_servers(node: Node) -> None:
     admin = Admin(
         node.settings,
         cache=node.cache,
-        caller=node.caller,
+        meta_client=node.meta_client,
         meters=node.meters,
         node_log=node.node_log,
     )
@@ -82,7 +82,7 @@ async def _open_servers(node: Node) -> None:
     await _bind("broker_server::admin", "Admin HTTP server", http, lambda: Connection(admin.answer))
     text = f"listening port: {http}, access logging and CORS enabled"
     node.node_log.info("admin_server::server", f"Admin HTTP Server started successfully, {text}")
-    await _look_at_port(node, "GRPC server", grpc)
+    await _check_port(node, "GRPC server", grpc)
     node.spawn(node.refresh_meters())
 
 
@@ -95,13 +95,13 @@ async def _bind(
         raise StartError(target, f"{name} failed to start on port {port}: {error}") from error
 
 
-async def _look_at_port(node: Node, server: str, port: int) -> None:
+async def _check_port(node: Node, server: str, port: int) -> None:
     """Imitate the broker's check of a local port, whose first attempt sometimes needs a retry.
 
     When nodes start simultaneously, a node that needs no retry can finish before its peers open
     their ports. It then bootstraps the cluster, and the peers join it.
     """
-    if node.random(server).random() >= FIRST_LOOK:
+    if node.random(server).random() >= FIRST_CHECK_SUCCEEDS:
         await asyncio.sleep(node.preset.look)
     text = f"{server} startup check completed on port {port}"
     node.node_log.info("common_healthy::port", text)
@@ -109,13 +109,13 @@ async def _look_at_port(node: Node, server: str, port: int) -> None:
 
 async def _enter(node: Node) -> None:
     try:
-        await enter_cluster(node.settings, node.groups, node.caller, node.node_log)
+        await enter_cluster(node.settings, node.groups, node.meta_client, node.node_log)
     except GrpcError as error:
         text = f"Meta service failed to start: {error}"
         raise StartError("broker_server::meta", text) from error
     metadata = node.groups[METADATA]
-    metadata.watch_leadership()
-    node.spawn(node.presence.judge(metadata.is_leader, node.meta.remove_node))
+    metadata.log_leadership()
+    node.spawn(node.presence.expire_brokers(metadata.is_leader, node.meta.remove_node))
 
 
 # -- the broker ----------------------------------------------------------------------------
@@ -131,7 +131,7 @@ async def _bring_up(node: Node) -> None:
     await until_done(lambda: _register(node), pause)
     node.node_log.info(HEARTBEAT, f"Node {node.settings.node} has been successfully registered")
     beats = send_heartbeats(
-        node.caller,
+        node.meta_client,
         list(node.settings.meta_addrs.values()),
         _registration(node),
         preset=node.preset,
@@ -141,14 +141,14 @@ async def _bring_up(node: Node) -> None:
     node.spawn(beats)
     await asyncio.sleep(draw(node.random("engine"), node.preset.engine))
     await _open(node, ENGINE)
-    await _look_at_port(node, "Storage Engine", node.settings.port(ENGINE.setting))
+    await _check_port(node, "Storage Engine", node.settings.port(ENGINE.setting))
     await _create_default_tenant(node)
     await create_topics(node, INNER_TOPICS[:-1])
     await asyncio.sleep(draw(node.random("settle"), node.preset.settle))
     await _open_protocols(node)
     if not known["users"]:
         user = {"user": node.settings.tree["mqtt_runtime"]["auth"]["default_user"]}
-        await until_done(lambda: node.caller.call("CreateUser", user, service=MQTT), pause)
+        await until_done(lambda: node.meta_client.call("CreateUser", user, service=MQTT), pause)
     await create_topics(node, INNER_TOPICS[-1:])
 
 
@@ -157,7 +157,7 @@ async def _wait_for_cluster(node: Node) -> None:
     body = {"key": READY_KEY, "value": str(node.settings.node)}
     while True:
         try:
-            await node.caller.call("Set", body)
+            await node.meta_client.call("Set", body)
         except GrpcError as error:
             text = f"Waiting for Meta Service cluster to be ready ({error}), retrying in 1s..."
             node.node_log.info(HEARTBEAT, text)
@@ -170,7 +170,7 @@ async def _wait_for_cluster(node: Node) -> None:
 async def _load_cache(node: Node) -> Json:
     target = "broker_server::load_cache"
     node.node_log.info(target, "Starting to load metadata cache...")
-    known = await node.cache.load(node.caller)
+    known = await node.cache.load(node.meta_client)
     nodes, tenants, topics = len(node.cache.nodes), len(node.cache.tenants), len(known["topics"])
     node.node_log.info(
         target,
@@ -187,7 +187,7 @@ async def _load_cache(node: Node) -> Json:
 
 async def _register(node: Node) -> None:
     record = _registration(node)
-    await node.caller.call("RegisterNode", record)
+    await node.meta_client.call("RegisterNode", record)
     node.cache.update([["node", node.settings.node, record]])
 
 
@@ -230,7 +230,7 @@ async def _create_default_tenant(node: Node) -> None:
     if "default" not in node.cache.tenants:
         body = {"tenant_name": "default", "desc": "Default tenant"}
         try:
-            await node.caller.call("CreateTenant", body)
+            await node.meta_client.call("CreateTenant", body)
         except GrpcError:
             return  # another node has created it, or will when it starts
 

@@ -32,7 +32,7 @@ class StateMachine:
         group: str,
         store: Store,
         files: SnapshotFiles,
-        story: SnapshotLines,
+        snapshot_lines: SnapshotLines,
         *,
         install: float = 0.0,
         imports_nothing: bool = False,
@@ -42,7 +42,7 @@ class StateMachine:
         self._files = files
         self._install = install
         self._imports_nothing = imports_nothing
-        self.story = story
+        self.snapshot_lines = snapshot_lines
 
     def apply(self, command: Json) -> Json:
         """Apply a committed command and return the result for its client."""
@@ -53,7 +53,7 @@ class StateMachine:
         if saved.snapshot:
             self._store.restore(unpack(self._files.load(saved.snapshot)))
         else:
-            self.story.none_found()
+            self.snapshot_lines.none_found()
 
     def build(self, log: Log, applied: int) -> Snapshot | None:
         """Build and persist a snapshot of all applied entries. Return None if there are none."""
@@ -62,9 +62,9 @@ class StateMachine:
             return None
         at, membership = log.membership_at(applied)
         snapshot = Snapshot(snapshot_name(self._group, time.time_ns()), last, at, membership)
-        self.story.building(snapshot.name)
+        self.snapshot_lines.building(snapshot.name)
         self._save(snapshot, pack(self._store.dump(self._group)))
-        self.story.built(snapshot)
+        self.snapshot_lines.built(snapshot)
         return snapshot
 
     def contents(self, snapshot: Snapshot) -> bytes:
@@ -79,13 +79,13 @@ class StateMachine:
 
     def install(self, request: SnapshotRequest, data: bytes) -> None:
         """Replace this Raft group's local data with the contents of a received snapshot."""
-        self.story.installing(request.snapshot)
+        self.snapshot_lines.installing(request.snapshot)
         time.sleep(self._install)
         records = 0 if self._imports_nothing else self._store.restore(unpack(data))
-        self.story.installed(request.snapshot, records)
+        self.snapshot_lines.installed(request.snapshot, records)
 
     def _save(self, snapshot: Snapshot, data: bytes) -> None:
         old = self._files.save(snapshot, data)
-        self.story.cleaned(old, KEPT)
+        self.snapshot_lines.cleaned(old, KEPT)
         for path in old:
             path.unlink(missing_ok=True)

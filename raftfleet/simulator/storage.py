@@ -15,7 +15,7 @@ import zlib
 from typing import TYPE_CHECKING, Protocol
 
 from .raft_log import Log
-from .values import NOBODY, Entry, Membership, Snapshot, Vote, log_id
+from .values import NO_VOTE, Entry, Membership, Snapshot, Vote, log_id
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 __all__ = ["Saved", "Storage", "WalFile"]
 
 HEADER = struct.Struct("<II")
-WASTE = 4
+MAX_RECORDS_PER_ENTRY = 4
 """The WAL is rewritten when it has more than this many records per live entry."""
 
 
@@ -34,7 +34,7 @@ class Saved:
     """A Raft group's persistent state, recovered by replaying WAL records in order."""
 
     def __init__(self) -> None:
-        self.vote = NOBODY
+        self.vote = NO_VOTE
         self.log = Log()
         self.committed = -1
         self.snapshot: Snapshot | None = None
@@ -42,7 +42,7 @@ class Saved:
     @property
     def fresh(self) -> bool:
         """Whether no vote or log entry has ever been saved."""
-        return self.vote == NOBODY and self.log.last is None
+        return self.vote == NO_VOTE and self.log.last is None
 
     def feed(self, record: Json) -> None:
         """Replay one WAL record."""
@@ -109,11 +109,11 @@ class WalFile:
         self._path = path
         self._fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
         self._pending = bytearray()
-        self._unsafe = False
+        self._needs_sync = False
         self._records = 0
         self.saved = Saved()
         end = 0
-        for record, end in _records(_whole(self._fd)):  # noqa: B007 - the last end is needed
+        for record, end in _records(_read_all(self._fd)):  # noqa: B007 - the last end is needed
             self.saved.feed(record)
             self._records += 1
         os.ftruncate(self._fd, end)
@@ -146,7 +146,9 @@ class WalFile:
     def purge(self, index: int) -> None:
         """Record a purge up to ``index``, and rewrite the file if most records are obsolete."""
         self._write("purge", index)
-        if self._records > WASTE * (len(self.saved.log.entries) + WASTE):
+        if self._records > MAX_RECORDS_PER_ENTRY * (
+            len(self.saved.log.entries) + MAX_RECORDS_PER_ENTRY
+        ):
             self._rewrite()
 
     def install(self, snapshot: Snapshot) -> None:
@@ -159,9 +161,9 @@ class WalFile:
         """Write the pending records, and call fdatasync if any of them must be durable."""
         while self._pending:
             del self._pending[: os.write(self._fd, self._pending)]
-        if self._unsafe and time.monotonic() - self._synced >= self._synced_every:
+        if self._needs_sync and time.monotonic() - self._synced >= self._synced_every:
             os.fdatasync(self._fd)
-            self._unsafe = False
+            self._needs_sync = False
             self._synced = time.monotonic()
 
     def close(self) -> None:
@@ -172,7 +174,7 @@ class WalFile:
     def _write(self, kind: str, value: Json, *, durable: bool = True) -> None:
         self._pending += _record(kind, value)
         self._records += 1
-        self._unsafe = self._unsafe or durable
+        self._needs_sync = self._needs_sync or durable
 
     def _rewrite(self) -> None:
         """Atomically replace the file with a copy that omits obsolete records."""
@@ -189,7 +191,7 @@ class WalFile:
         fd = os.open(fresh, os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o644)
         self._pending = bytearray(b"".join(_record(*record) for record in records))
         os.close(self._fd)
-        self._fd, self._records, self._unsafe = fd, len(records), True
+        self._fd, self._records, self._needs_sync = fd, len(records), True
         self.flush()
         fresh.replace(self._path)
         _sync_directory(self._path)
@@ -200,7 +202,7 @@ def _record(kind: str, value: Json) -> bytes:
     return HEADER.pack(len(payload), zlib.crc32(payload)) + payload
 
 
-def _whole(fd: int) -> bytes:
+def _read_all(fd: int) -> bytes:
     return os.pread(fd, os.fstat(fd).st_size, 0)
 
 

@@ -17,7 +17,7 @@ except ImportError:  # pragma: no cover - Python before 3.11
 if TYPE_CHECKING:
     from .values import Json
 
-__all__ = ["TomlError", "parse", "parse_plainly"]
+__all__ = ["TomlError", "parse", "parse_fallback"]
 
 SPACE = re.compile(r"[ \t]*")
 BLANK = re.compile(r"(?:[ \t\r\n]|#[^\n]*)*")
@@ -37,7 +37,7 @@ class TomlError(Exception):
 def parse(text: str) -> Json:
     """Parse a TOML document, or raise `TomlError`."""
     if tomllib is None:  # pragma: no cover - Python before 3.11
-        return parse_plainly(text)
+        return parse_fallback(text)
     try:
         return tomllib.loads(text)
     except tomllib.TOMLDecodeError as error:
@@ -48,7 +48,7 @@ def parse(text: str) -> Json:
         raise TomlError(len(lines), len(lines[-1]) + 1) from error
 
 
-def parse_plainly(text: str) -> Json:
+def parse_fallback(text: str) -> Json:
     """Parse a TOML document with the fallback parser, or raise `TomlError`."""
     return _Reader(text).document()
 
@@ -134,10 +134,10 @@ class _Reader:
         return table
 
     def _match(self, pattern: re.Pattern[str]) -> re.Match[str] | None:
-        found = pattern.match(self._text, self._at)
-        if found:
-            self._at = found.end()
-        return found
+        matched = pattern.match(self._text, self._at)
+        if matched:
+            self._at = matched.end()
+        return matched
 
     def _skip(self, pattern: re.Pattern[str]) -> bool:
         """Skip past a pattern and return whether any input remains."""
@@ -145,9 +145,9 @@ class _Reader:
         return self._at < len(self._text)
 
     def _take(self, character: str) -> bool:
-        found = self._text.startswith(character, self._at)
-        self._at += found
-        return found
+        matched = self._text.startswith(character, self._at)
+        self._at += matched
+        return matched
 
     def _expect(self, character: str) -> None:
         self._skip(SPACE)

@@ -50,13 +50,13 @@ async def create_topics(node: Node, topics: Sequence[str]) -> None:
 async def _create_topic(node: Node, topic: str) -> None:
     body = {"topic": topic}
     try:
-        await node.caller.call("CreateTopic", body, service=MQTT)
+        await node.meta_client.call("CreateTopic", body, service=MQTT)
         await within(TOPIC_DEADLINE, node.cache.learn(topic))
     except GrpcError as error:
         raise _no_topics(str(error)) from error
     except DeadlineError as error:
         raise _no_topics(LATE_TOPIC.format(topic)) from error
-    shard = partial(node.caller.call, "CreateShard", body, service="EngineService")
+    shard = partial(node.meta_client.call, "CreateShard", body, service="EngineService")
     await until_done(shard, node.preset.retry_pause)
 
 

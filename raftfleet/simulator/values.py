@@ -11,7 +11,7 @@ __all__ = [
     "BLANK",
     "COMMAND",
     "MEMBERSHIP",
-    "NOBODY",
+    "NO_VOTE",
     "Entry",
     "Json",
     "LogId",
@@ -65,7 +65,7 @@ class Vote(NamedTuple):
         return {"leader_id": leader, "committed": self.committed}
 
 
-NOBODY = Vote(0, False, 0)  # noqa: FBT003 - a plain tuple value
+NO_VOTE = Vote(0, False, 0)  # noqa: FBT003 - a plain tuple value
 
 
 class Membership(NamedTuple):

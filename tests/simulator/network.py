@@ -254,9 +254,9 @@ class World:
         member.disk.flush()
         self._note(member)
         self._apply(member)
-        for peer, ballot in core.ballots:
+        for peer, ballot in core.vote_requests:
             self._ask_vote(member, peer, ballot)
-        core.ballots.clear()
+        core.vote_requests.clear()
         for peer in list(core.leadership.followers) if core.leadership else ():
             self._replicate(member, peer)
 
@@ -310,14 +310,14 @@ class World:
             reply = AppendReply.decode(json.loads(answer))
             core.append_answered(peer, request, reply, sent=sent, now=self.now)
 
-        def give_up() -> None:
+        def abort() -> None:
             if member.paused is not None:
-                member.paused.append(give_up)
+                member.paused.append(abort)
             elif member.life == life and peer in member.waiting:
                 member.waiting.discard(peer)
                 self._end_step(member)
 
-        self._call(member, peer, arrive, answered, give_up)
+        self._call(member, peer, arrive, answered, abort)
 
     def _install(self, core: Core, request: SnapshotRequest, contents: list[object]) -> str:
         decoded = SnapshotRequest.decode(json.loads(json.dumps(request.encode())))
@@ -336,7 +336,7 @@ class World:
         peer: int,
         arrive: Callable[[Core], str],
         answered: Callable[[Core, str], None],
-        give_up: Callable[[], None],
+        abort: Callable[[], None],
     ) -> None:
         """Carry a request there and its answer back, as well as this network does."""
         life, other = member.life, self.members[peer]
@@ -363,7 +363,7 @@ class World:
             self._end_step(member)
 
         self._carry(there)
-        self._later(self.preset.append_timeout, give_up)
+        self._later(self.preset.append_timeout, abort)
 
     def _carry(self, deliver: Callable[[], None]) -> None:
         for _ in range(2 if self.random.random() < self.loss / 4 else 1):

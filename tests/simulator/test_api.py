@@ -187,7 +187,7 @@ def admin_api() -> Admin:
     node_log = LogFile([])
     caller = MetaClient("10.0.0.1:1228", ["10.0.0.1:1228"], preset, node_log)
     caller.handler = lambda _method, _body: {}
-    return Admin(settings, cache=Cache(), caller=caller, meters={}, node_log=node_log)
+    return Admin(settings, cache=Cache(), meta_client=caller, meters={}, node_log=node_log)
 
 
 def answer(

@@ -136,7 +136,7 @@ def test_a_candidate_that_starts_again_does_not_lead() -> None:
 def test_a_fresh_node_is_a_learner_that_never_stands() -> None:
     core = Core(1, FAST, Saved(), Disk(), now=0.0, random=Random(1))
     core.tick(1e6)
-    assert (core.role, core.vote.term, core.ballots) == (LEARNER, 0, [])
+    assert (core.role, core.vote.term, core.vote_requests) == (LEARNER, 0, [])
     with pytest.raises(NotLeaderError, match="has to forward request to: None, None"):
         core.require_leader()
 
@@ -243,9 +243,9 @@ def duel(order: Callable[[int], int]) -> list[int]:
         core = cores[node]
         if core.role == LEADER and core.vote.term == 2 and node not in leaders:
             leaders.append(node)
-        for peer, request in core.ballots:
+        for peer, request in core.vote_requests:
             mail.append(lambda p=peer, r=request: deliver(node, p, r))  # type: ignore[misc]
-        core.ballots.clear()
+        core.vote_requests.clear()
 
     def deliver(node: int, peer: int, request: VoteRequest) -> None:
         reply = cores[peer].vote_requested(request, now)

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 
 import pytest
 
-from raftfleet.simulator.errors import LateError, RefusedError, UnreachableError
+from raftfleet.simulator.errors import CallTimeoutError, RefusedError, UnreachableError
 from raftfleet.simulator.http_server import Connection, Request, Response
 from raftfleet.simulator.peer_calls import PeerConnection, PeerConnections
 from raftfleet.simulator.peer_frames import PREFACE, serve_calls
@@ -131,7 +131,7 @@ def test_a_refusal_says_why_and_a_late_answer_leaves_the_connection_alone() -> N
         with pytest.raises(RefusedError) as refused:
             await link.call("refuse", "x", 10.0)
         wire = link._wire
-        with pytest.raises(LateError):
+        with pytest.raises(CallTimeoutError):
             await link.call("sleep", None, 0.05)
         return [refused.value, await link.call("m", 1, 10.0), link._wire is wire]
 
@@ -220,17 +220,17 @@ def test_what_was_called_on_a_connection_that_is_given_up_never_begins_there() -
     begun: list[str] = []
 
     async def work() -> None:
-        heard: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
+        last_received: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
 
         async def hear(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-            heard.set_result(await reader.read())
+            last_received.set_result(await reader.read())
             writer.close()
 
         async with await asyncio.start_server(hear, "127.0.0.1", 0) as server:
             port = server.sockets[0].getsockname()[1]
             with pytest.raises(UnreachableError, match="KeepAliveTimedOut"):
                 await PeerConnection(f"127.0.0.1:{port}", QUIET).call("m", None, 10.0)
-            frames = (await heard).removeprefix(PREFACE)
+            frames = (await last_received).removeprefix(PREFACE)
         assert frames
         serve_calls(lambda method, _: begun.append(method)).data_received(frames)
 

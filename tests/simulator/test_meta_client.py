@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from raftfleet.simulator.broker_cache import Cache, Pusher
-from raftfleet.simulator.errors import BrokenError, LateError, RefusedError, UnreachableError
-from raftfleet.simulator.liveness import Presence, send_heartbeats
+from raftfleet.simulator.errors import BrokenError, CallTimeoutError, RefusedError, UnreachableError
+from raftfleet.simulator.liveness import HeartbeatTracker, send_heartbeats
 from raftfleet.simulator.log_file import LogFile, Output
 from raftfleet.simulator.meta_client import GrpcError, MetaClient
 from raftfleet.simulator.presets import PRESETS
@@ -138,7 +138,7 @@ def test_a_connection_that_breaks_during_a_call_is_not_tried_again(lines: Lines)
 
 
 def test_silence_is_told_apart_from_refusal(lines: Lines) -> None:
-    caller = caller_that(lines, lambda *_: LateError("late"), [])
+    caller = caller_that(lines, lambda *_: CallTimeoutError("late"), [])
     with pytest.raises(GrpcError, match="tcp connect error: n3:1228 timed out after 5s"):
         asyncio.run(caller.call("Set"))
     assert "attempt 1/3: n1:1228 did not respond within 5s" in lines.read()[0]
@@ -245,7 +245,7 @@ def test_before_it_is_started_a_pusher_refuses_or_keeps_what_it_gets(
 
 def test_a_broker_nobody_registered_is_refused(lines: Lines) -> None:
     with pytest.raises(RefusedError, match="Node 4 does not exist"):
-        Presence(Store(), 1.0, 0.1, lines.node_log).heard({"node_id": 4})
+        HeartbeatTracker(Store(), 1.0, 0.1, lines.node_log).record_heartbeat({"node_id": 4})
 
 
 @pytest.mark.parametrize("leads", [True, False])
@@ -258,11 +258,11 @@ def test_only_the_leader_takes_silent_brokers_off(lines: Lines, leads: bool) -> 
         store.nodes.pop(body["node_id"])
 
     async def work() -> None:
-        presence = Presence(store, timeout=0.1, period=0.01, node_log=lines.node_log)
+        presence = HeartbeatTracker(store, timeout=0.1, period=0.01, node_log=lines.node_log)
         store.nodes = {1: {}, 2: {}}
-        judging = asyncio.ensure_future(presence.judge(lambda: leads, remove))
+        judging = asyncio.ensure_future(presence.expire_brokers(lambda: leads, remove))
         for _ in range(30):
-            presence.heard({"node_id": 1})
+            presence.record_heartbeat({"node_id": 1})
             await asyncio.sleep(0.01)
         judging.cancel()
 
@@ -282,11 +282,11 @@ def test_a_leader_whose_clock_jumps_takes_all_brokers_off(
         store.nodes.pop(body["node_id"])
 
     async def work() -> None:
-        presence = Presence(store, timeout=30, period=0.001, node_log=lines.node_log)
+        presence = HeartbeatTracker(store, timeout=30, period=0.001, node_log=lines.node_log)
         store.nodes = {1: {}, 2: {}}
         for node in store.nodes:
-            presence.heard({"node_id": node})
-        judging = asyncio.ensure_future(presence.judge(lambda: True, remove))
+            presence.record_heartbeat({"node_id": node})
+        judging = asyncio.ensure_future(presence.expire_brokers(lambda: True, remove))
         await asyncio.sleep(0.02)
         assert len(store.nodes) == 2
         now[0] += ahead

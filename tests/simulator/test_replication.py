@@ -24,7 +24,7 @@ def test_nothing_is_sent_once_the_disk_has_failed() -> None:
     async def lead() -> None:
         news = SimpleNamespace(entries=[1], vote=None, encode=list)
         core = SimpleNamespace(
-            ballots=[],
+            vote_requests=[],
             leadership=SimpleNamespace(followers=[2], request_for=lambda _: news),
             membership=SimpleNamespace(addresses={2: "n2"}),
             preset=SimpleNamespace(append_timeout=1.0),
@@ -33,7 +33,7 @@ def test_nothing_is_sent_once_the_disk_has_failed() -> None:
         replication = Replication(
             *(core, "metadata", SimpleNamespace()),
             SimpleNamespace(rpc=defaultdict(lambda: SimpleNamespace(timed=nullcontext))),
-            links_to=lambda *_: SimpleNamespace(call=call),
+            connections_to=lambda *_: SimpleNamespace(call=call),
             after_step=lambda: replication.stop(),  # noqa: PLW0108 - it is not made yet
             contents=lambda _: b"",
         )

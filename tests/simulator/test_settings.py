@@ -117,7 +117,7 @@ def test_a_missing_logger_file_is_named() -> None:
 
 @pytest.mark.parametrize("text", [SAMPLE, LOGGER, "", "a.'b c'.d = '\\n'\n[e.f]\ng = []\nh={}"])
 def test_the_plain_reader_agrees_with_the_standard_library(text: str) -> None:
-    assert toml.parse_plainly(text) == tomllib.loads(text)
+    assert toml.parse_fallback(text) == tomllib.loads(text)
 
 
 @pytest.mark.parametrize(
@@ -126,6 +126,6 @@ def test_the_plain_reader_agrees_with_the_standard_library(text: str) -> None:
 )
 def test_the_plain_reader_refuses_what_the_standard_library_refuses(text: str) -> None:
     with pytest.raises(toml.TomlError, match=r"at line \d+, column \d+"):
-        toml.parse_plainly(text)
+        toml.parse_fallback(text)
     with pytest.raises(toml.TomlError, match=r"at line \d+, column \d+"):
         toml.parse(text)

@@ -145,7 +145,7 @@ def test_a_stopped_leader_is_replaced_in_the_predicted_time(make_cluster: Make) 
     fast = PRESETS["fast"]
     assert min(moved.values()) > lease + fast.election[0] - fast.tick - 0.1
     assert {view[2] for view in brief(survivor).values()} == {2}
-    story = [
+    snapshot_lines = [
         "do trigger election",
         "a quorum granted my vote",
         "become leader id=",
@@ -153,7 +153,9 @@ def test_a_stopped_leader_is_replaced_in_the_predicted_time(make_cluster: Make) 
         "ERROR openraft::core::raft_core: while requesting vote error=Unreachable node",
         "ERROR openraft::replication: RPCError err=Unreachable node",
     ]
-    eventually("it is told", lambda: all(any(b.says(line) for b in others) for line in story))
+    eventually(
+        "it is told", lambda: all(any(b.says(line) for b in others) for line in snapshot_lines)
+    )
     answer = survivor.request("POST", "/api/cluster/tenant/create", {"tenant_name": "y"})
     assert answer.data == "success"
 

@@ -13,7 +13,7 @@ from raftfleet.simulator.values import (
     BLANK,
     COMMAND,
     MEMBERSHIP,
-    NOBODY,
+    NO_VOTE,
     Entry,
     LogId,
     Membership,
@@ -86,7 +86,7 @@ def test_a_damaged_record_and_what_follows_it_is_dropped(tmp_path: Path) -> None
     damaged[second + HEADER.size + 3] ^= 0x40
     path.write_bytes(damaged)
     saved = WalFile(path).saved
-    assert saved.vote == NOBODY
+    assert saved.vote == NO_VOTE
     assert [e.id.index for e in saved.log.entries] == [0]
 
 
