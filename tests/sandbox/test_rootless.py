@@ -144,7 +144,10 @@ def test_a_second_up_is_refused_and_harms_nothing(up: OrdinaryUser) -> None:
 
 def test_a_users_sandbox_is_nobody_elses(up: OrdinaryUser, folder: Path) -> None:
     other = OrdinaryUser(folder, 4002).make()
-    for runtime, said in ((other.runtime, "there is no sandbox"), (up.runtime, "somebody else's")):
+    for runtime, said in (
+        (other.runtime, "there is no sandbox"),
+        (up.runtime, "belong to another user"),
+    ):
         for words in (("ssh", "--name", NAME, "n1", "true"), ("inventory", "--name", NAME)):
             done = other.raftfleet("sandbox", *words, XDG_RUNTIME_DIR=str(runtime))
             assert done.returncode == 5

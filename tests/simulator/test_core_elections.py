@@ -305,7 +305,7 @@ def test_two_that_stand_at_once_give_one_leader_whatever_arrives_first() -> None
 
 
 def test_a_term_in_which_votes_are_given_twice_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Core, "_may_follow", lambda core, vote: vote > core.vote)
+    monkeypatch.setattr(Core, "_can_adopt", lambda core, vote: vote > core.vote)
     assert max(len(leaders) for leaders in every_order()) == 2
 
 
