@@ -343,7 +343,7 @@ def why_not_started(window: DrillFacts) -> list[Finding]:
         ev.UpgradeBegan,
     )
     changed = any(result.status == "changed" for result in window.of(ev.TaskResult))
-    if window.ended is None or window.holes or changed or any(map(window.of, actions)):
+    if window.ended is None or window.holes or changed or any(window.of(kind) for kind in actions):
         return []
     if reason := window.ended.aborted:
         return [_gap(f"the drill did not start: {reason}", _hint_aborted(reason))]

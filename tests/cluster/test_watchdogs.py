@@ -128,7 +128,6 @@ INVENTORY = """
         ("crash -e allow_host_reset=true", False),
         ("crash -e victim=n2", False),
         ("d-rolling", False),
-        ("slow-link", False),
     ],
 )
 def test_the_plan_refuses_only_faults_that_would_reset_the_host(

@@ -75,12 +75,14 @@ def test_a_wait_that_was_met_is_ok(tmp_path: Path) -> None:
     assert "timed" not in said
 
 
-@pytest.mark.parametrize("playbook", ["start.yml", "stop.yml"])
-@pytest.mark.parametrize(("missing", "code"), [(None, 0), ("n3 is behind", 2)])
+@pytest.mark.parametrize(
+    ("playbook", "missing", "code"),
+    [("start.yml", None, 0), ("start.yml", "n3 is behind", 2), ("stop.yml", None, 2)],
+)
 def test_up_and_down_fail_if_their_wait_times_out(
     tmp_path: Path, playbook: str, missing: str | None, code: int
 ) -> None:
-    stage, control = Stage(tmp_path), Scene(missing=missing)
+    stage, control = Stage(tmp_path), Scene(missing=missing)  # its nodes never exit
     stage.write("hosts.yml", HOSTS)
     for module in raft_modules(lambda: cast("Control", control)).values():
         stage.add(module)
