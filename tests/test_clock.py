@@ -1,4 +1,4 @@
-"""Clocks: the fake one moves only when told, a host's maps to ours as an interval."""
+"""The fake clock, deadlines, and the conversion of host timestamps to intervals."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Packages that offer raftfleet something are found wherever Python finds packages."""
+"""Plugin entry points are discovered anywhere on `sys.path`."""
 
 from __future__ import annotations
 

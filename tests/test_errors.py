@@ -1,4 +1,4 @@
-"""Errors say where and what next, and the worst exit code wins."""
+"""Error formatting, spelling suggestions and the precedence of exit codes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Values that other people's code gets, and may treat as it would a dataclass."""
+"""The value classes of the public API keep working with the `dataclasses` functions."""
 
 from __future__ import annotations
 

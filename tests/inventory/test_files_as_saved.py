@@ -1,4 +1,4 @@
-"""Byte order marks, Windows line ends and odd spaces: read like a clean file, or refused with the cause."""
+"""Files with byte order marks, CRLF or Unicode spaces load normally or get a clear error."""
 
 from __future__ import annotations
 

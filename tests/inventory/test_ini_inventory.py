@@ -1,4 +1,4 @@
-"""The simple INI form; values were compared with ansible-core 2.19.14."""
+"""INI inventories. The expected values were compared with ansible-core 2.19.14."""
 
 from __future__ import annotations
 

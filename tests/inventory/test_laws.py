@@ -1,4 +1,4 @@
-"""Laws that hold for any inventory: patterns are set algebra, and what is printed reads the same."""
+"""Property tests: host patterns follow set algebra, and a printed inventory round-trips."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ hosts = st.dictionaries(st.sampled_from(HOSTS), variables, max_size=3)
 
 @st.composite
 def documents(draw: st.DrawFn) -> dict[str, Any]:
-    """Draw an inventory in which a group only has later ones as children, so none is a circle."""
+    """Generate an inventory without cycles: a group only has later groups as children."""
     bodies: dict[str, dict[str, Any]] = {}
     for number, name in enumerate(GROUPS):
         later = GROUPS[number + 1 :]
@@ -168,6 +168,6 @@ class TestPrinting:
 
 
 def said(inventory: Inventory) -> str:
-    """Return all variables as JSON, in which 1 is neither true nor 1.0."""
+    """Return all variables as JSON, which distinguishes 1 from true and from 1.0."""
     shown = {name: shown_variables(host.variables) for name, host in inventory.hosts.items()}
     return json.dumps(shown, sort_keys=True)

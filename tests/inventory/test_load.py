@@ -1,4 +1,4 @@
-"""Inventory files: groups, hosts, several sources, and errors with their place."""
+"""Loading inventories: groups, hosts, multiple sources, and errors with their position."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 @pytest.fixture
 def load(tmp_path: Path) -> Write:
-    """Write files below a folder and load those named (`hosts.yml` unless told otherwise)."""
+    """Write files into a directory and load the named sources (`hosts.yml` by default)."""
 
     def write(files: dict[str, str] | str, *names: str, **options: Any) -> Inventory:
         entries = {"hosts.yml": files} if isinstance(files, str) else files

@@ -1,4 +1,4 @@
-"""The place of every character of a text, in each of YAML's styles."""
+"""Mapping each character of a YAML string to its source position, in every scalar style."""
 
 from __future__ import annotations
 

@@ -35,7 +35,7 @@ PAIRS = list(itertools.combinations(LOWEST_FIRST, 2))
 
 @pytest.fixture(scope="module")
 def variables(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
-    """Every level sets one variable for each pair it belongs to."""
+    """Write an inventory in which each precedence level sets one variable per pair of levels."""
     root = tmp_path_factory.mktemp("precedence")
     sets = {
         level: {f"{low} < {high}": level for low, high in PAIRS if level in {low, high}}

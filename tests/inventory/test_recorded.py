@@ -1,4 +1,4 @@
-"""Whole inventories of every kind, mixed: recorded.json holds what ansible-core 2.19.14 made of them."""
+"""Complete inventories, compared with the results of ansible-core 2.19.14 in recorded.json."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ RECORDED = json.loads((Path(__file__).parent / "recorded.json").read_text())
 def case(
     request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> dict[str, Any]:
-    """Write the files of a case, and go there."""
+    """Write the files of a case and change into their directory."""
     for name, text in request.param["files"].items():
         path = tmp_path / name
         path.parent.mkdir(parents=True, exist_ok=True)

@@ -1,4 +1,4 @@
-"""Loading YAML with places: types, errors and their carets."""
+"""The YAML loader: value types, source positions and error messages."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A stage for playbooks: small modules that say what they did, hosts without machines, fake time."""
+"""A test harness for playbooks, with tracing modules, fake hosts and a fake clock."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ all:
 
 
 class FakeModule:
-    """A module made of a function."""
+    """A task module that wraps a function."""
 
     def __init__(
         self,
@@ -82,12 +82,12 @@ class Ran:
 
     @property
     def recap(self) -> dict[str, dict[str, int]]:
-        """Per host the counters that are not zero."""
+        """The non-zero recap counters of each host."""
         plain = self.result.recap.plain()
         return {host: {k: n for k, n in counts.items() if n} for host, counts in plain.items()}
 
     def of(self, host: str) -> list[str]:
-        """What was said on one host, without its name."""
+        """Return the trace lines of one host, without the host name."""
         said = (line.partition(" ") for line in self.trace)
         return [text for name, _, text in said if name == host]
 
@@ -111,7 +111,7 @@ class Ran:
 
 
 class Stage:
-    """Writes files, loads playbooks and runs them with modules that leave a trace."""
+    """Writes, loads and runs playbooks, using modules that record a trace."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -200,7 +200,7 @@ class Stage:
         return Result(values={"got": dict(arguments)})
 
     def add(self, module: Module) -> None:
-        """Offer another module."""
+        """Register another module."""
         self.modules[module.name] = module
 
     def write(self, name: str, text: str) -> Path:
@@ -216,7 +216,7 @@ class Stage:
         return load_inventory([self.folder / "hosts.yml"])
 
     def transport(self, host: Host, *, timeout: float = math.inf) -> FakeTransport:
-        """Return a host's transport, connected within its time for that."""
+        """Return a host's transport, connecting within the timeout."""
         self.reached.append(host)
         transport = self.transports.get(host.name) or self.fake(host.name)
         if transport.frozen:
@@ -224,7 +224,7 @@ class Stage:
         return transport
 
     def fake(self, name: str) -> FakeTransport:
-        """Make a host on which every command succeeds until it is told otherwise."""
+        """Create a fake host on which every command succeeds by default."""
         self.transports[name] = FakeTransport(name, clock=self.clock)
         self.transports[name].on("*")
         return self.transports[name]
@@ -248,7 +248,7 @@ class Stage:
         self.listen(event)
 
     def run(self, text: str, **options: Any) -> Ran:
-        """Run a playbook; what comes out must also be what the recap of its events says."""
+        """Run a playbook, and check that its result matches the recap of its events."""
         self.events.clear()
         self.trace.clear()
         result = self.engine(text, **options).run()

@@ -1,4 +1,4 @@
-"""A line of `KEY=VALUE` is divided at blanks outside of quotes and templates."""
+"""A `key=value` line is split at whitespace outside quotes and templates."""
 
 from __future__ import annotations
 

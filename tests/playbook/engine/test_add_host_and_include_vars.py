@@ -1,4 +1,4 @@
-"""Modules that act on the playbook: variables from files, new hosts, new groups."""
+"""The modules `include_vars`, `add_host` and `group_by`."""
 
 from __future__ import annotations
 

@@ -189,7 +189,7 @@ def test_throttle_bounds_how_many_run_at_the_same_time(stage: Stage) -> None:
 
 
 class MeetModule:
-    """Counts how many hosts are in it at the same time."""
+    """A module that counts how many hosts run it concurrently."""
 
     name = "meet"
     free_form: str | None = None

@@ -1,4 +1,4 @@
-"""`delegate_to`, `become`, `environment`, `check_mode`: where and as whom a task acts."""
+"""`delegate_to`, `become`, `environment` and `check_mode`: where and how a task runs."""
 
 from __future__ import annotations
 

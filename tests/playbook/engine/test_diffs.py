@@ -1,4 +1,4 @@
-"""Diffs never show secrets: variables with secret names, or hidden by `no_log`."""
+"""Diffs mask secrets: variables with secret-like names, and variables set under `no_log`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Extensions: keys of a play that other parts implement."""
+"""Play extensions: additional play keywords such as `drill:`."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class Drill:
-    """Notes what it is told."""
+    """A play extension that records its calls."""
 
     forbids = ("serial",)
 

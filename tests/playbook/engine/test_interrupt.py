@@ -1,4 +1,4 @@
-"""Interruption: nothing new starts, waits end at once, no always-section runs."""
+"""After an interruption, no new task or `always` section starts, and waits end immediately."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class Act:
-    """A module that does something while it runs."""
+    """A module that calls a function when it runs."""
 
     name = "act"
     free_form: str | None = None

@@ -1,4 +1,4 @@
-"""`meta`: ending plays, batches and hosts, taking hosts back."""
+"""`meta` tasks: ending plays, batches and hosts, and clearing host errors."""
 
 from __future__ import annotations
 

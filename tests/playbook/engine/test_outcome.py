@@ -1,4 +1,4 @@
-"""What a module returns becomes data that the journal can hold."""
+"""Module results are converted to plain data that the journal can store."""
 
 from __future__ import annotations
 

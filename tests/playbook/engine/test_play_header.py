@@ -1,4 +1,4 @@
-"""A play's own keywords may be templates."""
+"""Play keywords such as `serial` and `gather_facts` can be templates."""
 
 from __future__ import annotations
 

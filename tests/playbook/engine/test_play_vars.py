@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 class Person:
-    """Types these answers, one after another."""
+    """A fake terminal that returns the given answers in order."""
 
     def __init__(self, *answers: str) -> None:
         self._answers = list(answers)

@@ -48,7 +48,7 @@ subsets = st.lists(st.sets(st.sampled_from(LOWEST_FIRST), min_size=1), min_size=
 
 
 class Project:
-    """An inventory and a playbook in folders of their own; every level sets what it is told."""
+    """An inventory and a playbook in separate directories that set variables at chosen levels."""
 
     def __init__(self, root: Path, chosen: list[set[str]]) -> None:
         self._stage = Stage(root / "book")
@@ -98,7 +98,7 @@ class Project:
         return [{**play, "gather_facts": False, "pre_tasks": first, "roles": [entry]}]
 
     def found(self) -> dict[str, str]:
-        """Run the play and return what each variable was."""
+        """Run the play and return the value of each variable."""
         stage = self._stage
         playbook = stage.load(json.dumps(self.play()))
         result = Engine(

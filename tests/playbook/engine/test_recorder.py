@@ -1,4 +1,4 @@
-"""Events of a task beside its result: the host it acts on, its mode, its commands."""
+"""The details that task events record: delegated host, check mode, retries and commands."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Where files of a task are looked for."""
+"""The search path for a task's files."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`no_log`: no event holds a task's arguments or result, whatever happens."""
+"""With `no_log`, no event contains a task's arguments or result, even on errors."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ SECRET = "hunter2"
 
 
 def shown(ran: Ran) -> str:
-    """Everything that was recorded, as it would stand in the journal."""
+    """Return all recorded events as they would appear in the journal."""
     return b"\n".join(map(msgspec.json.encode, ran.events)).decode()
 
 

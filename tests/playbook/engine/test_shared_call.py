@@ -1,4 +1,4 @@
-"""A module that acts on several hosts at once is called once for all that are ready."""
+"""A module with `run_all` is called once for all hosts that are ready."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class Together(FakeModule):
-    """Notes which hosts it is called for together."""
+    """A module that records which hosts each call includes."""
 
     def __init__(self) -> None:
         super().__init__("together", lambda *_: Result(), text=Argument())

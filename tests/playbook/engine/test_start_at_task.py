@@ -1,4 +1,4 @@
-"""`--start-at-task`."""
+"""`--start-at-task` skips all tasks before the named task."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Unreachable hosts leave the run, and others do not wait for them."""
+"""Unreachable hosts leave the run, and the other hosts do not wait for them."""
 
 from __future__ import annotations
 
@@ -24,9 +24,9 @@ if TYPE_CHECKING:
 
 
 class Others:
-    """What a lost host waits for instead of its deadline: that the others have been told of.
+    """Blocks an unreachable host until the results of the other hosts have been recorded.
 
-    So a result that comes only after the lost host's never comes, and the test fails.
+    If the engine only reported those results after the unreachable host's, the test would fail.
     """
 
     def __init__(self, stage: Stage, lost: set[str], results: int) -> None:
@@ -42,12 +42,12 @@ class Others:
                 self._over.set()
 
     def awaited(self) -> None:
-        """Wait for them."""
+        """Wait until the results of the other hosts have been recorded."""
         assert self._over.wait(20), "the others were not told of while this host was busy"
 
 
 def unreachable(stage: Stage, *names: str, others: int) -> list[str]:
-    """Let hosts be lost while they are connected to; return who was connected to, in order."""
+    """Make hosts unreachable on connect. Return the list of connection attempts, in order."""
     waiting = Others(stage, {*names}, others)
     connected: list[str] = []
     usual = stage.transport
@@ -64,7 +64,7 @@ def unreachable(stage: Stage, *names: str, others: int) -> list[str]:
 
 
 def hosts(ran: Ran, status: str) -> list[str]:
-    """Return who had a result of this kind, in the order in which it was told."""
+    """Return the hosts that had a result with this status, in the order of the events."""
     return [event.host for event in ran.results() if event.status == status]
 
 
@@ -184,7 +184,7 @@ def test_the_loop_and_the_tries_of_a_lost_host_end(stage: Stage) -> None:
 
 
 class TestTime:
-    """On a clock that moves only when somebody waits."""
+    """Timeouts, tested on a fake clock that only advances during waits."""
 
     def test_connecting_takes_the_hosts_own_time_at_most(self, stage: Stage) -> None:
         stage.fake("e1").freeze()

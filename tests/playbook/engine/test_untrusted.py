@@ -1,4 +1,4 @@
-"""Text that came from a host is data: whatever braces it holds, it is never evaluated."""
+"""Output from a host is data. It is never evaluated as a template, even if it has braces."""
 
 from __future__ import annotations
 

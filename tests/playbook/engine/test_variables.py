@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 class TestPrecedence:
     def test_from_the_weakest_to_the_strongest(self, stage: Stage) -> None:
-        """Each name is defined from some level upwards; the level that wins must be the highest."""
+        """Define each variable from some level upwards, and check that the highest level wins."""
         levels = [
             "default",
             "host",
@@ -33,7 +33,7 @@ class TestPrecedence:
         names = [f"v{n}" for n in range(len(levels))]
 
         def upto(level: str) -> dict[str, str]:
-            """Variables that this level defines: all those whose winner is at or above it."""
+            """Return the variables for one level: all whose expected winner is at or above it."""
             rank = levels.index(level)
             return {name: level for n, name in enumerate(names) if n >= rank}
 

@@ -1,4 +1,4 @@
-"""Arguments are checked against the module's declaration: at loading if possible, else when it runs."""
+"""Module arguments are validated at load time if possible, and otherwise at run time."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Broken templates and conditions are found while a playbook is read, wherever they are."""
+"""Invalid templates and conditionals are detected at load time, anywhere in a playbook."""
 
 from __future__ import annotations
 

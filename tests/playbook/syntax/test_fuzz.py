@@ -1,4 +1,4 @@
-"""Any file is read as a playbook, or refused with a place inside the file."""
+"""Fuzzing: any file either loads as a playbook or is rejected with a position in the file."""
 
 from __future__ import annotations
 
@@ -95,7 +95,7 @@ def book(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def read(book: Path, content: bytes) -> UsageError | None:
-    """Read a playbook; an error must lie inside its file, and nothing else may be raised."""
+    """Load a playbook, and check that any error is a source error positioned inside its file."""
     error = _refusal(book, content)
     for one in (error, *error.more) if isinstance(error, SourceError) else ():
         assert one.message

@@ -1,4 +1,4 @@
-"""Lists of handlers: what they may hold."""
+"""Validation of handler lists and notifications at load time."""
 
 from __future__ import annotations
 

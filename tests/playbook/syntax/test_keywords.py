@@ -1,4 +1,4 @@
-"""Every supported keyword is read, and every other is refused with what to write instead."""
+"""Supported keywords are accepted, and unsupported keywords are rejected with a hint."""
 
 from __future__ import annotations
 
@@ -94,7 +94,7 @@ _WORDS: dict[str, _Samples] = {
 
 
 def sample(place: str, word: str, value: str) -> str:
-    """Return a playbook that says the word at that place, on a line of its own."""
+    """Return a playbook that uses the keyword at the given level, on a line of its own."""
     start = {
         "play": ["- gather_facts: false"] if word == "hosts" else ["- hosts: e1"],
         "block": ["- hosts: e1", "  tasks:", "  - tags: [x]" if word == "block" else "  - block: [{say: x}]"],
@@ -113,7 +113,7 @@ def sample(place: str, word: str, value: str) -> str:
 
 @pytest.fixture(autouse=True)
 def roles(stage: Stage) -> None:
-    """Offer the roles that the playbooks name."""
+    """Create the roles that the playbooks refer to."""
     stage.write("roles/r/tasks/main.yml", "[]")
     stage.write("roles/r/handlers/main.yml", "[{name: h, say: x}]")
 

@@ -1,4 +1,4 @@
-"""All errors of a playbook are reported at once."""
+"""All errors of a playbook are reported together."""
 
 from __future__ import annotations
 

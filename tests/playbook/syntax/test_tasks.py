@@ -1,4 +1,4 @@
-"""Errors in tasks name the place, the nearest keyword and what to write."""
+"""Errors in tasks include the position, the closest keyword and a hint."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def complaint(stage: Stage, text: str) -> tuple[str, str, str]:
-    """Return place, message and hint."""
+    """Return the position, message and hint of the playbook's error."""
     with pytest.raises(SourceError) as caught:
         stage.load(text)
     error = caught.value
@@ -23,7 +23,7 @@ def complaint(stage: Stage, text: str) -> tuple[str, str, str]:
 
 
 def of_task(stage: Stage, task: str) -> tuple[str, str, str]:
-    """Return the complaint about one task, whose first line is line 3 from column 7 on."""
+    """Return the error for a single task, which starts at line 3, column 7."""
     indented = task.replace("\n", "\n      ")
     return complaint(stage, f"- hosts: e1\n  tasks:\n    - {indented}\n")
 

@@ -1,4 +1,4 @@
-"""Templates alone: no Ansible computes what raftfleet lacks."""
+"""Run the templating tests without the fallback to an installed Ansible."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Errors in templates are found without evaluating them, at the right character."""
+"""Template errors are found without evaluation, and point to the exact character."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from raftfleet.playbook.templating.check_syntax import check_expression, check_t
 
 
 def refusal(source: str, *, expression: bool = False) -> tuple[str, str, str]:
-    """Return place, message and hint for the value of `k`."""
+    """Return the position, message and hint of the error in the value of `k`."""
     value = load_yaml(text=source, file="f.yml")["k"]
     with pytest.raises(TemplatingError) as caught:
         (check_expression if expression else check_template)(value)

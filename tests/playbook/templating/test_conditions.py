@@ -1,4 +1,4 @@
-"""A condition is true, false, or an error."""
+"""A conditional evaluates to true or false. Any other result is an error."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The lookups `ini`, `csvfile` and `password`, on files as people and spreadsheets save them."""
+"""The lookups `ini`, `csvfile` and `password`, including files from Windows and spreadsheets."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Variables are templated when they are read, once, and never longer than needed."""
+"""Variables are templated lazily, on first access."""
 
 from __future__ import annotations
 
