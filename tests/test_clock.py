@@ -34,7 +34,7 @@ def test_a_deadline_counts_down_and_is_never_negative() -> None:
     assert deadline.passed
 
 
-def test_a_hosts_stamp_maps_to_an_interval_that_holds_the_truth() -> None:
+def test_a_host_timestamp_maps_to_an_interval_that_contains_the_true_time() -> None:
     # The host's clock is 5,000 s ahead; it read 5,010.03 somewhere in our [10.0, 10.1].
     reading = HostClock(sent=10.0, received=10.1, theirs=5010.03)
     lo, hi = reading.ours(5012.03)

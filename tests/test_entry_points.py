@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 ENTRY_POINTS = "[raftfleet.systems]\nzipped = somewhere:Zipped\n"
 
 
-def test_a_package_in_an_archive_offers_too(
+def test_entry_points_in_an_archive_are_found(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with zipfile.ZipFile(tmp_path / "some.zip", "w") as archive:

@@ -47,8 +47,8 @@ def test_the_worst_exit_code_wins(codes: list[int], wins: int) -> None:
 
 def test_a_source_error_shows_the_line_with_a_caret_and_a_hint() -> None:
     mark = Mark("play.yml", 2, 3, "- hosts: all\n  tsaks: []\n  name: x\n")
-    said = str(SourceError("unknown key", mark, hint="did you mean tasks?"))
-    assert said.splitlines() == [
+    formatted = str(SourceError("unknown key", mark, hint="did you mean tasks?"))
+    assert formatted.splitlines() == [
         "play.yml:2:3: unknown key",
         "    1 | - hosts: all",
         "    2 |   tsaks: []",

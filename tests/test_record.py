@@ -19,6 +19,6 @@ def test_dataclasses_takes_public_records() -> None:
     assert dataclasses.asdict(Result(Status.OK, values={"a": 1}))["values"] == {"a": 1}
 
 
-def test_a_public_record_stays_as_it_is() -> None:
+def test_a_public_record_is_frozen() -> None:
     with pytest.raises(AttributeError):
         Command("ls").line = "true"

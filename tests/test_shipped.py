@@ -9,10 +9,10 @@ from raftfleet.shipped import shipped
 
 
 @pytest.mark.parametrize("parts", [("playbooks",), ("roles", "robustmq"), ("config",)])
-def test_what_ships_is_found(parts: tuple[str, ...]) -> None:
+def test_a_bundled_file_is_found(parts: tuple[str, ...]) -> None:
     assert shipped(*parts).is_dir()
 
 
-def test_what_does_not_ship_is_said_with_the_places_looked_in() -> None:
+def test_a_missing_bundled_file_is_reported_with_the_paths_searched() -> None:
     with pytest.raises(UsageError, match=r"nothing-here.*looked for"):
         shipped("playbooks", "nothing-here.yml")

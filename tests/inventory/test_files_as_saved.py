@@ -55,7 +55,7 @@ def said(inventory: Inventory, limit: Path) -> dict[str, Any]:
 
 @pytest.mark.parametrize("way", SAVED)
 @pytest.mark.parametrize("name", FILES)
-def test_it_means_what_the_clean_one_means(tmp_path: Path, name: str, way: str) -> None:
+def test_encoding_variants_load_like_the_clean_file(tmp_path: Path, name: str, way: str) -> None:
     clean = said(loaded(tmp_path / "a", name, FILES[name].encode()), tmp_path / "a/limit.txt")
     saved = said(loaded(tmp_path / "b", name, SAVED[way](FILES[name])), tmp_path / "b/limit.txt")
     assert saved == clean
@@ -72,7 +72,7 @@ def test_other_encodings_are_named_with_their_line(tmp_path: Path, name: str) ->
     assert "\N{REPLACEMENT CHARACTER}" in line
 
 
-def test_a_suffix_may_stand_in_capitals(tmp_path: Path) -> None:
+def test_file_extensions_are_case_insensitive(tmp_path: Path) -> None:
     (tmp_path / "group_vars/web").mkdir(parents=True)
     (tmp_path / "group_vars/ALL.YML").write_text("a: nobody is in a group of this name")
     (tmp_path / "group_vars/all.YML").write_text("b: 1")
@@ -104,7 +104,7 @@ def test_invalid_text_is_refused_with_its_cause(
     assert cause in caught.value.message
 
 
-def test_a_comment_behind_a_variable_of_an_ini_file_is_told(tmp_path: Path) -> None:
+def test_a_trailing_comment_on_an_ini_variable_causes_a_warning(tmp_path: Path) -> None:
     text = "[web]\nn1\n[web:vars]\na=x # checked\nb=5 # a number\nc='y' # a text\nd=#fff\n"
     inventory = loaded(tmp_path, "hosts.ini", text.encode())
     assert inventory.hosts["n1"].variables == {"a": "x # checked", "b": 5, "c": "y", "d": "#fff"}

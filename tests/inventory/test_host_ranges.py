@@ -47,7 +47,7 @@ def test_ranges(written: str, names: list[str]) -> None:
         ("n[0:999]-[0:999]", "more than"),
     ],
 )
-def test_broken_ranges_say_why(written: str, reason: str) -> None:
+def test_an_invalid_range_is_rejected_with_the_reason(written: str, reason: str) -> None:
     with pytest.raises(ValueError, match=reason):
         expand(written)
 
@@ -59,7 +59,7 @@ def test_broken_ranges_say_why(written: str, reason: str) -> None:
     step=st.integers(1, 7),
     width=st.integers(0, 5),
 )
-def test_a_range_is_what_counting_by_hand_gives(
+def test_a_range_matches_a_reference_enumeration(
     first: int, length: int, step: int, width: int
 ) -> None:
     last = first + length
@@ -95,5 +95,5 @@ def test_several_ranges_multiply_with_the_first_slowest(ends: list[int]) -> None
         ("n1:web", "n1:web", None),
     ],
 )
-def test_a_port_behind_the_name(written: str, name: str, port: int | None) -> None:
+def test_a_port_is_split_from_the_name(written: str, name: str, port: int | None) -> None:
     assert split_port(written) == (name, port)

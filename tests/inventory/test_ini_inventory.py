@@ -111,7 +111,7 @@ def test_an_invalid_line_is_refused_with_its_place(
         ("# nobody\n", True),
     ],
 )
-def test_a_file_without_a_telling_name_is_read_as_what_it_looks_like(text: str, ini: bool) -> None:
+def test_the_format_is_detected_from_the_content(text: str, ini: bool) -> None:
     assert looks_like_ini(text) is ini
 
 
@@ -123,7 +123,7 @@ def test_a_file_without_a_telling_name_is_read_as_what_it_looks_like(text: str, 
         ("all:\n  vars: {a: b c=d}\n  hosts:\n    n1:\n", ["n1"]),
     ],
 )
-def test_ini_in_a_file_called_yaml_is_read_as_what_it_is(
+def test_ini_content_in_a_yaml_file_is_parsed_as_ini(
     tmp_path: Path, text: str, hosts: list[str]
 ) -> None:
     assert list(load(tmp_path, text, "hosts.yml").hosts) == hosts
@@ -173,11 +173,11 @@ def test_a_value_is_a_python_literal_or_text(tmp_path: Path, text: str, value: o
     assert isinstance(found, type(value))
 
 
-def test_hosts_that_join_one_playbooks_inventory_stay_out_of_anothers(tmp_path: Path) -> None:
+def test_hosts_added_in_one_playbook_do_not_leak_into_another(tmp_path: Path) -> None:
     inventory = load(tmp_path, "[web]\nw1\n")
-    one, other = inventory.beside(tmp_path), inventory.beside(tmp_path)
-    one.with_host("w2", ["web", "new"], [], {})
-    again = other.with_host("w3", ["web"], [], {})
+    first, second = inventory.beside(tmp_path), inventory.beside(tmp_path)
+    first.with_host("w2", ["web", "new"], [], {})
+    again = second.with_host("w3", ["web"], [], {})
     assert again.groups["web"].hosts == ("w1", "w3")
     assert "new" not in again.groups
     assert again.groups["all"].children == ("ungrouped", "web")

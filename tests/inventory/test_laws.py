@@ -75,7 +75,7 @@ class TestPatterns:
 
     @thorough
     @given(inventories, parts, parts)
-    def test_and_narrows_and_not_removes_and_both_keep_order(
+    def test_intersection_and_exclusion_keep_the_order(
         self, inv: Inventory, p: str, q: str
     ) -> None:
         second = set(names(inv, q))
@@ -96,7 +96,7 @@ class TestPatterns:
 
     @thorough
     @given(inventories, parts, parts)
-    def test_a_limit_is_an_and(self, inv: Inventory, p: str, q: str) -> None:
+    def test_a_limit_is_an_intersection(self, inv: Inventory, p: str, q: str) -> None:
         assert names(inv, p, q) == names(inv, f"{p}:&{q}")
         assert names(inv, p, f"!{q}") == names(inv, f"{p}:!{q}")
 
@@ -120,7 +120,7 @@ class TestPatterns:
 class TestGroups:
     @thorough
     @given(inventories)
-    def test_hosts_and_groups_agree_on_who_is_where(self, inv: Inventory) -> None:
+    def test_host_and_group_memberships_are_consistent(self, inv: Inventory) -> None:
         assert set(inv.groups["all"].hosts) == set(inv.hosts)
         for name, group in inv.groups.items():
             if name != "all":
@@ -131,7 +131,7 @@ class TestGroups:
 
     @thorough
     @given(inventories)
-    def test_only_who_is_in_no_other_group_is_ungrouped(self, inv: Inventory) -> None:
+    def test_only_hosts_without_another_group_are_ungrouped(self, inv: Inventory) -> None:
         for host in inv.hosts.values():
             assert ("ungrouped" in host.groups) == (host.groups == ("ungrouped",))
 
@@ -147,7 +147,7 @@ def yaml_again(document: dict[str, Any]) -> Inventory:
 class TestPrinting:
     @thorough
     @given(documents(), st.booleans(), st.sampled_from([read, yaml_again]))
-    def test_what_is_printed_reads_the_same(
+    def test_a_printed_inventory_round_trips(
         self,
         document: dict[str, Any],
         export: bool,

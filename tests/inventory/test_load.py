@@ -83,7 +83,7 @@ class TestGroups:
         assert inventory.hosts["e1"].variables == {"v": 1}
         assert inventory.groups["all"].children == ("ungrouped", "east")
 
-    def test_a_host_named_twice_is_one_host_with_all_it_was_given(self, load: Write) -> None:
+    def test_repeated_definitions_of_a_host_are_merged(self, load: Write) -> None:
         inventory = load("a: {hosts: {n: {x: 1, y: 1}}}\nb: {hosts: {n: {y: 2}}, vars: {z: 3}}\n")
         assert inventory.hosts["n"].variables == {"x": 1, "y": 2, "z": 3}
         assert inventory.hosts["n"].groups == ("a", "b")
@@ -104,7 +104,7 @@ class TestGroups:
         assert inventory.groups["a"].hosts == ("n1",)
         assert inventory.groups["a"].children == ("b",)
 
-    def test_values_know_where_they_were_written(self, load: Write) -> None:
+    def test_values_record_their_source_position(self, load: Write) -> None:
         value = load("all:\n  hosts:\n    n1: {where: here}\n").hosts["n1"].variables["where"]
         mark = mark_of(value)
         assert mark is not None
@@ -174,13 +174,13 @@ class TestRefusals:
         with pytest.raises(UsageError, match=r"nowhere\.yml does not exist"):
             load_inventory([tmp_path / "nowhere.yml"])
 
-    def test_a_program_is_no_inventory(self, load: Write, tmp_path: Path) -> None:
+    def test_a_dynamic_inventory_script_is_rejected(self, load: Write, tmp_path: Path) -> None:
         load({"hosts.py": "#!/bin/sh\necho '{}'\n", "hosts.yml": "a:"})
         (tmp_path / "hosts.py").chmod(0o755)
         with pytest.raises(SourceError, match="scripts are not supported"):
             load_inventory([tmp_path / "hosts.py"])
 
-    def test_toml_is_no_inventory(self, load: Write) -> None:
+    def test_a_toml_inventory_is_rejected(self, load: Write) -> None:
         with pytest.raises(SourceError, match="TOML are not supported"):
             load({"hosts.toml": "[web.hosts]\n"}, "hosts.toml")
 
@@ -191,9 +191,7 @@ class TestRefusals:
 
 
 class TestSources:
-    def test_a_folder_is_read_in_name_order_and_without_what_is_no_inventory(
-        self, load: Write
-    ) -> None:
+    def test_a_directory_is_read_in_sorted_order_skipping_other_files(self, load: Write) -> None:
         inventory = load(
             {
                 "inv/10.yml": "a: {hosts: {n1: {v: 1, w: 1}}}",
@@ -257,7 +255,7 @@ class TestSources:
             "w1": {"a": "host-w1", "b": "west", "c": "west"},
         }
 
-    def test_this_machine_gets_the_variables_of_all(self, load: Write) -> None:
+    def test_implicit_localhost_gets_the_variables_of_all(self, load: Write) -> None:
         inventory = load(
             {
                 "hosts.yml": "all: {vars: {a: 1, ansible_connection: ssh}}",

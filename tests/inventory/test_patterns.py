@@ -56,7 +56,7 @@ def test_a_class_at_the_end_of_a_name_is_refused_as_ansible_takes_it_for_a_subsc
     assert names("~e[1-3]$") == ["e1", "e2", "e3"]
 
 
-def test_local_names_are_one_machine_until_one_is_listed() -> None:
+def test_localhost_aliases_are_one_host_until_one_is_listed() -> None:
     assert names("localhost,127.0.0.1") == ["localhost"]
     assert names("::1", "localhost") == ["::1"]
     assert names("localhost:!127.0.0.1") == []
@@ -66,7 +66,7 @@ def test_local_names_are_one_machine_until_one_is_listed() -> None:
     assert names("all", inventory=listed) == ["127.0.0.1", "n1"]
 
 
-def test_a_subscript_counts_a_host_on_every_way_it_is_found() -> None:
+def test_a_subscript_counts_a_host_once_per_matching_group() -> None:
     assert names("e*") == ["e1", "e2", "e3"]  # each by the group east and by its own name
     assert names("e*[3]") == ["e1"]
 
@@ -86,7 +86,7 @@ def test_a_subscript_counts_a_host_on_every_way_it_is_found() -> None:
         ("localhost", []),
     ],
 )
-def test_parts_that_match_nothing_are_told(pattern: str, unknown: list[str]) -> None:
+def test_unmatched_parts_are_reported(pattern: str, unknown: list[str]) -> None:
     assert INVENTORY.unmatched(pattern) == unknown
 
 
@@ -102,7 +102,7 @@ def test_a_limit_file_that_is_missing_is_a_usage_error(tmp_path: Path) -> None:
         names("all", f"@{tmp_path}/nope")
 
 
-def test_this_machine_is_there_without_being_listed() -> None:
+def test_localhost_is_implicit() -> None:
     host = INVENTORY.select("localhost")[0]
     assert host.variables["ansible_connection"] == "local"
     assert host.groups == ()

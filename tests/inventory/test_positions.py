@@ -35,7 +35,7 @@ def test_a_character_is_where_it_was_written(text: str, style: str | None, width
             assert lines[place.line - 1][place.column - 1] == character
 
 
-def test_the_property_sees_texts_of_every_style() -> None:
+def test_the_generator_covers_every_scalar_style() -> None:
     for style in _STYLES:
         written = yaml.dump([[{"z": "a b: c\nd\n"}]], default_style=style)
         value = load_yaml(text=written, file="f.yml")[0][0]["z"]
@@ -56,7 +56,9 @@ def test_the_property_sees_texts_of_every_style() -> None:
         ("k: 'it''s X'", 1, 11),
     ],
 )
-def test_what_stands_before_the_text_does_not_count(source: str, line: int, column: int) -> None:
+def test_anchors_and_tags_before_the_string_are_skipped(
+    source: str, line: int, column: int
+) -> None:
     value = load_yaml(text=source, file="f.yml")["k"]
     place = mark_at_offset(value, value.index("X"))
     assert place is not None
@@ -75,7 +77,7 @@ def test_without_a_source_the_start_is_all_that_is_known() -> None:
     assert mark_at_offset(MarkedStr("a X"), 2) is None
 
 
-def test_a_text_that_is_not_there_gives_the_place_that_was_said() -> None:
+def test_a_string_that_differs_from_its_source_falls_back_to_its_mark() -> None:
     mark = Mark("f.yml", 1, 4, "k: other\n")
     assert mark_at_offset(MarkedStr("text", mark), 2) == mark
     beyond = Mark("f.yml", 9, 1, "k: text\n")

@@ -73,7 +73,7 @@ def test_the_higher_level_wins(variables: dict[str, str], low: str, high: str) -
     assert variables[f"{low} < {high}"] == high
 
 
-def test_a_playbook_dir_given_at_once_is_the_same_as_one_given_later(tmp_path: Path) -> None:
+def test_a_playbook_dir_has_the_same_effect_at_load_time_and_later(tmp_path: Path) -> None:
     (tmp_path / "hosts.yml").write_text("a: {hosts: {n: }}")
     (tmp_path / "book/group_vars").mkdir(parents=True)
     (tmp_path / "book/group_vars/a.yml").write_text("v: book")
@@ -86,7 +86,7 @@ def test_a_playbook_dir_given_at_once_is_the_same_as_one_given_later(tmp_path: P
 
 
 class TestHostsThatJoin:
-    def test_they_get_what_their_groups_have_and_nobody_else_does(self, tmp_path: Path) -> None:
+    def test_added_hosts_inherit_only_from_their_own_groups(self, tmp_path: Path) -> None:
         (tmp_path / "hosts.yml").write_text(
             "all: {vars: {a: 1}, children: {parent: {vars: {p: 1}, children: {child: {}}}}}\n"
         )

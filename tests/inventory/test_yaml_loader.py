@@ -76,7 +76,7 @@ class TestValues:
     @pytest.mark.parametrize(
         "written", ["1:30", "1:2.5", "2024-01-31", "2024-01-31T10:00:00Z", "=", "08", "1e3", "y"]
     )
-    def test_what_yaml_1_1_would_turn_into_something_else_stays_text(self, written: str) -> None:
+    def test_dates_and_sexagesimal_numbers_stay_strings(self, written: str) -> None:
         found = read(f"a: {written}")["a"]
         assert found == written
         assert isinstance(found, MarkedStr)
@@ -149,7 +149,7 @@ class TestValues:
 
 
 class TestPlaces:
-    def test_every_value_knows_where_it_stands(self) -> None:
+    def test_every_value_records_its_source_position(self) -> None:
         found = read("top:\n  - one\n  - key: 'two'\n    other: 5\n")
         assert isinstance(found, MarkedDict)
         assert isinstance(found["top"], MarkedList)
@@ -167,7 +167,7 @@ class TestPlaces:
     def test_columns_count_characters_and_not_bytes(self) -> None:
         assert place(mark_of(read("é: {ü: x}")["é"]["ü"])) == (1, 8)
 
-    def test_an_unknown_key_or_item_gives_the_place_of_the_whole(self) -> None:
+    def test_an_unknown_key_or_item_falls_back_to_the_containers_position(self) -> None:
         found = read("a: [x]")
         assert place(found.key_mark("nope")) == (1, 1)
         assert place(found["a"].item_mark(7)) == (1, 4)

@@ -88,8 +88,8 @@ class Ran:
 
     def of(self, host: str) -> list[str]:
         """Return the trace lines of one host, without the host name."""
-        said = (line.partition(" ") for line in self.trace)
-        return [text for name, _, text in said if name == host]
+        entries = (line.partition(" ") for line in self.trace)
+        return [text for name, _, text in entries if name == host]
 
     def results(self, *, items: bool = False) -> list[TaskResult]:
         found = [event for event in self.events if isinstance(event, TaskResult)]

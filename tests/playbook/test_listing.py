@@ -114,6 +114,8 @@ def test_names_are_those_that_ansible_lists(stage: Stage) -> None:
     assert [task.name for task in play.tasks] == [
         "ansible.builtin.include_tasks",
         "include_role",
-        *("more : named", "say", "included"),
+        "more : named",
+        "say",
+        "included",
         "ansible.legacy.meta",
     ]

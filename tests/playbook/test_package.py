@@ -22,7 +22,7 @@ def test_public_names_are_sorted_and_others_are_refused() -> None:
         _ = raftfleet.playbook.nothing
 
 
-def test_neither_the_contract_nor_the_engine_imports_jinja() -> None:
+def test_neither_the_module_interface_nor_the_engine_imports_jinja() -> None:
     code = (
         "import sys; import raftfleet.playbook.module; from raftfleet.playbook import Engine, load_playbook; "
         "print('jinja2' in sys.modules)"

@@ -33,7 +33,9 @@ def result(status: str, **more: Any) -> TaskResult:
         (result("changed", item="a"), None),
     ],
 )
-def test_a_result_counts_as(event: TaskResult, counted: dict[str, int] | None) -> None:
+def test_a_result_increments_the_right_counters(
+    event: TaskResult, counted: dict[str, int] | None
+) -> None:
     plain = Recap.of([PlayEnded(play="p"), event]).plain()
     if counted is None:
         assert plain == {}
@@ -41,7 +43,7 @@ def test_a_result_counts_as(event: TaskResult, counted: dict[str, int] | None) -
         assert {key: n for key, n in plain["h"].items() if n} == counted
 
 
-def test_hosts_stand_in_the_order_in_which_they_were_heard_of() -> None:
+def test_hosts_are_in_the_order_of_their_first_result() -> None:
     events = [TaskResult(task=1, host=name, status="ok", seconds=0.0) for name in "bab"]
     assert list(Recap.of(events).plain()) == ["b", "a"]
     assert Recap.of(events).plain()["b"]["ok"] == 2

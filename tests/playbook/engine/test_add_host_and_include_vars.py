@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 class TestIncludeVars:
-    def test_values_from_the_file_are_the_authors_own_and_templated(self, stage: Stage) -> None:
+    def test_included_variables_are_trusted_and_templated(self, stage: Stage) -> None:
         stage.write("vars/more.yml", 'a: "{{ inventory_hostname }}"')
         assert stage.tasks("[{include_vars: more.yml}, {say: '{{ a }}'}]").of("e1") == ["e1"]
 
@@ -81,7 +81,7 @@ class TestIncludeVars:
 
 
 class TestAddHost:
-    def test_what_is_there_already_is_no_change(self, stage: Stage) -> None:
+    def test_adding_an_existing_host_reports_no_change(self, stage: Stage) -> None:
         ran = stage.run("""
             - hosts: e1
               tasks:

@@ -143,7 +143,7 @@ def test_a_failing_run_once_ends_the_run_for_all_but_counts_on_one(stage: Stage)
     assert (ran.trace, ran.recap, ran.exit_code) == ([], {"w1": {"failed": 1}}, 2)
 
 
-def test_a_failing_run_once_in_a_block_leads_its_own_host_alone_to_the_rescue(stage: Stage) -> None:
+def test_a_failing_run_once_in_a_block_rescues_only_its_own_host(stage: Stage) -> None:
     ran = stage.tasks(
         """
         - block: [{fail: , run_once: true}, {say: never}]
@@ -273,7 +273,7 @@ def test_a_limit_without_a_match_is_refused_before_anything_runs(
     assert stage.events == []
 
 
-def test_start_at_task_skips_what_stands_before_and_handlers_stay_known(stage: Stage) -> None:
+def test_start_at_task_skips_earlier_tasks_and_keeps_handlers(stage: Stage) -> None:
     play = """
         - hosts: e1
           tasks:

@@ -87,7 +87,7 @@ def test_a_failure_climbs_to_the_first_block_with_a_rescue(stage: Stage) -> None
     assert ran.recap["e1"]["rescued"] == 1
 
 
-def test_a_failed_host_is_dropped_for_the_run_and_the_others_go_on(stage: Stage) -> None:
+def test_a_failed_host_is_dropped_and_the_others_continue(stage: Stage) -> None:
     ran = stage.run("""
         - hosts: east
           tasks:
@@ -141,7 +141,9 @@ def test_a_failed_task_outranks_an_unreachable_host(stage: Stage) -> None:
 
 
 @pytest.mark.parametrize("keyword", ["run_once", "any_errors_fatal"])
-def test_who_only_goes_down_with_a_lost_host_has_not_failed(stage: Stage, keyword: str) -> None:
+def test_a_host_stopped_by_an_unreachable_host_does_not_count_as_failed(
+    stage: Stage, keyword: str
+) -> None:
     ran = stage.run(f"""
         - hosts: east
           tasks:
@@ -153,7 +155,7 @@ def test_who_only_goes_down_with_a_lost_host_has_not_failed(stage: Stage, keywor
     assert ran.exit_code == 4
 
 
-def test_who_goes_down_with_a_lost_host_and_then_fails_has_failed(stage: Stage) -> None:
+def test_a_host_stopped_by_an_unreachable_host_can_still_fail_itself(stage: Stage) -> None:
     ran = stage.tasks(
         """
         - block: [{lose: , when: inventory_hostname == 'e1', any_errors_fatal: true}]
@@ -221,7 +223,7 @@ def test_any_errors_fatal_sends_the_others_into_the_rescue_too(stage: Stage) -> 
     assert ran.of("e2") == ["rescued", "after"]
 
 
-def test_a_defect_of_a_module_fails_one_host_and_the_process_says_250(stage: Stage) -> None:
+def test_a_bug_in_a_module_fails_one_host_and_exits_with_250(stage: Stage) -> None:
     ran = stage.tasks(
         """
         - {boom: , when: inventory_hostname == 'e1'}
@@ -263,14 +265,14 @@ def test_a_lost_connection_is_unreachable_and_not_a_failed_command(stage: Stage)
         ("nope is defined and nope.deep > 1", False),
     ],
 )
-def test_conditions_decide_whether_a_task_runs(stage: Stage, condition: str, said: bool) -> None:
+def test_conditions_decide_whether_a_task_runs(stage: Stage, condition: str, runs: bool) -> None:
     ran = stage.tasks(f"""
         - say: ran
           when: {condition}
           vars: {{n: 3, name: alpha}}
     """)
-    assert ran.of("e1") == (["ran"] if said else [])
-    assert ran.recap["e1"] == ({"ok": 1, "changed": 1} if said else {"skipped": 1})
+    assert ran.of("e1") == (["ran"] if runs else [])
+    assert ran.recap["e1"] == ({"ok": 1, "changed": 1} if runs else {"skipped": 1})
 
 
 def test_the_condition_of_a_block_is_evaluated_before_each_task_inside(stage: Stage) -> None:

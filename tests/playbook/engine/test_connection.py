@@ -19,7 +19,7 @@ def connection(host: Host) -> dict[str, Any]:
 
 
 class TestDelegation:
-    def test_acts_on_the_other_host_with_the_variables_of_its_own(self, stage: Stage) -> None:
+    def test_a_delegated_task_keeps_the_variables_of_its_own_host(self, stage: Stage) -> None:
         stage.write("hosts.yml", "all: {hosts: {e1: {v: of e1}, e2: {v: of e2}}}")
         ran = stage.tasks("""
             - {ask: "echo {{ inventory_hostname }} {{ v }}", delegate_to: e2, register: r}
@@ -30,7 +30,7 @@ class TestDelegation:
         assert ran.of("e1") == ["e2 False"]
         assert ran.recap["e1"]["ok"] == 2
 
-    def test_may_differ_by_item_and_name_hosts_that_nobody_listed(self, stage: Stage) -> None:
+    def test_delegate_to_can_vary_by_item_and_name_unlisted_hosts(self, stage: Stage) -> None:
         stage.tasks("""
             - {ask: ls, delegate_to: "{{ item }}", loop: [e2, localhost, 192.0.2.7]}
         """)
@@ -59,7 +59,7 @@ class TestConnection:
         stage.tasks("- ask: ls")
         assert connection(stage.reached[0]) == {"ansible_host": "192.0.2.1", "ansible_port": 22}
 
-    def test_a_variable_outranks_the_keyword_that_says_the_same(self, stage: Stage) -> None:
+    def test_a_connection_variable_overrides_the_equivalent_keyword(self, stage: Stage) -> None:
         stage.write("hosts.yml", "all: {hosts: {e1: {ansible_user: var}, e2: {}}}")
         keywords = 'remote_user: word, connection: local, port: "{{ 20 + 2 }}"'
         stage.tasks(f"- {{ask: ls, {keywords}}}", hosts="all", forks=1)
@@ -150,6 +150,6 @@ def test_a_timeout_is_the_modules_deadline_and_a_task_that_outlasts_it_failed(
     assert [event.status for event in ran.results()] == ["changed", "failed"]
 
 
-def test_a_keyword_that_comes_out_as_nonsense_fails_the_task(stage: Stage) -> None:
+def test_a_keyword_with_an_invalid_templated_value_fails_the_task(stage: Stage) -> None:
     ran = stage.tasks('- {ask: ls, become: "{{ 5 }}"}')
     assert ran.failures() == ["become: must be true or false, not 5"]

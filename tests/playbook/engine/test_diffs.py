@@ -27,9 +27,24 @@ if TYPE_CHECKING:
 @pytest.mark.parametrize(
     "name",
     [
-        *("password", "db_password", "PASSWORD", "dbPassword", "passwd", "admin_pass", "token"),
-        *("api_token", "api_key", "private_key", "secret", "client-secret", "ssl.secret"),
-        *("ansible_become_password", "secret_key", "passphrase", "credentials", "token_value"),
+        "password",
+        "db_password",
+        "PASSWORD",
+        "dbPassword",
+        "passwd",
+        "admin_pass",
+        "token",
+        "api_token",
+        "api_key",
+        "private_key",
+        "secret",
+        "client-secret",
+        "ssl.secret",
+        "ansible_become_password",
+        "secret_key",
+        "passphrase",
+        "credentials",
+        "token_value",
     ],
 )
 def test_a_secret_is_known_by_its_name(name: str) -> None:
@@ -39,11 +54,21 @@ def test_a_secret_is_known_by_its_name(name: str) -> None:
 @pytest.mark.parametrize(
     "name",
     [
-        *("compass", "key", "passive", "tokenizer", "secretary", "private_key_file", "bypass"),
-        *("ansible_ssh_private_key_file", "token_url", "password_length", "monkey", "secret_name"),
+        "compass",
+        "key",
+        "passive",
+        "tokenizer",
+        "secretary",
+        "private_key_file",
+        "bypass",
+        "ansible_ssh_private_key_file",
+        "token_url",
+        "password_length",
+        "monkey",
+        "secret_name",
     ],
 )
-def test_what_only_resembles_one_is_none(name: str) -> None:
+def test_a_name_that_only_resembles_a_secret_is_not_secret(name: str) -> None:
     assert not is_secret_name(name)
 
 
@@ -89,7 +114,7 @@ def test_texts_inside_a_value_are_masked_and_other_values_stay() -> None:
     assert masked(diff, ["s3cret"]) == [{"before": f"a {HIDDEN}", "after": None, "lines": 3}]
 
 
-def test_a_line_whose_secret_is_another_one_says_so() -> None:
+def test_a_line_with_a_changed_secret_is_labelled() -> None:
     diff = {"before": "a\npassword=one\ntoken=same\n", "after": "b\npassword=two\ntoken=same\n"}
     assert masked_diff([diff], ["one", "two"]) == [
         {

@@ -40,7 +40,7 @@ class Drill:
         self.seen.append(("after", parsed["id"]))
 
 
-def test_it_is_wrapped_around_the_whole_play(stage: Stage) -> None:
+def test_an_extension_wraps_the_whole_play(stage: Stage) -> None:
     drill = Drill()
     ran = stage.run(
         """
@@ -64,20 +64,20 @@ def test_it_is_wrapped_around_the_whole_play(stage: Stage) -> None:
     assert ran.of("e1") == ["7e1", "next"]
 
 
-def test_it_is_told_of_a_play_without_hosts(stage: Stage) -> None:
+def test_an_extension_is_called_for_a_play_without_hosts(stage: Stage) -> None:
     drill = Drill()
     stage.run("- {hosts: nosuch, drill: {id: a}, tasks: [{say: x}]}", extensions={"drill": drill})
     assert drill.plays[0].hosts == ()
     assert drill.seen[-1] == ("after", "a")
 
 
-def test_failed_tasks_do_not_keep_it_from_going_on(stage: Stage) -> None:
+def test_an_extension_continues_after_failed_tasks(stage: Stage) -> None:
     drill = Drill()
     ran = stage.run("- {hosts: e1, drill: {id: a}, tasks: [{fail: }]}", extensions={"drill": drill})
     assert (drill.seen[-1], ran.exit_code) == (("after", "a"), 2)
 
 
-def test_what_it_raises_ends_the_run(stage: Stage) -> None:
+def test_an_extensions_exception_ends_the_run(stage: Stage) -> None:
     with pytest.raises(TaskError, match="locked"):
         stage.run(
             "[{hosts: e1, drill: {id: a}, tasks: [{say: never}]}, {hosts: e1, tasks: [{say: never}]}]",
@@ -98,7 +98,7 @@ def test_what_it_raises_ends_the_run(stage: Stage) -> None:
         ("- hosts: e1\n  dril: {id: a}\n", "2:3", "'dril' is not a keyword of a play"),
     ],
 )
-def test_what_is_wrong_with_it_is_said_before_anything_runs(
+def test_extension_errors_are_reported_before_the_run(
     stage: Stage, play: str, place: str, message: str
 ) -> None:
     with pytest.raises(SourceError, match=message) as caught:
@@ -106,12 +106,12 @@ def test_what_is_wrong_with_it_is_said_before_anything_runs(
     assert str(caught.value.mark).endswith(f"play.yml:{place}")
 
 
-def test_without_it_the_key_is_unknown(stage: Stage) -> None:
+def test_the_keyword_is_unknown_without_its_extension(stage: Stage) -> None:
     with pytest.raises(SourceError, match="'drill' is not a keyword of a play"):
         stage.run("- {hosts: e1, drill: {id: a}}")
 
 
-def test_several_are_nested_in_the_order_of_their_table(stage: Stage) -> None:
+def test_extensions_are_nested_in_registration_order(stage: Stage) -> None:
     outer, inner = Drill(), Drill()
     outer.seen = inner.seen = []
     stage.run(
@@ -120,7 +120,7 @@ def test_several_are_nested_in_the_order_of_their_table(stage: Stage) -> None:
     assert outer.seen == [("before", "o"), ("before", "i"), ("after", "i"), ("after", "o")]
 
 
-def test_what_is_provided_wins_there_over_all_variables(stage: Stage) -> None:
+def test_provided_variables_override_all_others_in_an_extended_play(stage: Stage) -> None:
     ran = stage.run(
         "- {hosts: e1, drill: {id: a}, tasks: [{say: '{{ raft }}', vars: {raft: task}}]}",
         extensions={"drill": Drill()},

@@ -34,7 +34,7 @@ def _join(_arguments: Mapping[str, Any], _context: ModuleContext) -> Result:
     return Result(placements=(Placement("new", ("joined",), variables={"v": 2}),))
 
 
-def test_facts_and_added_hosts_last_for_as_long_as_the_memory(stage: Stage) -> None:
+def test_facts_and_added_hosts_persist_in_the_fact_cache(stage: Stage) -> None:
     stage.add(FakeModule("join", _join))
     fact_cache = FactCache()
     stage.run(FIRST, fact_cache=fact_cache)

@@ -33,7 +33,7 @@ class TestTasks:
         assert ran.recap["e1"] == {"ok": 8, "changed": 4}
         assert ran.recap["w1"] == {"ok": 6, "changed": 3, "skipped": 1}
 
-    def test_an_item_that_comes_twice_is_included_at_each_of_its_turns(self, stage: Stage) -> None:
+    def test_a_repeated_loop_item_is_included_each_time(self, stage: Stage) -> None:
         stage.write("inner.yml", '- say: "{{ item }}"')
         ran = stage.tasks(
             """
@@ -45,7 +45,7 @@ class TestTasks:
         assert ran.of("e1") == ["1", "2", "1"]
         assert ran.of("w1") == ["1", "2", "1"]
 
-    def test_what_an_include_passes_on_wins_over_facts(self, stage: Stage) -> None:
+    def test_include_parameters_override_facts(self, stage: Stage) -> None:
         stage.write("inner.yml", "- say: '{{ v }}'")
         ran = stage.tasks("""
             - set_fact: {v: fact}
@@ -54,7 +54,7 @@ class TestTasks:
         """)
         assert ran.of("e1") == ["passed", "fact"]
 
-    def test_the_condition_of_an_include_holds_once_that_of_an_import_for_each_task(
+    def test_when_applies_once_to_an_include_and_to_each_task_of_an_import(
         self, stage: Stage
     ) -> None:
         stage.write(
@@ -133,7 +133,9 @@ class TestTasks:
         """)
         assert ran.of("e1") == ["rescued"]
 
-    def test_an_import_inside_itself_is_refused_and_an_include_may_end(self, stage: Stage) -> None:
+    def test_a_recursive_import_is_rejected_but_a_recursive_include_can_terminate(
+        self, stage: Stage
+    ) -> None:
         stage.write("loop.yml", "- import_tasks: loop.yml")
         with pytest.raises(SourceError, match="imports itself"):
             stage.tasks("- import_tasks: loop.yml")
@@ -170,7 +172,7 @@ class TestPlaybooks:
         assert ran.recap["w1"]["skipped"] == 2
         assert stage.run(play, tags=["t"]).trace == ["w1 passed weaker", "w1 found beside it"]
 
-    def test_a_playbook_inside_itself_is_refused(self, stage: Stage) -> None:
+    def test_a_recursive_playbook_import_is_rejected(self, stage: Stage) -> None:
         with pytest.raises(SourceError, match="imports itself"):
             stage.run("- import_playbook: play.yml")
 

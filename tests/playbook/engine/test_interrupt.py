@@ -38,7 +38,7 @@ class Act:
         return Result()
 
 
-def test_nothing_starts_after_it_and_always_does_not_run(stage: Stage) -> None:
+def test_no_task_or_always_section_starts_after_an_interruption(stage: Stage) -> None:
     stage.add(Act(lambda _context: stage.stop.set()))
     with pytest.raises(InterruptedRun):
         stage.tasks("""
@@ -71,7 +71,7 @@ def test_the_next_item_and_the_next_try_do_not_start(stage: Stage) -> None:
     assert len([e for e in stage.events if getattr(e, "item", None)]) == 1
 
 
-def test_a_wait_between_two_tries_ends_at_once(stage: Stage) -> None:
+def test_a_retry_delay_ends_immediately(stage: Stage) -> None:
     stage.clock = SystemClock()  # type: ignore[assignment]
     waiting = threading.Event()
 
@@ -88,18 +88,18 @@ def test_a_wait_between_two_tries_ends_at_once(stage: Stage) -> None:
     assert clock.monotonic() - began < 60
 
 
-def test_a_module_is_told_that_it_should_stop(stage: Stage) -> None:
-    told: list[bool] = []
+def test_a_module_sees_the_stop_flag(stage: Stage) -> None:
+    stop_flags: list[bool] = []
 
     def act(context: ModuleContext) -> None:
-        told.append(context.stopping())
+        stop_flags.append(context.stopping())
         stage.stop.set()
-        told.append(context.stopping())
+        stop_flags.append(context.stopping())
 
     stage.add(Act(act))
     with pytest.raises(InterruptedRun):
         stage.tasks("[{act: }, {say: never}]")
-    assert told == [False, True]
+    assert stop_flags == [False, True]
 
 
 def test_busy_hosts_are_left_behind_after_a_moment(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -36,7 +36,7 @@ def test_items_come_in_order(stage: Stage, loop: str, items: list[str]) -> None:
     assert ran.recap["e1"] == {"ok": 1, "changed": 1}
 
 
-def test_loop_variable_index_and_label_are_the_authors(stage: Stage) -> None:
+def test_loop_control_sets_the_variable_index_and_label(stage: Stage) -> None:
     ran = stage.tasks("""
         - say: "{{ pos }}:{{ name.k }} {{ item is defined }}"
           loop: [{k: a}, {k: b}, {k: c}]
@@ -72,7 +72,7 @@ def test_a_failing_item_does_not_stop_the_loop_and_fails_the_task(stage: Stage) 
     assert ran.of("e1") == ["True True False,True,False"]
 
 
-def test_a_loop_stops_at_an_item_that_finds_the_host_gone(stage: Stage) -> None:
+def test_a_loop_stops_when_the_host_becomes_unreachable(stage: Stage) -> None:
     ran = stage.tasks("- {lose: , loop: [1, 2, 3]}")
     assert ran.recap == {"e1": {"unreachable": 1}}
     assert len(ran.results(items=True)) == 2
@@ -109,7 +109,7 @@ def test_a_condition_may_rule_out_a_loop_that_cannot_be_evaluated(stage: Stage) 
         ("with_dict: [1]", "dict needs a mapping, not int"),
     ],
 )
-def test_what_cannot_be_gone_over_fails_the_task(stage: Stage, loop: str, message: str) -> None:
+def test_a_loop_over_a_non_list_fails_the_task(stage: Stage, loop: str, message: str) -> None:
     ran = stage.tasks(f"""
         - say: never
           {loop}
@@ -203,7 +203,7 @@ def test_an_unreachable_host_is_not_tried_again(stage: Stage) -> None:
         ("failed_when: r.nope", "failed"),
     ],
 )
-def test_the_author_decides_what_counts_as_changed_or_failed(
+def test_changed_when_and_failed_when_decide_the_status(
     stage: Stage, keywords: str, status: str
 ) -> None:
     ran = stage.tasks(f"""
@@ -214,7 +214,7 @@ def test_the_author_decides_what_counts_as_changed_or_failed(
     assert ran.results()[0].status == status
 
 
-def test_failed_when_false_forgives_and_says_so(stage: Stage) -> None:
+def test_failed_when_false_suppresses_a_failure(stage: Stage) -> None:
     ran = stage.tasks("""
         - {fail: , register: r, failed_when: false}
         - say: "{{ r.failed }} {{ r.failed_when_result }}"

@@ -57,7 +57,7 @@ def test_the_condition_of_end_play_is_that_of_the_first_host(stage: Stage) -> No
     assert sorted(ran.trace) == ["e1 going", "e2 going", "e3 going"]
 
 
-def test_clear_host_errors_takes_lost_and_failed_hosts_back(stage: Stage) -> None:
+def test_clear_host_errors_restores_unreachable_and_failed_hosts(stage: Stage) -> None:
     ran = stage.tasks(
         """
         - {lose: , when: inventory_hostname == 'e1'}

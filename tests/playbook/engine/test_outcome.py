@@ -38,7 +38,7 @@ def test_odd_values_become_plain_ones(value: Any, bare: Any) -> None:
     assert msgspec.json.decode(msgspec.json.encode(result)) is not ...
 
 
-def test_what_the_author_wrote_loses_its_mark_at_any_depth() -> None:
+def test_marked_values_lose_their_marks_at_any_depth() -> None:
     bare = plain_data(load_yaml(text='{k: ["{{ x }}", {l: "{{ y }}"}]}'))
     assert bare == {"k": ["{{ x }}", {"l": "{{ y }}"}]}
     assert {type(bare), type(bare["k"]), type(bare["k"][0]), type(bare["k"][1])} == {
@@ -49,7 +49,7 @@ def test_what_the_author_wrote_loses_its_mark_at_any_depth() -> None:
     assert type(next(iter(bare))) is str
 
 
-def test_numbers_that_json_lacks_do_not_break_the_journal() -> None:
+def test_non_finite_numbers_do_not_break_the_journal() -> None:
     assert msgspec.json.encode(plain_data({"a": math.inf, "b": 2**63})) is not None
 
 

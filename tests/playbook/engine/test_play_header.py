@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from tests.playbook.conftest import Stage
 
 
-def test_sees_the_plays_variables_its_files_its_roles_and_extra_ones(stage: Stage) -> None:
+def test_play_keywords_see_play_file_role_and_extra_variables(stage: Stage) -> None:
     stage.write("vars.yml", "size: 2")
     stage.write("roles/r/defaults/main.yml", "file: vars")
     stage.write("roles/r/vars/main.yml", "where: east")
@@ -50,15 +50,15 @@ def test_a_serial_may_be_a_list_out_of_a_template(stage: Stage) -> None:
         ("max_fail_percentage", True, "max_fail_percentage: must be a number, not True"),
     ],
 )
-def test_what_comes_out_as_something_else_ends_the_run_before_the_play(
-    stage: Stage, keyword: str, value: Any, told: str
+def test_a_keyword_of_the_wrong_type_ends_the_run_before_the_play(
+    stage: Stage, keyword: str, value: Any, message: str
 ) -> None:
     play = f"""
         - {{hosts: e1, tasks: [{{say: first}}]}}
         - {{hosts: nobody, {keyword}: "{{{{ x }}}}"}}
         - {{hosts: e1, tasks: [{{say: never}}]}}
     """
-    with pytest.raises(SourceError, match=told) as raised:
+    with pytest.raises(SourceError, match=message) as raised:
         stage.run(play, extra_vars={"x": value})
     assert stage.trace == ["e1 first"]
     assert raised.value.mark is not None
@@ -119,9 +119,7 @@ def test_facts_are_gathered_as_a_template_says(stage: Stage, wanted: str, gather
 
 
 @pytest.mark.parametrize("keyword", ["any_errors_fatal", "throttle"])
-def test_what_holds_for_all_hosts_together_and_is_undefined_fails_the_task(
-    stage: Stage, keyword: str
-) -> None:
+def test_an_undefined_task_wide_keyword_fails_the_task(stage: Stage, keyword: str) -> None:
     ran = stage.run(f"""
         - hosts: west
           tasks:
@@ -132,7 +130,7 @@ def test_what_holds_for_all_hosts_together_and_is_undefined_fails_the_task(
     assert "'nosuch' is undefined" in ran.failures()[0]
 
 
-def test_what_is_looked_at_afterwards_is_evaluated_before_anything_is_done(stage: Stage) -> None:
+def test_result_keywords_are_validated_before_the_module_runs(stage: Stage) -> None:
     ran = stage.tasks('- {say: never, delegate_facts: "{{ nosuch }}", ignore_errors: true}')
     assert (ran.trace, ran.recap["e1"]) == ([], {"ok": 1, "ignored": 1})
 
@@ -147,7 +145,7 @@ def test_numbers_that_are_omitted_are_as_if_not_written(stage: Stage) -> None:
     assert stage.clock.monotonic() - began == pytest.approx(15)
 
 
-def test_an_empty_list_of_hosts_out_of_a_template_is_nobody(stage: Stage) -> None:
+def test_a_templated_empty_host_list_matches_no_host(stage: Stage) -> None:
     play = """
         - {hosts: "{{ groups.nosuch | default([]) }}", tasks: [{say: never}]}
         - {hosts: lone, tasks: [{say: next}]}

@@ -42,18 +42,20 @@ def play(prompt: str) -> str:
         ("{name: a, default: '{{ who }}'}", [""], "World.", [("a [World]", False)]),
         ("{name: a}", [""], ".", [("a", False)]),
         (
-            *("{name: a, confirm: yes}", ["x", "y", "z", "z"], "z."),
+            "{name: a, confirm: yes}",
+            ["x", "y", "z", "z"],
+            "z.",
             [("a", False), ("a (once more)", False)] * 2,
         ),
         ("{name: a}", ["{{ who }}"], "World.", [("a", False)]),
         ("{name: a, unsafe: yes}", ["{{ who }}"], "{{ who }}.", [("a", False)]),
     ],
 )
-def test_what_is_typed_is_a_variable_of_the_play(
-    stage: Stage, prompt: str, typed: list[str], said: str, asked: list[tuple[str, bool]]
+def test_an_answer_becomes_a_play_variable(
+    stage: Stage, prompt: str, typed: list[str], expected: str, asked: list[tuple[str, bool]]
 ) -> None:
     person = Person(*typed)
-    assert stage.run(play(prompt), ask=person).of("e1") == [said]
+    assert stage.run(play(prompt), ask=person).of("e1") == [expected]
     assert person.asked == asked
 
 

@@ -65,36 +65,47 @@ class Project:
         path.write_text(json.dumps(content))
 
     def inventory(self) -> Inventory:
-        said = self._said
+        variables_at = self._said
         child = {
-            "hosts": {"h": said["inventory file: host"]},
-            "vars": said["inventory file: child"],
+            "hosts": {"h": variables_at["inventory file: host"]},
+            "vars": variables_at["inventory file: child"],
         }
-        parent = {"children": {"child": child}, "vars": said["inventory file: parent"]}
-        everything = {"children": {"parent": parent}, "vars": said["inventory file: all"]}
+        parent = {"children": {"child": child}, "vars": variables_at["inventory file: parent"]}
+        everything = {"children": {"parent": parent}, "vars": variables_at["inventory file: all"]}
         self._write("inv/hosts.json", {"all": everything})
         for level in LOWEST_FIRST:
             where, _, name = level.partition(" ")
             folder = {"inventory": "inv", "playbook": "book"}.get(where)
             if folder and name.startswith("group_vars/"):
-                self._write(f"{folder}/{name}.json", said[level])
+                self._write(f"{folder}/{name}.json", variables_at[level])
             elif folder and name == "host_vars":
-                self._write(f"{folder}/host_vars/h.json", said[level])
+                self._write(f"{folder}/host_vars/h.json", variables_at[level])
         return load_inventory([self._root / "inv/hosts.json"])
 
     def play(self) -> list[dict[str, Any]]:
-        said = self._said
-        ask = {"say": ["{{ " + name + " }}" for name in self._names], "vars": said["task vars"]}
-        first: list[dict[str, Any]] = [{"set_fact": said["set_fact"]}] if said["set_fact"] else []
-        if said["include_vars"]:
+        variables_at = self._said
+        ask = {
+            "say": ["{{ " + name + " }}" for name in self._names],
+            "vars": variables_at["task vars"],
+        }
+        first: list[dict[str, Any]] = (
+            [{"set_fact": variables_at["set_fact"]}] if variables_at["set_fact"] else []
+        )
+        if variables_at["include_vars"]:
             first.append({"include_vars": "included.json"})
-        self._write("book/roles/r/defaults/main.yml", said["role defaults"])
-        self._write("book/roles/r/vars/main.yml", said["role vars"])
-        self._write("book/roles/r/tasks/main.yml", [{"block": [ask], "vars": said["block vars"]}])
-        self._write("book/included.json", said["include_vars"])
-        self._write("book/file.json", said["vars_files"])
-        entry = {"role": "r", "vars": said["role entry vars"], **said["role parameters"]}
-        play = {"hosts": "h", "vars": said["play vars"], "vars_files": ["file.json"]}
+        self._write("book/roles/r/defaults/main.yml", variables_at["role defaults"])
+        self._write("book/roles/r/vars/main.yml", variables_at["role vars"])
+        self._write(
+            "book/roles/r/tasks/main.yml", [{"block": [ask], "vars": variables_at["block vars"]}]
+        )
+        self._write("book/included.json", variables_at["include_vars"])
+        self._write("book/file.json", variables_at["vars_files"])
+        entry = {
+            "role": "r",
+            "vars": variables_at["role entry vars"],
+            **variables_at["role parameters"],
+        }
+        play = {"hosts": "h", "vars": variables_at["play vars"], "vars_files": ["file.json"]}
         return [{**play, "gather_facts": False, "pre_tasks": first, "roles": [entry]}]
 
     def found(self) -> dict[str, str]:
@@ -110,8 +121,8 @@ class Project:
             clock=stage.clock,
         ).run()
         assert result.exit_code == 0, stage.events
-        (said,) = [e.result["said"] for e in stage.events if _said(e)]
-        return dict(zip(self._names, said, strict=True))
+        (values,) = [e.result["said"] for e in stage.events if _said(e)]
+        return dict(zip(self._names, values, strict=True))
 
 
 def _said(event: Event) -> TypeGuard[TaskResult]:

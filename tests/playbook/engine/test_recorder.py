@@ -23,20 +23,23 @@ def test_a_delegated_task_names_the_host_it_acted_on(stage: Stage) -> None:
         - {say: all of one, delegate_to: e2, loop: [1, 2]}
         - {lose: , delegate_to: e2}
     """)
-    told = [event.delegated for event in ran.results(items=True)]
-    assert told == ["", "e2", "", "e2", "e3", "", "e2", "e2", "e2", "e2"]
+    delegated = [event.delegated for event in ran.results(items=True)]
+    assert delegated == ["", "e2", "", "e2", "e3", "", "e2", "e2", "e2", "e2"]
 
 
-def test_check_mode_is_told_with_the_task(stage: Stage) -> None:
+def test_check_mode_is_recorded_with_the_task(stage: Stage) -> None:
     text = """
         - {say: a}
         - {say: b, check_mode: false}
         - {say: c, check_mode: true}
         - {say: d, check_mode: "{{ nope }}", ignore_errors: true}
     """
-    for check, told in ((True, [True, False, True, False]), (False, [False, False, True, False])):
+    for check, expected in (
+        (True, [True, False, True, False]),
+        (False, [False, False, True, False]),
+    ):
         ran = stage.tasks(text, check=check)
-        assert [e.check for e in ran.events if isinstance(e, TaskStarted)] == told
+        assert [e.check for e in ran.events if isinstance(e, TaskStarted)] == expected
 
 
 def test_a_play_that_one_failure_ends_for_all_says_so(stage: Stage) -> None:
@@ -51,13 +54,18 @@ def test_a_retry_says_how_many_are_left(stage: Stage) -> None:
     assert [e.left for e in ran.events if isinstance(e, TaskProgress)] == [2, 1]
 
 
-def test_commands_are_told_from_the_third_v_on(stage: Stage) -> None:
+def test_commands_are_recorded_from_verbosity_3(stage: Stage) -> None:
     text = "- {ask: uptime, become: true, become_user: bob}"
     assert commands(stage.tasks(text, verbosity=2)) == []
-    (told,) = commands(stage.tasks(text, verbosity=3))
-    assert (told.host, told.what, told.line, told.become) == ("e1", "run", "uptime", "bob")
+    (command,) = commands(stage.tasks(text, verbosity=3))
+    assert (command.host, command.what, command.line, command.become) == (
+        "e1",
+        "run",
+        "uptime",
+        "bob",
+    )
 
 
 def test_commands_of_a_secret_task_are_hidden(stage: Stage) -> None:
-    (told,) = commands(stage.tasks("- {ask: echo hunter2, no_log: true}", verbosity=3))
-    assert told.line == "hidden by no_log"
+    (command,) = commands(stage.tasks("- {ask: echo hunter2, no_log: true}", verbosity=3))
+    assert command.line == "hidden by no_log"

@@ -35,7 +35,7 @@ def shown(ran: Ran) -> str:
         'say: x\n  when: "secret"',
     ],
 )
-def test_no_log_hides_it_in_every_event(stage: Stage, task: str) -> None:
+def test_no_log_hides_the_secret_in_every_event(stage: Stage, task: str) -> None:
     play = f"- {task}\n  ignore_errors: true\n  vars: {{secret: {SECRET}}}\n"
     open_run = stage.tasks(play)
     hidden = stage.tasks(f"{play}  no_log: true\n")
@@ -46,7 +46,7 @@ def test_no_log_hides_it_in_every_event(stage: Stage, task: str) -> None:
     assert [e.status for e in hidden.results()] == [e.status for e in open_run.results()]
 
 
-def test_what_is_registered_stays_usable(stage: Stage) -> None:
+def test_a_no_log_result_can_still_be_registered(stage: Stage) -> None:
     ran = stage.tasks(f"""
         - {{say: "{SECRET}", no_log: true, register: r}}
         - {{say: "{{{{ r.said }}}}", no_log: true}}
@@ -73,7 +73,7 @@ def test_a_no_log_that_cannot_be_evaluated_hides(stage: Stage) -> None:
     assert SECRET not in shown(ran)
 
 
-def test_a_defect_in_a_secret_task_does_not_tell_the_secret_at_the_end(stage: Stage) -> None:
+def test_a_bug_in_a_no_log_task_does_not_leak_the_secret(stage: Stage) -> None:
     assert SECRET in str(stage.tasks("- boom:").result.defects[0])
     assert SECRET not in str(stage.tasks("- {boom: , no_log: true}").result.defects[0])
 
@@ -83,7 +83,7 @@ def test_progress_of_a_secret_task_is_hidden(stage: Stage) -> None:
     assert ran.progress() == ["hidden by no_log"]
 
 
-def test_the_name_of_what_a_secret_include_takes_is_hidden(stage: Stage) -> None:
+def test_the_file_name_of_a_no_log_include_is_hidden(stage: Stage) -> None:
     stage.write(f"{SECRET}.yml", "- {say: inside}\n")
     include = (
         f'- {{include_tasks: "{{{{ secret }}}}.yml", vars: {{secret: {SECRET}}}, no_log: true}}'

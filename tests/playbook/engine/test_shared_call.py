@@ -42,7 +42,7 @@ def together(stage: Stage) -> Together:
     return module
 
 
-def test_hosts_without_a_turn_are_not_waited_for(stage: Stage, together: Together) -> None:
+def test_skipped_hosts_are_not_waited_for(stage: Stage, together: Together) -> None:
     ran = stage.run("""
         - hosts: east
           tasks:
@@ -66,7 +66,7 @@ def test_loops_of_different_lengths_end_each_for_itself(stage: Stage, together: 
 
 
 @pytest.mark.parametrize("bound", [{"throttle": 2}, {"forks": 2}])
-def test_no_more_at_once_than_is_allowed(
+def test_a_batch_respects_the_concurrency_limit(
     stage: Stage, together: Together, bound: dict[str, int]
 ) -> None:
     throttle = bound.pop("throttle", 0)
@@ -74,7 +74,9 @@ def test_no_more_at_once_than_is_allowed(
     assert [len(hosts) for hosts in together.called] == [2, 1]
 
 
-def test_a_failure_is_that_of_the_hosts_without_a_result(stage: Stage, together: Together) -> None:
+def test_an_exception_fails_the_hosts_that_have_no_result_yet(
+    stage: Stage, together: Together
+) -> None:
     ran = stage.run("""
         - hosts: east
           tasks: [together: {text: "{{ 'fine' if inventory_hostname == 'e2' else 'broken' }}"}]

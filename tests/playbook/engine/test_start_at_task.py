@@ -33,11 +33,11 @@ PLAY = """
         ("say", ["last"]),
     ],
 )
-def test_a_task_goes_by_its_name_a_glob_or_its_action(
-    stage: Stage, wanted: str, said: list[str]
+def test_a_task_is_matched_by_name_glob_or_action(
+    stage: Stage, wanted: str, expected: list[str]
 ) -> None:
     stage.write("roles/r/tasks/main.yml", "- {name: inside, say: role}")
-    assert stage.run(PLAY, start_at_task=wanted).of("e1") == said
+    assert stage.run(PLAY, start_at_task=wanted).of("e1") == expected
 
 
 @pytest.mark.parametrize(("wanted", "gathered"), [("first", 2), ("inside", 1)])

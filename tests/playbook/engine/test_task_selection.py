@@ -44,7 +44,7 @@ if TYPE_CHECKING:
         ("all", "untagged", "", False),
     ],
 )
-def test_a_task_is_taken_or_left(only: str, skip: str, tags: str, taken: bool) -> None:
+def test_tags_select_or_skip_a_task(only: str, skip: str, tags: str, taken: bool) -> None:
     selection = Selection(frozenset(only.split()), frozenset(skip.split()))
     assert selection.takes(frozenset(tags.split())) is taken
 
@@ -64,7 +64,7 @@ def test_tags_are_inherited_from_plays_and_blocks(stage: Stage) -> None:
 
 
 class TestTemplates:
-    def test_stand_on_every_kind_of_node(self, stage: Stage) -> None:
+    def test_templated_tags_work_on_every_kind_of_node(self, stage: Stage) -> None:
         stage.write("roles/r/meta/main.yml", 'dependencies: [{role: d, tags: "{{ x }}-d"}]')
         stage.write("roles/r/tasks/main.yml", "- say: in r")
         stage.write("roles/d/tasks/main.yml", '- {say: in d, tags: "{{ from_d }}"}')
@@ -95,12 +95,12 @@ class TestTemplates:
             "file": ["in file"],
             "none": [],
         }
-        for tag, said in asked.items():
-            assert stage.run(text, tags=[tag]).of("e1") == said, tag
+        for tag, expected in asked.items():
+            assert stage.run(text, tags=[tag]).of("e1") == expected, tag
         with pytest.raises(SourceError, match="'what' is undefined"):
             stage.run(play)
 
-    def test_what_holds_for_one_host_only_is_not_seen(self, stage: Stage) -> None:
+    def test_templated_tags_cannot_use_host_variables(self, stage: Stage) -> None:
         stage.write("hosts.yml", "all: {hosts: {e1: {v: x}}}")
         stage.write("vars.yml", "f: of_file")
         ran = stage.tasks(
@@ -117,7 +117,7 @@ class TestTemplates:
         )
         assert ran.of("e1") == ["extra", "run", "batch"]
 
-    def test_what_is_undefined_ends_the_run_before_its_play(self, stage: Stage) -> None:
+    def test_an_undefined_tag_ends_the_run_before_its_play(self, stage: Stage) -> None:
         play = """
             - {hosts: nobody, tags: "{{ nosuch }}", tasks: [{say: never}]}
             - {hosts: e1, tasks: [{say: first}]}
@@ -129,7 +129,7 @@ class TestTemplates:
         assert raised.value.mark is not None
         assert (raised.value.mark.line, raised.value.mark.column) == (3, 60)
 
-    def test_what_is_undefined_in_an_include_fails_the_include(self, stage: Stage) -> None:
+    def test_an_undefined_tag_in_an_include_fails_the_include(self, stage: Stage) -> None:
         stage.write("more.yml", '- {say: never, tags: "{{ nosuch }}"}')
         ran = stage.tasks("""
             - include_tasks: more.yml
@@ -143,7 +143,7 @@ class TestTemplates:
         with pytest.raises(SourceError, match="tags: must be a string or a list of strings"):
             stage.tasks('- {say: never, tags: "{{ m }}"}', extra_vars={"m": {"a": 1}})
 
-    def test_of_handlers_are_not_looked_at(self, stage: Stage) -> None:
+    def test_tags_of_handlers_are_not_evaluated(self, stage: Stage) -> None:
         handlers = '[{name: h, say: handled, tags: "{{ nosuch }}"}]'
         ran = stage.run(
             f"- {{hosts: e1, handlers: {handlers}, tasks: [{{say: x, notify: h}}]}}", tags=["all"]

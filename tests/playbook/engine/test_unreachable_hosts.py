@@ -68,7 +68,7 @@ def hosts(ran: Ran, status: str) -> list[str]:
     return [event.host for event in ran.results() if event.status == status]
 
 
-def test_the_other_hosts_are_reported_at_once_and_continue(stage: Stage) -> None:
+def test_the_other_hosts_are_reported_immediately_and_continue(stage: Stage) -> None:
     connected = unreachable(stage, "e2", others=2)
     ran = stage.tasks("[{ask: one}, {ask: two}]", hosts="east")
     assert hosts(ran, "unreachable") == ["e2"]
@@ -151,7 +151,7 @@ def test_run_once_on_a_lost_host_ends_the_play_for_all(stage: Stage) -> None:
     assert ran.recap == {"e1": {"unreachable": 1}}
 
 
-def test_who_delegates_to_a_lost_host_is_lost_with_it(stage: Stage) -> None:
+def test_delegating_to_an_unreachable_host_makes_the_host_unreachable(stage: Stage) -> None:
     stage.fake("w1").refuse(UnreachableError("gone"))
     ran = stage.tasks(
         """

@@ -34,11 +34,11 @@ def test_registered_output_is_never_templated(stage: Stage) -> None:
         - say: "{{ hostvars['e1'].fact }}"
         - say: "{{ '{{ 7*7 }}' }}"
     """)
-    said = ran.of("e1")
-    assert said == [EVIL, f"<{EVIL}>", EVIL, EVIL, EVIL, EVIL, EVIL, "{{ 7*7 }}"]
+    output = ran.of("e1")
+    assert output == [EVIL, f"<{EVIL}>", EVIL, EVIL, EVIL, EVIL, EVIL, "{{ 7*7 }}"]
 
 
-def test_a_template_file_does_not_evaluate_it_either(stage: Stage) -> None:
+def test_a_template_file_does_not_evaluate_host_output(stage: Stage) -> None:
     stage.write("t.j2", "a {{ r.stdout }} b\n")
     ran = stage.tasks("""
         - {ask: tell, register: r}
@@ -54,7 +54,7 @@ def test_a_file_that_is_read_is_data_too(stage: Stage) -> None:
 
 
 @pytest.mark.parametrize("source", ["from_json", "from_yaml"])
-def test_what_is_parsed_from_it_is_data(stage: Stage, source: str) -> None:
+def test_values_parsed_from_host_output_are_data(stage: Stage, source: str) -> None:
     stage.transports["e1"].on("tell", Exited(status=0, stdout=b'{"k": "{{ 7*7 }}"}'))
     ran = stage.tasks(f"""
         - {{ask: tell, register: r}}
@@ -64,7 +64,7 @@ def test_what_is_parsed_from_it_is_data(stage: Stage, source: str) -> None:
     assert ran.of("e1") == ["{{ 7*7 }}"]
 
 
-def test_it_is_no_condition(stage: Stage) -> None:
+def test_host_output_is_never_evaluated_as_a_condition(stage: Stage) -> None:
     stage.transports["e1"].on("tell", Exited(status=0, stdout=b"1 == 1"))
     ran = stage.tasks("""
         - {ask: tell, register: r}
@@ -87,10 +87,10 @@ def test_facts_that_a_module_returns_from_a_host_are_data(stage: Stage) -> None:
     assert ran.of("e1")[-1] == EVIL * 3
 
 
-def test_the_authors_text_becomes_data_when_it_comes_back_in_a_result(stage: Stage) -> None:
-    own = trust_as_template("{{ 7*7 }}")
+def test_trusted_text_becomes_data_when_it_returns_in_a_result(stage: Stage) -> None:
+    trusted = trust_as_template("{{ 7*7 }}")
     stage.answers["own"] = [
-        Result(Status.OK, values={"v": own}, facts={"f": own}, gathered={"g": own})
+        Result(Status.OK, values={"v": trusted}, facts={"f": trusted}, gathered={"g": trusted})
     ]
     ran = stage.tasks("""
         - {next_answer: own, register: r}
@@ -100,7 +100,7 @@ def test_the_authors_text_becomes_data_when_it_comes_back_in_a_result(stage: Sta
     assert ran.of("e1")[1:] == ["{{ 7*7 }}" * 3, "{{ 7*7 }}", "{{ 7*7 }}"]
 
 
-def test_variables_of_the_command_line_are_the_authors_own(stage: Stage) -> None:
+def test_extra_vars_are_trusted_as_templates(stage: Stage) -> None:
     ran = stage.tasks('- say: "{{ x }}"', extra_vars={"x": "{{ inventory_hostname }}!"})
     assert ran.of("e1") == ["e1!"]
 

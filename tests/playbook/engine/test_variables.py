@@ -144,9 +144,7 @@ class TestMagic:
             ("nope is defined", "False"),
         ],
     )
-    def test_is_known_without_being_defined(
-        self, stage: Stage, expression: str, value: str
-    ) -> None:
+    def test_a_magic_variable_is_defined(self, stage: Stage, expression: str, value: str) -> None:
         ran = stage.tasks(
             f'- say: "{{{{ {expression} }}}}"',
             hosts="e1:e2",
@@ -184,7 +182,7 @@ class TestMagic:
 
 
 class TestProviders:
-    def test_are_asked_once_a_task_and_give_every_host_the_same(self, stage: Stage) -> None:
+    def test_providers_are_called_once_per_task_for_all_hosts(self, stage: Stage) -> None:
         asked: list[int] = []
 
         def provide() -> object:
@@ -203,7 +201,7 @@ class TestProviders:
         assert ran.of("w1") == ran.of("w2") == ["n1 n1", "n2", "n2", "not asked"]
         assert len(asked) == 2
 
-    def test_give_way_to_variables_of_the_users(self, stage: Stage) -> None:
+    def test_user_variables_override_providers(self, stage: Stage) -> None:
         ran = stage.tasks(
             """
             - say: "{{ raft }}"
@@ -213,7 +211,7 @@ class TestProviders:
         )
         assert ran.of("e1") == ["{{ 7*7 }}", "task"]
 
-    def test_an_error_of_a_provider_is_the_tasks(self, stage: Stage) -> None:
+    def test_a_provider_error_fails_the_task(self, stage: Stage) -> None:
         def provide() -> Any:
             raise UnreachableError("no node answers")
 
@@ -221,7 +219,7 @@ class TestProviders:
         assert ran.recap == {"e1": {"unreachable": 1}}
         assert ran.failures() == ["no node answers"]
 
-    def test_are_asked_from_one_thread_at_a_time(self, stage: Stage) -> None:
+    def test_providers_are_called_from_one_thread_at_a_time(self, stage: Stage) -> None:
         inside = threading.Lock()
 
         def provide() -> object:

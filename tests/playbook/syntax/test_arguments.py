@@ -48,7 +48,7 @@ if TYPE_CHECKING:
         ("mode", "preserve", "preserve"),
     ],
 )
-def test_a_value_becomes_the_kind_that_is_asked_for(kind: str, text: str, value: Any) -> None:
+def test_a_value_is_converted_to_the_declared_type(kind: str, text: str, value: Any) -> None:
     converted = convert(load_yaml(text=text), Argument(kind))
     assert converted == value
     assert type(converted) is type(value)
@@ -126,7 +126,7 @@ def test_a_missing_argument_is_refused_before_anything_runs(stage: Stage) -> Non
         stage.load("- hosts: e1\n  tasks:\n    - next_answer:\n")
 
 
-def test_what_a_template_hides_is_refused_when_it_is_known(stage: Stage) -> None:
+def test_an_invalid_templated_argument_is_rejected_at_run_time(stage: Stage) -> None:
     ran = stage.tasks("""
         - {typed: {count: "{{ n }}"}, vars: {n: many}}
     """)
@@ -147,7 +147,7 @@ def test_a_module_is_given_every_declared_argument_under_its_own_name(stage: Sta
     }
 
 
-def test_args_are_merged_and_the_modules_own_win(stage: Stage) -> None:
+def test_inline_arguments_override_args(stage: Stage) -> None:
     ran = stage.tasks("""
         - typed: {count: 1}
           args: {count: 2, dest: /x}
@@ -197,10 +197,13 @@ def test_a_commands_text_may_carry_its_options(line: str, given: dict[str, str])
     check_arguments(COMMAND, arguments, None)
 
 
-def test_a_flag_is_the_choice_that_was_meant() -> None:
+def test_a_yaml_boolean_maps_to_the_matching_choice() -> None:
     word = Argument(choices=("safe", "no", "yes"))
     assert [convert(value, word) for value in (False, True, "no", "safe")] == [
-        *("no", "yes", "no", "safe"),
+        "no",
+        "yes",
+        "no",
+        "safe",
     ]
     with pytest.raises(WrongKindError):
         convert(False, Argument(choices=("no", "off")))

@@ -59,7 +59,7 @@ def test_handlers_and_roles_are_looked_into_too(stage: Stage) -> None:
         "{include_tasks: again.yml}",
     ],
 )
-def test_what_is_not_known_yet_is_left_to_the_run(stage: Stage, task: str) -> None:
+def test_templated_and_missing_includes_are_checked_at_run_time(stage: Stage, task: str) -> None:
     stage.write("again.yml", "- {include_tasks: again.yml, when: x is defined}\n")
     playbook = stage.load(f"- {{hosts: e1, tasks: [{task}]}}")
     assert not playbook.warnings
@@ -88,9 +88,7 @@ def test_the_folder_of_the_playbook_and_of_the_role_are_known_names(stage: Stage
         "tasks: [{include_role: {name: r}, when: x is defined}]",
     ],
 )
-def test_what_is_not_supported_behind_a_condition_is_left_to_the_run(
-    stage: Stage, play: str
-) -> None:
+def test_an_unsupported_feature_behind_a_condition_only_warns(stage: Stage, play: str) -> None:
     stage.write("apt.yml", "- say: x\n- community.general.parted: {}\n")
     stage.write("between.yml", "- include_tasks: apt.yml\n")
     stage.write("roles/r/tasks/main.yml", "- include_tasks: apt.yml\n")
@@ -112,7 +110,7 @@ def test_what_is_not_supported_behind_a_condition_is_left_to_the_run(
         ("- {say: x, untill: 1}\n", "[{include_tasks: wrong.yml, when: x}]"),
     ],
 )
-def test_what_is_wrong_in_any_case_is_refused_behind_a_condition_too(
+def test_a_syntax_error_is_rejected_even_behind_a_condition(
     stage: Stage, text: str, play: str
 ) -> None:
     stage.write("wrong.yml", text)
@@ -215,7 +213,7 @@ def test_a_file_of_variables_that_cannot_be_read_is_refused_before_the_run(
     stage.load("- {hosts: e1, vars_files: ['{{ x }}.yml', [vars/v.yml, w.yml], gone.yml]}\n")
 
 
-def test_a_file_of_variables_that_a_play_writes_anew_counts_as_it_is_then(stage: Stage) -> None:
+def test_a_vars_file_that_a_play_rewrites_is_read_again(stage: Stage) -> None:
     path = stage.write("v.yml", "a: old\n")
     playbook = stage.load("- {hosts: e1, vars_files: [v.yml]}\n")
     stage.write("v.yml", "a: new\n")

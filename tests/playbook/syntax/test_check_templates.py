@@ -46,7 +46,7 @@ if TYPE_CHECKING:
         ("- {hosts: e1, tasks: [{include_tasks: {file: x, apply: {vars: {a: '{{ a b }}'}}}}]}", "1:73"),
     ],
 )  # fmt: skip
-def test_wherever_it_stands(stage: Stage, text: str, place: str) -> None:
+def test_an_invalid_template_is_found_in_any_keyword(stage: Stage, text: str, place: str) -> None:
     stage.write("roles/r/tasks/main.yml", "[]")
     with pytest.raises(SourceError, match=r": invalid (template|condition): expected") as caught:
         stage.load(text)
@@ -55,7 +55,7 @@ def test_wherever_it_stands(stage: Stage, text: str, place: str) -> None:
     assert f"{error.mark.line}:{error.mark.column}" == place
 
 
-def test_inside_the_files_of_a_role(stage: Stage) -> None:
+def test_an_invalid_template_is_found_in_role_files(stage: Stage) -> None:
     stage.write("roles/r/tasks/main.yml", "- say: |\n    one\n    {{ a b }}\n")
     with pytest.raises(SourceError, match=r"roles/r/tasks/main.yml:3:10: invalid template"):
         stage.load("- {hosts: e1, roles: [r]}")
@@ -72,7 +72,7 @@ def test_inside_the_files_of_a_role(stage: Stage) -> None:
         "{say: x, when: x is defined, changed_when: , failed_when: }",
     ],
 )
-def test_what_may_work_is_accepted(stage: Stage, task: str) -> None:
+def test_valid_templates_are_accepted(stage: Stage, task: str) -> None:
     playbook = stage.load(f"- {{hosts: e1, tasks: [{task}]}}")
     assert len(playbook.plays[0].tasks) == 1
 
@@ -100,9 +100,7 @@ def test_an_alias_is_shown_where_its_value_was_written(stage: Stage) -> None:
         ("- {hosts: e1, vars_files: [v.yml]}", "v.yml:1:12"),
     ],
 )  # fmt: skip
-def test_a_variable_that_nobody_may_read_is_accepted_with_a_warning(
-    stage: Stage, play: str, place: str
-) -> None:
+def test_an_invalid_template_in_a_variable_only_warns(stage: Stage, play: str, place: str) -> None:
     stage.write("roles/r/tasks/main.yml", "[]")
     stage.write("roles/d/defaults/main.yml", "good: 1\na: '{{ b | nobody }}'\n")
     stage.write("v.yml", "a: '{{ b | nobody }}'\n")
@@ -111,7 +109,7 @@ def test_a_variable_that_nobody_may_read_is_accepted_with_a_warning(
     assert warning.endswith("; any task that uses this variable will fail")
 
 
-def test_what_is_wrong_in_many_variables_is_said_once(stage: Stage) -> None:
+def test_the_same_problem_in_many_variables_warns_once(stage: Stage) -> None:
     stage.write(
         "roles/d/vars/main.yml", "a: '{{ b | nobody }}'\nc: '{{ b | nobody }}'\nd: '{{ a b }}'\n"
     )

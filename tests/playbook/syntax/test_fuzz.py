@@ -97,11 +97,11 @@ def book(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def read(book: Path, content: bytes) -> UsageError | None:
     """Load a playbook, and check that any error is a source error positioned inside its file."""
     error = _refusal(book, content)
-    for one in (error, *error.more) if isinstance(error, SourceError) else ():
-        assert one.message
-        assert one.mark is not None
-        _inside(one.mark, content)
-        assert f"{one.mark.line}:{one.mark.column}: " in str(one)
+    for reported in (error, *error.more) if isinstance(error, SourceError) else ():
+        assert reported.message
+        assert reported.mark is not None
+        _inside(reported.mark, content)
+        assert f"{reported.mark.line}:{reported.mark.column}: " in str(reported)
     return error
 
 
@@ -129,7 +129,7 @@ _SLOW = settings(
 )
 
 
-def test_the_playbook_as_it_stands_is_read(book: Path) -> None:
+def test_the_unmodified_playbook_loads(book: Path) -> None:
     assert read(book, PLAYBOOK.encode()) is None
 
 
@@ -259,7 +259,7 @@ def test_inputs_that_once_caused_errors(
         f"debug: {{msg: '{'{{ a }}' * 2000}'}}",
     ],
 )
-def test_a_hostile_text_takes_no_longer_than_its_length(book: Path, line: str) -> None:
+def test_pathological_input_is_parsed_in_linear_time(book: Path, line: str) -> None:
     # The watchdog of the test run is the judge: before it was bounded this took years.
     read(book, f"- hosts: all\n  tasks:\n    - {line}\n".encode())
 

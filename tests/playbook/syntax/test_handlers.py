@@ -23,7 +23,7 @@ if TYPE_CHECKING:
         ("block: [{block: []}]", "block: is not allowed in a block of handlers"),
     ],
 )
-def test_what_ansible_refuses_too_is_refused_before_the_run(
+def test_handlers_that_ansible_rejects_are_rejected_before_the_run(
     stage: Stage, handler: str, message: str
 ) -> None:
     stage.write("roles/r/tasks/main.yml", "[]")

@@ -119,7 +119,7 @@ def roles(stage: Stage) -> None:
 
 
 @pytest.mark.parametrize(("place", "word"), _PLACES)
-def test_a_word_that_is_promised_is_read(stage: Stage, place: str, word: str) -> None:
+def test_a_supported_keyword_is_accepted(stage: Stage, place: str, word: str) -> None:
     text = sample(place, word, _WORDS[place][word][0])
     if word == "notify" and place == "handler":
         text = text.replace("say:", "say:\n    name: h")
@@ -141,14 +141,16 @@ def test_a_value_of_the_wrong_kind_is_refused_at_its_place(
     mark = caught.value.mark
     assert mark is not None
     line = next(
-        n for n, said in enumerate(text.splitlines(), 1) if said.strip(" -").startswith(f"{word}:")
+        n
+        for n, source_line in enumerate(text.splitlines(), 1)
+        if source_line.strip(" -").startswith(f"{word}:")
     )
     assert mark.line == line
     assert mark.column >= text.splitlines()[line - 1].index(":")
 
 
 @pytest.mark.parametrize("name", ["say", "ansible.builtin.say", "ansible.legacy.say"])
-def test_modules_go_by_their_full_names_too(stage: Stage, name: str) -> None:
+def test_modules_can_be_named_by_their_fqcn(stage: Stage, name: str) -> None:
     assert stage.tasks(f"- {name}: x").of("e1") == ["x"]
 
 
@@ -204,13 +206,13 @@ def test_a_role_may_bring_all_its_folders(stage: Stage) -> None:
         ("accelerate: true", "'accelerate' is not supported"),
     ],
 )
-def test_the_meta_of_a_role_is_a_closed_set(stage: Stage, text: str, message: str) -> None:
+def test_unknown_keys_in_role_meta_are_rejected(stage: Stage, text: str, message: str) -> None:
     stage.write("roles/r/meta/main.yml", f"galaxy_info: {{}}\n{text}\n")
     with pytest.raises(SourceError, match=rf"meta/main.yml:2:1: {message}"):
         stage.load("- {hosts: e1, roles: [r]}")
 
 
-def test_the_files_of_a_role_that_import_each_other_end(stage: Stage) -> None:
+def test_an_import_cycle_in_a_role_is_rejected(stage: Stage) -> None:
     stage.write("roles/r/tasks/main.yml", "- import_role: {name: s}\n")
     stage.write("roles/s/tasks/main.yml", "- import_role: {name: r}\n")
     with pytest.raises(
@@ -296,7 +298,7 @@ def test_values_that_were_merged_keep_their_places(stage: Stage) -> None:
         ("- {hosts: e1, vars: {a: !!binary aGk=}}", "the tag '!!binary' is not known"),
     ],
 )  # fmt: skip
-def test_what_only_ansible_takes_is_told_from_what_is_wrong(
+def test_unsupported_input_is_distinguished_from_invalid_input(
     stage: Stage, text: str, message: str
 ) -> None:
     with pytest.raises(SourceError, match=message) as caught:
@@ -304,7 +306,7 @@ def test_what_only_ansible_takes_is_told_from_what_is_wrong(
     assert caught.value.unsupported
 
 
-def test_sudo_goes_by_its_full_name(stage: Stage) -> None:
+def test_sudo_can_be_named_by_its_fqcn(stage: Stage) -> None:
     playbook = stage.load("- {hosts: e1, become_method: ansible.builtin.sudo}")
     assert playbook.plays[0].settings.values["become_method"] == "ansible.builtin.sudo"
 

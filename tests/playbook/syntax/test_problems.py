@@ -21,7 +21,7 @@ def told(stage: Stage, text: str) -> list[tuple[str, int, str]]:
     return [(e.mark.file.rpartition("/")[2], e.mark.line, e.message) for e in errors if e.mark]
 
 
-def test_reading_goes_on_behind_tasks_plays_and_imports(stage: Stage) -> None:
+def test_parsing_continues_after_errors_in_tasks_plays_and_imports(stage: Stage) -> None:
     stage.write("more.yml", "- {sayy: 1}\n- {say: 1}\n- {say: 1, whenn: x}")
     stage.write("roles/r/tasks/main.yml", "- {nothing: }")
     stage.write("other.yml", "- {hosts: e1, tasks: [{typed: {count: x}}]}")
@@ -47,7 +47,7 @@ def test_reading_goes_on_behind_tasks_plays_and_imports(stage: Stage) -> None:
     ]  # fmt: skip
 
 
-def test_one_error_is_told_once_and_brings_no_others(stage: Stage) -> None:
+def test_one_error_is_reported_once_without_follow_up_errors(stage: Stage) -> None:
     stage.write("roles/r/tasks/main.yml", "- {nothing: }")
     assert len(told(stage, "- {hosts: e1, roles: [r, r, {role: r, tags: x}]}")) == 1
     stage.write("more.yml", "- {nothing: }")
@@ -60,7 +60,7 @@ def test_one_error_is_told_once_and_brings_no_others(stage: Stage) -> None:
     assert [line for _, line, _ in told(stage, play)] == [3]
 
 
-def test_reading_goes_on_behind_handlers(stage: Stage) -> None:
+def test_parsing_continues_after_errors_in_handlers(stage: Stage) -> None:
     stage.write("roles/r/handlers/main.yml", "- {sayy: 1}\n- {block: [{name: h, saay: x}]}\n")
     play = "- hosts: e1\n  handlers:\n    - {name: a, sayy: x}\n    - name: b\n      include_role: {name: r}\n  roles: [r]\n"
     assert [(file, line) for file, line, _ in told(stage, play)] == [
@@ -71,7 +71,7 @@ def test_reading_goes_on_behind_handlers(stage: Stage) -> None:
     ]
 
 
-def test_what_is_read_while_the_playbook_runs_is_not_collected(stage: Stage) -> None:
+def test_errors_at_run_time_are_raised_immediately(stage: Stage) -> None:
     stage.write("more.yml", "- {sayy: 1}\n- {say: never}")
     ran = stage.tasks('- {include_tasks: "{{ f }}", vars: {f: more.yml}}')
     assert (ran.trace, ran.exit_code) == ([], 2)
@@ -99,7 +99,7 @@ def test_errors_of_several_files_keep_their_order() -> None:
         ("- hosts: e1\n  tasks:\n    - {say: 1, when:\u00a0x}\n", 3),
     ],
 )
-def test_a_space_that_yaml_takes_for_a_letter_is_named(stage: Stage, play: str, line: int) -> None:
+def test_a_lookalike_space_is_reported(stage: Stage, play: str, line: int) -> None:
     ((_, at, message), *_) = told(stage, play)
     assert at == line
     assert "which YAML does not treat as whitespace" in message

@@ -99,7 +99,7 @@ def test_an_unsupported_keyword_names_its_alternative(stage: Stage, word: str) -
     assert (place, message, hint) == ("4:7", f"{word!r} is not supported", NOT_SUPPORTED[word])
 
 
-def test_a_way_of_looping_that_nobody_lists_is_refused_too(stage: Stage) -> None:
+def test_an_unknown_with_loop_is_rejected(stage: Stage) -> None:
     _, message, hint = of_task(stage, "say: 1\nwith_something_of_my_own: x")
     assert "'with_something_of_my_own' is not supported" in message
     assert "loop" in hint
@@ -205,7 +205,7 @@ class TestRoles:
         assert message == "roles of collections are not supported: a.b.c"
         assert hint == "copy the role into roles/"
 
-    def test_defaults_may_be_a_folder_and_files_end_as_they_like(self, stage: Stage) -> None:
+    def test_role_defaults_can_be_a_directory_with_any_file_extensions(self, stage: Stage) -> None:
         stage.write("roles/r/defaults/main/1.yml", "{a: 1, b: 1}")
         stage.write("roles/r/defaults/main/2.yml", "{b: 2}")
         stage.write("roles/r/tasks/main.yaml", "- say: '{{ a }} {{ b }}'")

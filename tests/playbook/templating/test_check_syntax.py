@@ -81,15 +81,15 @@ def test_a_wrong_expression(source: str, place: str, message: str, hint: str) ->
         "k: '{% raw %}{{ not ours }}{% endraw %}'",
     ],
 )
-def test_what_runs_is_accepted(source: str) -> None:
+def test_valid_templates_are_accepted(source: str) -> None:
     check_template(load_yaml(text=source, file="f.yml")["k"])
 
 
-def test_names_may_be_left_to_the_moment_of_use() -> None:
+def test_the_check_of_filter_names_can_be_deferred() -> None:
     check_template(load_yaml(text="k: '{{ a | nobody }}'", file="f.yml")["k"], names=False)
 
 
-def test_braces_inside_a_text_of_an_expression_are_its_own() -> None:
+def test_braces_inside_a_string_literal_are_allowed() -> None:
     check_expression(load_yaml(text="k: a == '{{ b }}'", file="f.yml")["k"])
 
 
@@ -116,7 +116,7 @@ _PARTS = (
 
 
 @given(st.lists(st.sampled_from(_PARTS), max_size=12).map("".join))
-def test_what_is_not_parsed_would_have_been_accepted(text: str) -> None:
+def test_the_fast_path_only_accepts_valid_templates(text: str) -> None:
     if check_syntax._SIMPLE.fullmatch(text):
         Environment(autoescape=True).parse(text)
 

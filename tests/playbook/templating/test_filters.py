@@ -123,7 +123,7 @@ def value(expression: str, **more: Any) -> Any:
         ("('2026-01-02 03:04:05' | to_datetime).year", 2026),
     ],
 )  # fmt: skip
-def test_a_filter_gives(expression: str, expected: Any) -> None:
+def test_a_filter_returns_the_expected_value(expression: str, expected: Any) -> None:
     result = value(expression)
     assert result == expected
     assert type(result) is type(expected)
@@ -145,7 +145,7 @@ def test_a_filter_gives(expression: str, expected: Any) -> None:
         "'{' | from_json",
     ],
 )
-def test_a_filter_refuses(expression: str) -> None:
+def test_a_filter_rejects_invalid_input(expression: str) -> None:
     with pytest.raises(TemplatingError):
         value(expression)
 
@@ -192,14 +192,14 @@ def test_a_filter_refuses(expression: str) -> None:
         ("nope is undefined", True),
     ],
 )
-def test_a_test_says(expression: str, expected: bool) -> None:
+def test_a_jinja_test_returns_the_expected_value(expression: str, expected: bool) -> None:
     assert value(expression) is expected
 
 
 @pytest.mark.parametrize(
     "expression", ["5 is failed", "'' is version('1')", "'1' is version('1', '~')"]
 )
-def test_a_test_refuses(expression: str) -> None:
+def test_a_jinja_test_rejects_invalid_input(expression: str) -> None:
     with pytest.raises(TemplatingError):
         value(expression)
 
@@ -246,7 +246,7 @@ class TestLookups:
             ("(['a'] | map('upper') | first) ~ lookup('vars', 'v')", "Avalue"),
         ],
     )  # fmt: skip
-    def test_gives(
+    def test_a_lookup_returns_the_expected_value(
         self, monkeypatch: pytest.MonkeyPatch, find: Any, expression: str, expected: Any
     ) -> None:
         monkeypatch.setenv("RAFTFLEET_TEST", "from outside")
@@ -262,6 +262,6 @@ class TestLookups:
         "expression",
         ["lookup('file', 'nope')", "lookup('vars', 'nope')", "query('first_found', 'nope')"],
     )
-    def test_refuses(self, find: Any, expression: str) -> None:
+    def test_a_lookup_rejects_invalid_input(self, find: Any, expression: str) -> None:
         with pytest.raises((TemplatingError, TaskError)):
             Scope([], find=find).evaluate(trust_as_template("{{ " + expression + " }}"))

@@ -94,12 +94,12 @@ def test_a_code_page_is_named_or_refused_with_the_line(files: Path) -> None:
         ("lookup('password', 'p', length='many')", "length must be a number, not 'many'"),
     ],
 )
-def test_what_cannot_be_found_out_is_said(files: Path, expression: str, message: str) -> None:
+def test_a_failing_lookup_reports_the_cause(files: Path, expression: str, message: str) -> None:
     with pytest.raises(TemplatingError, match=message):
         value(files, expression)
 
 
-def test_a_password_is_made_once(files: Path) -> None:
+def test_a_password_is_generated_once(files: Path) -> None:
     first = value(files, "lookup('password', 'deep/pw length=12 chars=digits')")
     assert len(first) == 12
     assert first.isdecimal()
@@ -111,7 +111,7 @@ def test_a_password_is_made_once(files: Path) -> None:
     assert value(files, "lookup('password', 'deep/pw')") == "mine"
 
 
-def test_a_password_that_is_not_kept(files: Path) -> None:
+def test_a_password_can_be_generated_without_storing_it(files: Path) -> None:
     new = "lookup('password', '/dev/null', length=30)"
     assert value(files, new) != value(files, new)
     seeded = "lookup('password', '/dev/null', seed='a', chars=['a', 'b'])"

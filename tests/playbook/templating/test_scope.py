@@ -119,7 +119,7 @@ class TestLaziness:
         of = scope('one: 1\nnested: {list: ["{{ one }}", {deep: "{{ one }}{{ one }}"}]}')
         assert of["nested"] == {"list": [1, {"deep": "11"}]}
 
-    def test_data_is_not_looked_into(self) -> None:
+    def test_plain_data_is_not_templated(self) -> None:
         data = {"text": "{{ one }}", "list": ["{{ one }}"]}
         assert scope("one: 1", data=data)["data"] is data
 
@@ -160,7 +160,9 @@ class TestFailures:
             ("{{ d | mandatory }}{{ nope | mandatory('give nope') }}", "give nope", None),
         ],
     )
-    def test_say_what_and_the_nearest_word(self, text: str, message: str, hint: str | None) -> None:
+    def test_errors_name_the_variable_and_the_closest_match(
+        self, text: str, message: str, hint: str | None
+    ) -> None:
         error = failure(written_yaml(text), scope("hosts_: [a, b]\nd: {key: 1, other: 2}\nx: {}"))
         assert message in error.message
         assert str(error.mark) == "t.yml:1:1"
@@ -174,7 +176,7 @@ class TestFailures:
         error = failure("text: |\n  one\n  {{ 1 }}\n  {{ 1 + 'a' }}\n", scope(""))
         assert str(error.mark) == "t.yml:4:3"
 
-    def test_name_the_variables_on_the_way(self) -> None:
+    def test_errors_name_the_chain_of_variables(self) -> None:
         error = failure('"{{ a }}"', scope('x: 1\na: "{{ b }}"\nb: "-{{ nope }}"'))
         assert str(error.mark) == "v.yml:3:4"
         assert str(error).endswith("in the variable b, v.yml:3:4\nin the variable a, v.yml:2:4")
@@ -182,7 +184,7 @@ class TestFailures:
     @pytest.mark.parametrize(
         "variables", ['a: "{{ a }}"', 'a: "{{ b }}"\nb: "{{ c }}"\nc: "{{ a }}"']
     )
-    def test_name_the_circle_in_which_variables_refer_to_themselves(self, variables: str) -> None:
+    def test_errors_name_a_cycle_of_variables(self, variables: str) -> None:
         error = failure('"{{ a }}"', scope(variables))
         assert "a variable refers to itself: a -> " in error.message
         assert error.message.endswith("-> a")
@@ -202,6 +204,6 @@ def test_templates_are_found_at_any_depth() -> None:
     assert not has_template({"a": "{{ computed }}"})
 
 
-def test_what_a_person_gave_in_another_way_counts_as_written() -> None:
+def test_trust_as_template_marks_user_input() -> None:
     value = trust_as_template({"a": ["{{ one }}"]})
     assert scope("one: 1").template(value) == {"a": [1]}
