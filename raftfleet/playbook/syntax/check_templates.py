@@ -40,7 +40,7 @@ def check_value(value: Any, *, names: bool = True) -> None:
         for item in value:
             check_value(item, names=names)
     elif is_text_template(value):
-        from raftfleet.playbook.templating.check_syntax import check_template  # noqa: PLC0415 - Jinja on first use
+        from raftfleet.playbook.templating.check_syntax import check_template  # noqa: PLC0415 - import Jinja lazily
 
         check_template(value, names=names)
 
@@ -59,7 +59,7 @@ def check_raw(value: Any) -> None:
 def check_condition(value: Any) -> None:
     """Raise `TemplatingError` for a conditional with invalid syntax or an unknown filter or test."""
     if isinstance(value, MarkedStr):
-        from raftfleet.playbook.templating.check_syntax import check_expression, check_template  # noqa: PLC0415 - Jinja on first use
+        from raftfleet.playbook.templating.check_syntax import check_expression, check_template  # noqa: PLC0415 - import Jinja lazily
 
         text = value.strip()
         if text.startswith(("{{", "{%")) and text.endswith(("}}", "%}")):

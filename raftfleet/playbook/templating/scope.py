@@ -90,7 +90,7 @@ class Scope(TemplateVariables):
 
     def evaluate(self, text: str, *, of_file: bool = False, condition: bool = False) -> Any:
         """Render a template to its final value. See `TemplateVariables.evaluate`."""
-        from .render import finished  # noqa: PLC0415 - Jinja on first use
+        from .render import finished  # noqa: PLC0415 - import Jinja lazily
 
         return finished(text, self, of_file=of_file, condition=condition)
 
@@ -114,8 +114,8 @@ def run_lookup(
     name: str, terms: list[Any], scope: Scope, mark: Mark | None = None, **options: Any
 ) -> list[Any]:
     """Run a lookup by name. ``mark`` is the source position for errors that have none."""
-    from .finalize import listed  # noqa: PLC0415 - and so is this
-    from .lookups import look_up  # noqa: PLC0415 - Jinja on first use
+    from .finalize import listed  # noqa: PLC0415 - import Jinja lazily
+    from .lookups import look_up  # noqa: PLC0415 - import Jinja lazily
 
     try:
         return listed(look_up(name, scope, terms, options))  # type: ignore[no-any-return]
@@ -130,7 +130,7 @@ def undefined(why: UsageError) -> Any:
 
 
 def _deferred(failure: TemplatingError) -> Any:
-    from .undefined import deferred  # noqa: PLC0415 - Jinja on first use
+    from .undefined import deferred  # noqa: PLC0415 - import Jinja lazily
 
     return deferred(failure)
 
@@ -143,7 +143,7 @@ def _resolved(raw: Any, scope: Scope) -> Any:
         return [_part(item, scope) for item in raw]
     if not is_text_template(raw):
         return raw
-    from .render import render  # noqa: PLC0415 - Jinja on first use
+    from .render import render  # noqa: PLC0415 - import Jinja lazily
 
     return render(raw, scope)
 

@@ -255,7 +255,7 @@ def test_a_lost_connection_is_unreachable_and_not_a_failed_command(stage: Stage)
 
 
 @pytest.mark.parametrize(
-    ("condition", "said"),
+    ("condition", "runs"),
     [
         ("[n > 2, name == 'alpha']", True),
         ("[n > 2, name == 'beta']", False),

@@ -39,7 +39,7 @@ def test_a_serial_may_be_a_list_out_of_a_template(stage: Stage) -> None:
 
 
 @pytest.mark.parametrize(
-    ("keyword", "value", "told"),
+    ("keyword", "value", "message"),
     [
         ("order", "sideways", "order: must be one of inventory, sorted"),
         ("order", "", "order: must be one of inventory, sorted"),

@@ -35,7 +35,7 @@ def play(prompt: str) -> str:
 
 
 @pytest.mark.parametrize(
-    ("prompt", "typed", "said", "asked"),
+    ("prompt", "typed", "expected", "asked"),
     [
         ("{name: a}", ["x"], "x.", [("a", False)]),
         ("{name: a, prompt: 'Hi {{ who }}', private: no}", ["x"], "x.", [("Hi World", True)]),

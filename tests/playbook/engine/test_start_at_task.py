@@ -23,7 +23,7 @@ PLAY = """
 
 
 @pytest.mark.parametrize(
-    ("wanted", "said"),
+    ("wanted", "expected"),
     [
         ("first", ["first", "role", "second", "last"]),
         ("f*", ["first", "role", "second", "last"]),
