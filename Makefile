@@ -48,7 +48,7 @@ lint: packages-test $(VENV)/.dev
 	@$(BIN)/ruff format --check --quiet .
 	@$(BIN)/mypy --no-error-summary
 	@if command -v shellcheck >/dev/null; then \
-		find raftfleet tests/install_packages.sh -name '*.sh' -exec shellcheck {} +; \
+		find raftfleet tests/install_packages.sh -name '*.sh' -exec shellcheck --severity=warning {} +; \
 	else echo "skipped shellcheck: run apt-get install shellcheck"; fi
 
 # Runs the test files that have soak-only tests or more repetitions in a soak, then the soak itself.

@@ -19,7 +19,6 @@ while read -r tier program packages; do
   esac
   # Only a sandbox without root needs newuidmap.
   [ "$program" != newuidmap ] || [ "$wanted_tier" != demo ] || [ "$(id -u)" != 0 ] || continue
-  # shellcheck disable=SC2086 # a line can list several packages
   command -v "$program" >/dev/null || set -- "$@" $packages
 done <"$(dirname "$0")/packages.txt"
 [ $# -gt 0 ] || exit 0

@@ -47,7 +47,7 @@ END
 ended)
   read -r uptime _ </proc/uptime
   code= status= exited= pid=
-  while IFS== read -r key said; do
+  while IFS='=' read -r key said; do
     case $key in
     ExecMainCode) code=$said ;;
     ExecMainStatus) status=$said ;;
