@@ -192,6 +192,8 @@ class _Case(Record, frozen=True):
 
     def judged(self) -> _Class:
         status = self.event.status
+        if self.process.supervisor_kill:
+            return _Class(ExitClass.KILLED, self.process.supervisor_kill)
         if not self.signal:
             shown = "with an unknown status" if status is None else f"with status {status}"
             if self.process.ended_by_removal:

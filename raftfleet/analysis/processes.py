@@ -15,6 +15,8 @@ from raftfleet.journal.fold import same_process
 from raftfleet.journal.values import Interval, MemberState
 from raftfleet.record import Record
 
+from .supervisor_kills import SupervisorKills
+
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
@@ -72,6 +74,8 @@ class NodeProcess(Record):
     wiped: bool = False
     """It began with empty data."""
     not_before: float = float("-inf")
+    supervisor_kill: str = ""
+    """For example "killed by systemd (WatchdogSec=)"; empty unless its supervisor ended it."""
 
     @property
     def over(self) -> bool:
@@ -127,7 +131,23 @@ def processes_of(events: Sequence[tuple[int, ev.Event]]) -> dict[str, list[NodeP
         for process in collector.processes.get(node, ()):
             if process.vanished is not None:
                 process.rebooted = any(process.last_seen < t <= process.vanished for t in began)
+    kills = SupervisorKills(events)
+    for processes in collector.processes.values():
+        for process in processes:
+            process.supervisor_kill = _supervisor_kill(kills, process)
     return collector.processes
+
+
+def _supervisor_kill(kills: SupervisorKills, process: NodeProcess) -> str:
+    if reported := kills.reported(process.node, process.incarnation):
+        return reported
+    if process.signals or process.stop_intent or process.rebooted:
+        return ""
+    if process.ended is not None:
+        return kills.inferred(process.node, process.ended.lo, process.ended.hi)
+    if process.vanished is not None:
+        return kills.inferred(process.node, process.last_seen, process.vanished)
+    return ""
 
 
 def _reboots(events: Sequence[tuple[int, ev.Event]]) -> dict[str, list[float]]:

@@ -32,6 +32,9 @@ _SOON = 60.0
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     action = _last_action(window)
     for process in window.present:
+        if process.supervisor_kill and not process.signals:
+            yield from _killed_by_supervisor(window, process)
+            continue
         if not _is_bystander(window, process):
             continue
         yield from _end(window, process)
@@ -40,8 +43,58 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             hint = "is the host reachable over SSH?"
             yield Finding(_NAME, Severity.GAP, text, process.node, hint=hint)
     yield from _unexplained_starts(window)
+    yield from _dependents_down(window)
     if not window.processes:
         yield Finding(_NAME, Severity.GAP, "no node's process was ever looked at")
+
+
+def _killed_by_supervisor(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
+    """Report the kill. It is a violation only if the node hung without a fault of ours."""
+    if not window.inside(max(process.exited_index, process.vanished_index)):
+        return
+    earliest, latest = _end_of(process)
+    provoked = any(
+        process.node in fault.targets and fault.intended <= latest and earliest <= fault.hi + _SOON
+        for fault in window.faults
+    )
+    cause = "as a result of the fault" if provoked else "although no fault was injected into it"
+    yield Finding(
+        _NAME,
+        Severity.WARNING if provoked else Severity.VIOLATION,
+        f"{process.node} was {process.supervisor_kill} {cause}",
+        process.node,
+        t=latest,
+        hint="to test the fault without the kill, shorten it or raise the supervisor's timeout"
+        if provoked
+        else "",
+    )
+
+
+def _end_of(process: NodeProcess) -> tuple[float, float]:
+    if process.ended is not None:
+        return process.ended.lo, process.ended.hi
+    return process.last_seen, process.vanished or process.last_seen
+
+
+def _dependents_down(window: DrillFacts) -> Iterator[Finding]:
+    """Report the units that stopped with a node and were not seen active afterwards.
+
+    This counts in every drill, whichever checks it expects.
+    """
+    states: dict[tuple[str, str], str] = {}
+    for _, event in window.notable:
+        if isinstance(event, ev.DependentsStopped):
+            unconfirmed = "was not seen active again"
+            states |= {(event.node, unit): unconfirmed for unit in event.units}
+        elif isinstance(event, ev.DependentsChecked):
+            states |= {(event.node, unit): "is still down" for unit in event.down}
+            states |= {(event.node, unit): "" for unit in event.active}
+    command = "up" if window.drill.leaves == "down" else "heal"
+    for (node, unit), state in states.items():
+        if state:
+            text = f"{unit} stopped with {node}, because it depends on the node's unit, and {state}"
+            hint = f"run `raftfleet {command}`, and check `systemctl status {unit}` on that host"
+            yield Finding(_NAME, Severity.GAP, text, node, stated=True, hint=hint)
 
 
 def _is_bystander(window: DrillFacts, process: NodeProcess) -> bool:
@@ -113,7 +166,14 @@ def _unexplained_starts(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _is_explained(window: DrillFacts, line: ev.LogLine) -> bool:
-    """Whether a reboot explains it, or a start by raftfleet whose result was not seen."""
+    """Return whether a reboot, a supervisor's restart or an unconfirmed start of ours explains it."""
+    restarts = (
+        _end_of(process)
+        for process in window.processes.get(line.node, ())
+        if process.supervisor_kill
+    )
+    if any(lo <= line.at.hi + _SLACK and line.at.lo <= hi + _SOON for lo, hi in restarts):
+        return True
     meant = (
         event.t
         for event in window.of(ev.NodeStartIntent)

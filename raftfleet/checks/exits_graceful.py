@@ -48,6 +48,11 @@ def _exit(one: Exit) -> Iterator[Finding]:
         yield Finding("exits-graceful", Severity.GAP, text, one.node, t=t, hint=one.hint)
     elif one.kind is ExitClass.GRACEFUL or (one.kind, one.signal) == (ExitClass.KILLED, "KILL"):
         return
+    elif one.process.supervisor_kill and one.kind is ExitClass.KILLED:
+        # Without a stop request, `bystanders-alive` reports the kill.
+        if one.signal:
+            text = f"{one.node} did not exit after SIG{one.signal}, and was {one.why}"
+            yield Finding("exits-graceful", Severity.VIOLATION, text, one.node, t=t)
     else:
         after = "" if one.latency is None else f" {one.latency.middle:.2f} s after SIG{one.signal}"
         text = f"{one.node} {_TEXTS[one.kind]}{after}: {one.why}"

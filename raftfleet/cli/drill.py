@@ -188,7 +188,7 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
         for why in [*by_reason(lacks), *session.check_watchdogs(playbooks)]:
             say(f"warning: {why}")
         codes += _disk_full(options.runs, say)
-        plans = list(dry_run(session, steps, view, lacks, seen))
+        plans = list(dry_run(session, steps, view, lacks, seen, supervised=True))
         nodes = len(session.fleet.nodes)
         for line in every_step(plans, nodes) if options.verbose else in_short(plans, said):
             click.echo(line)

@@ -115,7 +115,9 @@ def every_step(plans: Sequence[DryRun], nodes: int) -> Iterator[str]:
 
 
 def _not_done(plan: DryRun) -> Iterator[str]:
-    """Yield what cannot be undone, the tasks that would be skipped here, and those that would fail."""
+    """Yield side effects, irreversible steps, and the tasks that would be skipped or fail."""
+    for effect in plan.side_effects:
+        yield f"  {one_line(effect)}"
     if plan.one_way:
         yield f"  {one_line(plan.one_way)}"
     for name, why in plan.skipped.items():

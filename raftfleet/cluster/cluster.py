@@ -5,9 +5,9 @@ from __future__ import annotations
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from signal import SIGKILL
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
-from raftfleet.errors import UnreachableError, UsageError, nearest
+from raftfleet.errors import UnreachableError, UsageError, nearest, try_all
 from raftfleet.journal import events as ev
 from raftfleet.journal.events import ClusterDescribed
 from raftfleet.journal.values import MemberState
@@ -46,6 +46,7 @@ if TYPE_CHECKING:
     from .api.connections import NodeAccess
     from .heal import Leftover
     from .lock_holder import Holder
+    from .supervision import Supervision
 
 __all__ = ["Cluster", "describe_cluster", "display_name", "simulated_nodes"]
 
@@ -133,6 +134,13 @@ def _user_of_scripts(node: Node) -> str | None:
     return None if is_foreign(node.variables) else user_to_become(node.variables)
 
 
+class _DependentNodes(Protocol):
+    """The part of `DependentNodes` that is used here."""
+
+    def before_stop(self, name: str, signal: str, *, heals: bool) -> None: ...
+    def after_start(self, names: Sequence[str]) -> None: ...
+
+
 class Cluster:
     """All nodes of one inventory group, regardless of `--limit` and failed hosts.
 
@@ -202,6 +210,7 @@ class Cluster:
             system, observer, self._shells, self._accesses, self._logs, recorder, clock
         )
         self.led: dict[str, Mapping[str, int]] = {}
+        self.dependent_nodes: _DependentNodes | None = None
         self._starter = Starter(system, recorder, clock, observer.check)
         self._members = MemberChanges(
             system, self._shells, self._accesses, recorder, clock, observer.check
@@ -300,6 +309,27 @@ class Cluster:
 
         return on_each(self.names, ask)
 
+    def supervision(self, *, fresh: bool = False) -> dict[str, Supervision]:
+        """Return the settings of the nodes' supervisors, except for hosts that do not respond."""
+        settings: dict[str, Supervision] = {}
+
+        def read(name: str) -> None:
+            process = self._processes[name]
+            settings[name] = process.read_supervision() if fresh else process.supervision
+
+        on_each(self.names, read)
+        return {name: settings[name] for name in self.names if name in settings}
+
+    def restore_dependents(self, names: Sequence[str] = ()) -> None:
+        """Start the units and nodes that stopped with these nodes, and wait for them.
+
+        The default is all nodes. Raises `NodeError` if a dependent does not start.
+        """
+        if self.dependent_nodes:
+            down = self.recorder.cluster_state.stopped_by_us
+            self.dependent_nodes.after_start([n for n in names or self.names if n not in down])
+        try_all(self._processes[name].dependents.restore for name in names or self.names)
+
     # --- watching --------------------------------------------------------------------------
 
     @contextmanager
@@ -353,8 +383,17 @@ class Cluster:
                 and processes
                 and none_runs(self.recorder.cluster_state, self.names)
             ):
-                return self._start_all(processes, within, stop)
-            return tuple(one.name for one in processes if self._starter.start(one, within, stop))
+                started = self._start_all(processes, within, stop)
+            else:
+                started = tuple(p.name for p in processes if self._starter.start(p, within, stop))
+            self._restore_dependents_of_ready_nodes()
+            return started
+
+    def _restore_dependents_of_ready_nodes(self) -> None:
+        """Skip nodes that wait for a quorum: a dependent's start job may wait for them."""
+        waiting = {*self._starter.pending, *self.recorder.cluster_state.stopped_by_us}
+        if ready := [name for name in self.names if name not in waiting]:
+            self.restore_dependents(ready)
 
     def _start_all(
         self, processes: Sequence[NodeProcess], timeout: float, stop: threading.Event | None
@@ -385,6 +424,7 @@ class Cluster:
         """
         with self.observing():
             self._starter.wait(self.settings.wait_timeout if timeout is None else timeout, stop)
+            self._restore_dependents_of_ready_nodes()
         return self._starter.pending
 
     def stop(
@@ -406,6 +446,8 @@ class Cluster:
         if timing and signal_number(signal) != SIGKILL and grace >= _USUAL_GRACE:
             # It may take as long as it promises; who gives it less than usual means that.
             grace = max(grace, *(timing.exits(node).bound for node in self.settings.nodes))
+        if self.dependent_nodes:
+            self.dependent_nodes.before_stop(name, signal, heals=heals)
         self._starter.forget(name)
         undo = self.lock.holder.lines() if self.lock and heals else ""
         stopped = process.stop(signal, grace, undo=undo, with_all=with_all)

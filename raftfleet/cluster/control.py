@@ -11,6 +11,7 @@ from raftfleet.journal import no_failover, no_successor
 from raftfleet.journal.values import reaction_of
 from raftfleet.transport import Command
 
+from .dependent_nodes import DependentNodes
 from .drill_writes import DrillWrites
 from .host_faults import HostFaults
 from .members import Members
@@ -61,6 +62,7 @@ class Control:
         self.members = Members(cluster, self.waits)
         self.upgrades = Upgrades(cluster, self.waits)
         self.host_faults = HostFaults(cluster)
+        self.dependent_nodes = cluster.dependent_nodes = DependentNodes(self)
         self.triggers = Triggers(cluster, self.waits, self.look)
         self.stop_store: Callable[[int | None, float], tuple[str, ...]] = self._no_store
         self.watch_store: Callable[[], AbstractContextManager[None]] = nullcontext
@@ -254,8 +256,11 @@ class Control:
         Where enough others are there and only elect or catch up, it waits for them first.
         """
         self.waits.raise_if_interrupted()
-        if not self.guarded:
-            return
+        if self.guarded:
+            self.require_quorum(nodes)
+
+    def require_quorum(self, nodes: Sequence[str]) -> None:
+        """Like `check_quorum`, but also outside a guarded drill."""
         if is_too_soon(self.recorder.cluster_state, nodes):
             what = f"a quorum and a leader without {', '.join(nodes)}"
             self.waits.until(

@@ -35,6 +35,7 @@ def stop_store_members(
     if not 0 < count <= len(members):
         raise TaskError(f"{count} of {len(members)} members of the store cannot be stopped")
     chosen, fault = members[:count], f"{_KIND}-{token_hex(4)}"
+    store.dependent_nodes.check(dict.fromkeys(chosen, "TERM"))
     store.acquire_lock()
     control.cluster.remember_led(control.cluster.names)
     if count >= most:

@@ -120,7 +120,8 @@ def _process(
     if program and program not in discovery.programs:
         raise UsageError(
             f"{whose} runs {plain(program)}, not {discovery.programs[0]}",
-            hint="name what runs the node itself: raft_service, raft_container or raft_commands",
+            hint="name what runs the node itself: raft_service, raft_container or raft_commands. "
+            "If a unit runs a container, set both raft_service and raft_container",
         )
     if container and "environment" not in reply:
         environment = container.environment

@@ -30,13 +30,15 @@ class Leftover(Record, frozen=True):
     """A node that the run ``by`` stopped and did not start again.
 
     ``removed``: it also removed the node from its cluster, so starting it is not enough. ``fault``:
-    instead of stopping the node it did this to it, for example ``pause-1f2e3d4c``.
+    instead of stopping the node it did this to it, for example ``pause-1f2e3d4c``. ``dependents`` are
+    the systemd units that have to be active again together with the node.
     """
 
     node: str
     by: Holder
     removed: bool = False
     fault: str = ""
+    dependents: tuple[str, ...] = ()
 
     @property
     def kind(self) -> str:
@@ -53,7 +55,8 @@ class Leftover(Record, frozen=True):
         if self.fault:
             return f"{self.node} still had a {self.kind} from {self.by}"
         did = "removed from its cluster" if self.removed else "stopped"
-        return f"{self.node} was {did} for the time being by {self.by}"
+        units = f" (dependent units: {', '.join(self.dependents)})" if self.dependents else ""
+        return f"{self.node} was {did} for the time being by {self.by}{units}"
 
 
 def leftovers(shell: HostShell) -> list[Leftover]:
@@ -66,7 +69,8 @@ def leftovers(shell: HostShell) -> list[Leftover]:
     ]
     for record in ("removed", "undo"):
         if f"{record}.run" in reply:
-            return [*found, Leftover(node, _holder(reply, record), record == "removed")]
+            by, units = _holder(reply, record), tuple(map(plain, reply.all("dependent")))
+            return [*found, Leftover(node, by, record == "removed", dependents=units)]
     return found
 
 

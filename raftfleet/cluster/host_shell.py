@@ -39,6 +39,7 @@ __all__ = [
     "host_script",
     "number",
     "plain",
+    "with_includes",
 ]
 
 FENCED = 97
@@ -51,6 +52,9 @@ _RUN_ONCE = frozenset(
 """Scripts that change a node: after a broken connection only their result is fetched."""
 _LOCK = "lock.sh"
 """Never retried here: the cluster lock has its own deadlines and retries."""
+_LONGEST_LINE = 80_000
+"""A longer script is sent on standard input, because Linux limits an argument to 128 KiB."""
+_INCLUDE = re.compile(r"^# include (\S+)$", re.MULTILINE)
 _CONTROL = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]|\x1b[ -/]*[0-~]|[\x00-\x08\x0b-\x1f\x7f-\x9f]")
 
 
@@ -61,7 +65,12 @@ class ConnectionBrokenError(UnreachableError):
 @cache
 def host_script(name: str) -> str:
     """Return the text of a program that runs on hosts."""
-    return (_ON_HOST / name).read_text(encoding="utf-8")
+    return with_includes((_ON_HOST / name).read_text(encoding="utf-8"))
+
+
+def with_includes(text: str) -> str:
+    """Replace each line `# include FILE` of a shell script with that file of `on_host/`."""
+    return _INCLUDE.sub(lambda line: host_script(line[1]), text)
 
 
 def plain(text: str) -> str:
@@ -206,6 +215,8 @@ class HostShell(Record, frozen=True):
     ) -> Outcome:
         once = script in _RUN_ONCE
         command = replace(self._command(script, words, variables), resumable=once)
+        if not stdin and len(quote(command.line)) > _LONGEST_LINE:
+            command, stdin = replace(command, line='eval "$(cat)"'), command.line.encode()
         deadline = Deadline.after(timeout, SystemClock())
         for attempt in attempts(deadline):
             seconds = timeout if attempt == 1 else deadline.left
@@ -226,6 +237,8 @@ class HostShell(Record, frozen=True):
     def _preamble(self, variables: Mapping[str, str | float]) -> list[str]:
         given = {"cluster": self.cluster, "node": self.node.name, "root": self.root, **variables}
         functions = ""
+        if self.supervisor:
+            given["node_unit"] = self.supervisor.variables.get("unit", "")
         if self.supervisor and not self.supervisor.keeps_records:
             given |= self.supervisor.variables
             functions = self.supervisor.functions

@@ -5,6 +5,7 @@ from __future__ import annotations
 import signal as signals
 import threading
 import time
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
@@ -17,11 +18,13 @@ from raftfleet.journal.values import Interval
 from raftfleet.systems.protocol import JOINS, MARKER, needed
 
 from . import stop as stopping
+from .dependent_units import DependentUnits
 from .host_clocks import meet
 from .host_shell import host_script, plain
 from .processes import Process, latest_process, process_in, program_of
 from .start_script import start_file
-from .supervisors import SUPERVISORS, supervisor_of
+from .supervision import read_supervision
+from .supervisors import SUPERVISORS, supervisor_of, unit_of
 from .supervisors.external import ExternalSupervisor
 
 if TYPE_CHECKING:
@@ -36,6 +39,7 @@ if TYPE_CHECKING:
     from .host_shell import HostShell, Reply
     from .processes import ExitRecord
     from .stop import Stopped
+    from .supervision import Supervision
 
 __all__ = ["CONSOLE", "NodeProcess"]
 
@@ -49,6 +53,8 @@ _LAST_LINES = 15
 _RECENT = 120
 """Seconds of output from which the last lines are taken, where a supervisor keeps it."""
 _LONGEST_LINE = 300
+_SENT_BY_SYSTEMD = frozenset({-signals.SIGKILL, -signals.SIGABRT})
+"""The exit statuses after systemd's stop timeout and its watchdog."""
 
 
 class NodeProcess:
@@ -65,6 +71,8 @@ class NodeProcess:
         self.shell = replace(shell, supervisor=supervisor)
         self.supervisor = supervisor
         self.deployed: dict[str, str] = {}
+        self.dependents = DependentUnits(self.shell, recorder)
+        self._supervision: Supervision | None = None
         self._system = system
         self._recorder = recorder
         self._clocks = clocks
@@ -85,6 +93,22 @@ class NodeProcess:
         """The file on the host with the node's output."""
         return self.shell.node.home / CONSOLE
 
+    @property
+    def supervision(self) -> Supervision:
+        """The settings of the node's supervisor. They are read from the host on first use."""
+        return self._supervision or self.read_supervision()
+
+    def read_supervision(self) -> Supervision:
+        """Read the settings of the node's supervisor again, and record whether it kills the node."""
+        current = self._supervision = read_supervision(self.shell, self._system)
+        if current.killer:
+            self._recorder.record(
+                ev.NodeSupervised(
+                    node=self.name, by=current.killer, kills_after=current.kills_after
+                )
+            )
+        return current
+
     # --- found -----------------------------------------------------------------------------
 
     def found(self) -> bool:
@@ -97,6 +121,7 @@ class NodeProcess:
             if process is None or not process.alive:
                 self._reconcile(process)
                 return False
+            self._explain_end(process)
             self._recorder.record(ev.NodeFound(node=self.name, incarnation=process.incarnation))
             return True
 
@@ -130,7 +155,27 @@ class NodeProcess:
             self._lost = error.message
             self._recorder.record(ev.HostLost(host=self.shell.host, reason=error.message))
 
+    def _explain_end(self, process: Process | None) -> None:
+        """If the last known process has ended unexpectedly, check whether systemd killed it."""
+        known = self._recorder.cluster_state.node(self.name)
+        if known.incarnation is None or known.process is ProcessState.DOWN:
+            return
+        if not (process and process.alive and same_process(known.incarnation, process.incarnation)):
+            self._record_supervisor_kill(known.incarnation)
+
+    def _record_supervisor_kill(self, incarnation: Incarnation) -> None:
+        if not unit_of(self.supervisor):
+            return
+        with suppress(UnreachableError):
+            reply = self.shell.ask("killed_by.sh", timeout=_TIMEOUT, start=incarnation.start_time)
+            if reason := reply.last("result"):
+                self._recorder.record(
+                    ev.SupervisorKilled(node=self.name, incarnation=incarnation, reason=reason)
+                )
+                self.dependents.expect(self._supervision.dependents if self._supervision else ())
+
     def _reconcile(self, process: Process | None) -> None:
+        self._explain_end(process)
         known = self._recorder.cluster_state.node(self.name)
         if process is not None and process.alive:
             same = same_process(known.incarnation, process.incarnation)
@@ -213,6 +258,7 @@ class NodeProcess:
         except UnreachableError as error:
             self.lost(error)
             raise
+        self.dependents.expect(reply.all("dependent"))
         process = process_in(reply, alive="exit.status" not in reply)
         if process is None:
             raise NodeError(
@@ -340,6 +386,9 @@ class NodeProcess:
                 stopped = self._signal(process.incarnation, signal, grace, undo, with_all=with_all)
             finally:
                 self._stopping = None
+            self.dependents.expect(stopped.dependents)
+            if stopped.status in _SENT_BY_SYSTEMD - {-stopping.signal_number(signal)}:
+                self._record_supervisor_kill(process.incarnation)
             # When the connection broke, it is not known whether our signal was sent or caused the
             # end.
             if stopped.ending in {stopping.Ending.EXITED, stopping.Ending.UNKNOWN}:

@@ -50,6 +50,18 @@ class PodSetup(Record, frozen=True):
         given = self.container.get("env") or ()
         return {one["name"]: str(one["value"]) for one in given if "value" in one}
 
+    @property
+    def liveness_probe(self) -> tuple[str, float]:
+        """The probe's description, and the fewest seconds without a response that get the node killed.
+
+        The description is empty if the container has no liveness probe.
+        """
+        probe = self.container.get("livenessProbe")
+        if not probe:
+            return "", 0.0
+        period, failures = probe.get("periodSeconds") or 10, probe.get("failureThreshold") or 3
+        return "the kubelet (liveness probe)", float(period * (failures - 1))
+
     def api_variables(self, node: str, ports: Sequence[Port]) -> dict[str, object]:
         """Return nothing: the ports are the host's. Raises `UsageError` for a pod with its own network."""
         del ports

@@ -17,7 +17,8 @@ from raftfleet.systems.protocol import OUTPUT
 from .api.dialogue import INSTALL_PYTHON, NO_PYTHON
 from .host_shell import HostShell, plain
 from .logs import closed_to_us
-from .supervisors import external_supervisor
+from .supervision import read_supervision
+from .supervisors import ExternalUnit, external_supervisor
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -123,7 +124,38 @@ def missing_privileges(
             line = _sudoers_line(reply, number, words)
             grants = _broad_grant(use, words)
             found.append(MissingPrivilege(node.name, use, message, hint, line, grants))
+    if isinstance(supervisor, ExternalUnit):
+        found += _for_dependents(system, shell, supervisor)
     return tuple(found)
+
+
+def _for_dependents(
+    system: System, shell: HostShell, unit: ExternalUnit
+) -> Iterator[MissingPrivilege]:
+    """Yield the missing privileges that are needed only because other units depend on the node's."""
+    dependents = read_supervision(shell, system).dependents
+    if not dependents:
+        return
+    node = shell.node.name
+    needs = [
+        (
+            "stop",
+            f"systemctl start --no-block {shlex.quote(name)}",
+            f"restart {name}, which depends on {unit.name}",
+        )
+        for name in dependents
+    ]
+    needs.append(
+        ("kill", unit.hold_command, f"kill {node} without stopping {', '.join(dependents)}")
+    )
+    reply = shell.ask("rights.sh", *(command for _, command, _ in needs), timeout=_TIMEOUT)
+    reason, hint = _why(reply)
+    for number, (use, command, cost) in enumerate(needs):
+        if _refused(reply, number):
+            words = plain(reply.last(f"command.{number}")) or command
+            line = _sudoers_line(reply, number, words)
+            message = f"{reason} `{words}`: the drill could not {cost}. Add to sudoers: {line}"
+            yield MissingPrivilege(node, use, message, hint, line)
 
 
 def _closed_logs(system: System, node: Node, shell: HostShell) -> Iterator[MissingPrivilege]:

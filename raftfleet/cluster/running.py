@@ -13,6 +13,7 @@ from raftfleet.transport.protocol import Command, Exited
 
 from .host_shell import Reply, host_script, plain
 from .supervisors import ExternalContainer, ExternalPod, ExternalUnit
+from .supervisors.external_container import UNIT_OF_CONTAINER
 from .supervisors.external_pod import IN_MANIFEST
 
 if TYPE_CHECKING:
@@ -24,7 +25,7 @@ __all__ = ["RunningNode", "running_nodes"]
 
 _TIMEOUT: Final = 20.0
 _UNIT: Final = re.compile(r"/([\w@:.\\-]+\.service)(?:/|$)")
-_CONTAINER: Final = re.compile(r"(?:libpod-|docker[-/])([0-9a-f]{64})")
+_CONTAINER: Final = re.compile(r"(?:libpod-(?:payload-)?|docker[-/])([0-9a-f]{64})")
 
 
 class RunningNode(Record, frozen=True):
@@ -46,7 +47,7 @@ def running_nodes(transport: Transport, programs: Iterable[str]) -> tuple[Runnin
     Of several processes in one unit or container only the first counts.
     """
     names = f"set -- {' '.join(map(quote, programs))}"
-    script = "\n".join([names, IN_MANIFEST, host_script("running.sh")])
+    script = "\n".join([names, IN_MANIFEST, UNIT_OF_CONTAINER, host_script("running.sh")])
     outcome = transport.run(Command(script), timeout=_TIMEOUT)
     if not isinstance(outcome, Exited):
         raise UnreachableError(f"{transport.host}: it does not say what runs there")
@@ -62,6 +63,7 @@ def running_nodes(transport: Transport, programs: Iterable[str]) -> tuple[Runnin
 
 def _node(pid: str, program: str, groups: Iterable[str], reply: Reply) -> RunningNode:
     names = {id_: (how, name) for how, id_, name in map(str.split, reply.all("container"))}
+    runners = dict(line.split(" ", 1) for line in reply.all("runner"))
     become = {} if "root" in reply else {"ansible_become": True}
     for its_pid, manifest in (one.split(" ", 1) for one in reply.all("pod")):
         if its_pid == pid:
@@ -71,7 +73,9 @@ def _node(pid: str, program: str, groups: Iterable[str], reply: Reply) -> Runnin
         container, unit = _CONTAINER.search(group), _UNIT.search(group)
         if container and container[1] in names:
             how, name = names[container[1]]
-            needed = become if how == "sudo" else {}
+            needed: dict[str, Any] = become if how == "sudo" else {}
+            if runner := runners.get(container[1]):
+                needed = {ExternalUnit.variable: runner, **become}
             return RunningNode(program, name, {ExternalContainer.variable: name, **needed}, "")
         if container:
             return RunningNode(program, pid, {}, f"in the container {container[1][:12]}")

@@ -58,7 +58,8 @@ class Stopped(Record, frozen=True):
     """The result of stopping a node, with details.
 
     ``latency`` is seconds from signal to exit on the host's clock, ``status`` as in `NodeExited`,
-    ``led`` the groups it led before, with their terms.
+    ``led`` the groups it led before, with their terms. ``dependents`` are the systemd units that were
+    active and depend on the node's unit.
     """
 
     node: str
@@ -68,6 +69,7 @@ class Stopped(Record, frozen=True):
     led: Mapping[str, int] = field(default_factory=dict)
     sigign: str = ""
     method: str = ""
+    dependents: tuple[str, ...] = ()
 
 
 def signal_number(name: str) -> int:
@@ -143,8 +145,11 @@ def stop(
             f"{shell.node.name} was not stopped, its host refused: {plain(reply.last('refused'))}",
             hint=plain(reply.last("hint", _RIGHTS)),
         )
+    dependents = tuple(reply.all("dependent"))
     if "signalled" not in reply:
-        return Stopped(shell.node.name, Ending.NOT_RUNNING, led=led)
+        return Stopped(shell.node.name, Ending.NOT_RUNNING, led=led, dependents=dependents)
+    if units := tuple(map(plain, reply.all("stopping"))):
+        recorder.record(ev.DependentsStopped(node=shell.node.name, units=units))
     if "sends" in reply:  # a node that others deployed is stopped in their way
         name = _signal_name(reply.last("sends")) or name
     stopped = _StopRecord(shell, incarnation, name, recorder, clocks, reply).write(led)
@@ -154,7 +159,7 @@ def stop(
             f"(pid {reply.last('again')})",
             hint="docs/attach.md says what keeps nodes down that others deployed",
         )
-    return stopped
+    return replace(stopped, dependents=dependents)
 
 
 def arming(

@@ -41,6 +41,7 @@ def run_drill(
     control.acquire_lock()
     control.cluster.describe()
     undo_first(control)
+    control.cluster.supervision(fresh=True)
     with control.cluster.observing():
         control.given_up = ""
         unsteady = control.await_steady(foresee)
@@ -128,7 +129,8 @@ def _heal(declaration: Declaration, control: Control, before: Collection[tuple[s
     if declaration.leaves == "down":
         return ""
     try:
-        try_all([control.upgrades.abandon, partial(undo, control, keep=before)])
+        undo_faults = partial(undo, control, keep=before)
+        try_all([control.upgrades.abandon, undo_faults, control.cluster.restore_dependents])
     except RaftfleetError as error:
         return f"healing failed: {error.message}"
     return ""

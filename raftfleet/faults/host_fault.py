@@ -5,6 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, Self
 
+from raftfleet.cluster.host_shell import with_includes
+
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
@@ -17,7 +19,8 @@ __all__ = ["HostFault", "functions_of", "lacking_with_data", "neighbour"]
 def functions_of(*scripts: str) -> str:
     """Return shell scripts of this folder as one: what several kinds share, and that of the kind."""
     here = Path(__file__).parent
-    return "".join((here / f"{name}.sh").read_text(encoding="utf-8") for name in scripts)
+    texts = ((here / f"{name}.sh").read_text(encoding="utf-8") for name in scripts)
+    return with_includes("".join(texts))
 
 
 def neighbour(control: Control, target: str) -> str:

@@ -1,4 +1,5 @@
 # Stops a node's process and its children, and continues them: by the means of whoever runs the node, else with SIGSTOP.
+# include unit.sh
 # signal_all STOP|CONT OWN: OWN is the command with which others do that.
 signal_all() {
   if [ -n "$2" ]; then eval "as_root $2" >/dev/null 2>&1; else kill "-$1" $(family "$life_pid"); fi
@@ -23,7 +24,7 @@ stands_still() {
 }
 
 fault_lacks() { [ "$life_pid" != 0 ] || echo "lacks a running node"; }
-fault_inject() { [ "$life_pid" != 0 ] && signal_all STOP "$pause_command"; }
+fault_inject() { [ "$life_pid" != 0 ] && before_pause && signal_all STOP "$pause_command"; }
 fault_holds() {
   [ "$life_pid" != 0 ] || return
   for one in $(family "$life_pid"); do
@@ -36,6 +37,7 @@ fault_holds() {
 fault_undo() {
   [ "$life_pid" != 0 ] || return 0
   signal_all CONT "$resume_command"
+  after_pause || return 1
   for one in $(family "$life_pid"); do
     ! stands_still "$one" || return 1
   done

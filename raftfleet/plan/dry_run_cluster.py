@@ -8,6 +8,7 @@ is written down. No host is touched.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import contextmanager
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, cast
 
@@ -26,6 +27,7 @@ from raftfleet.record import Record
 from raftfleet.systems import needed
 
 from .predicted_state import healthy, imagined
+from .supervision import DryRunSupervision
 from .triggers import DryRunTriggers
 from .upgrades import DryRunUpgrades
 from .waits import USUAL, DryRunWaits
@@ -148,6 +150,7 @@ class DryRunCluster:
         self.heals = False
         self.cluster = self.host_faults = self.members = self.writes = self
         self.triggers = DryRunTriggers(self)
+        self.supervision = DryRunSupervision(self)
         self.waits = DryRunWaits(self)
         self.upgrades = DryRunUpgrades(
             self, {node.name: self._seen.node(node.name).version for node in self.nodes}
@@ -267,10 +270,18 @@ class DryRunCluster:
 
     def check_quorum(self, nodes: Sequence[str]) -> None:
         """Refuse what the quorum guard would refuse."""
-        if not self.guarded:
-            return
+        if self.guarded:
+            with self._noting_refusal():
+                self.require_quorum(nodes)
+
+    def require_quorum(self, nodes: Sequence[str]) -> None:
+        """Like `check_quorum`, but also outside a guarded drill."""
+        check_fault_allowed(imagined(self._seen, self.view, self._voters), nodes)
+
+    @contextmanager
+    def _noting_refusal(self) -> Iterator[None]:
         try:
-            check_fault_allowed(imagined(self._seen, self.view, self._voters), nodes)
+            yield
         except TaskError as error:
             if not self.triggers.armed:
                 self.refused = self.refused or error
@@ -291,12 +302,16 @@ class DryRunCluster:
         self, name: str, signal: str, grace: float, *, heals: bool, with_all: bool = False
     ) -> Stopped:
         """Stop a node; ``with_all``: with the whole control plane of Kubernetes on its host."""
-        outage = self._take_away(name)
+        with self._noting_refusal():
+            units = self.supervision.before_stop(name, signal, heals=heals)
+        outage = self.take_away(name)
         undo = f"{name} is {_HEAL}" if heals else _STAYS
         own = f"kill -{signal} its process"
         does = self._by_others(name, "kill" if signal == "KILL" else "stop") or own
         if with_all:
             does = "kill the kubelet and all static pods of its host; with k3s, its server"
+        if units:
+            does += f" (also stops {', '.join(units)})"
         if outage and signal != "KILL":
             outage += self._exit_bound
         harm = self.upgrades.harm(name) or ("kill" if signal == "KILL" else "stop")
@@ -309,7 +324,10 @@ class DryRunCluster:
         harm, outage = "stop", 0.0 if members else seconds + self.reaction
         undo = f"{who} are {_HEAL}"
         does = f"stop {who} of the store for {seconds:g} s"
-        self.note("store", does, seconds + _MARGIN, undo, usual=seconds, harm=harm, outage=outage)
+        with self._noting_refusal(), self.supervision.stopping_store(members):
+            self.note(
+                "store", does, seconds + _MARGIN, undo, usual=seconds, harm=harm, outage=outage
+            )
         return ()
 
     def keep_down(self, names: Collection[str]) -> bool:
@@ -317,7 +335,7 @@ class DryRunCluster:
         del names
         return False
 
-    def _take_away(self, name: str) -> float:
+    def take_away(self, name: str) -> float:
         """Let the others do without a node; return how long a new leader may take, if it needs one."""
         led = self.view.led_by(name)
         self._led |= dict.fromkeys(led, name)
@@ -334,8 +352,9 @@ class DryRunCluster:
     def inject(self, plan: FaultPlan) -> bool:
         """Do something to nodes; without those that are paused or cut off the others go on."""
         others = f" from {', '.join(plan.peers)}" if plan.peers else ""
+        self.supervision.before_fault(plan.targets)
         for name in plan.targets:
-            outage = self._take_away(name) if plan.shown in ISOLATING else 0.0
+            outage = self.take_away(name) if plan.shown in ISOLATING else 0.0
             harm = "reset of its whole host" if plan.reboots else f"{plan.shown}{others}"
             does = plan.does.get(name, harm)
             undo = "none: its host boots again" if plan.reboots else f"at the end, {_BY_HOST}"
@@ -351,14 +370,15 @@ class DryRunCluster:
     def undo(self, kind: str, nodes: Sequence[str]) -> None:
         """Undo a fault."""
         for name in set(self._isolated.get(kind, ())).intersection(nodes):
-            self._up(name)
+            self.bring_up(name)
             self.note(name, f"undo the {kind}", _MARGIN, mends=True)
         self._isolated.pop(kind, None)
 
     def start(self, names: Sequence[str], *, timeout: float | None = None) -> tuple[str, ...]:
         """Start nodes one after another."""
         for name in names:
-            self._up(name)
+            self.bring_up(name)
+            self.supervision.after_start(name)
             worst = self.wait_timeout if timeout is None else timeout
             self.note(name, self._line(name), worst, usual=_STARTS, mends=True)
         return tuple(names)
@@ -367,7 +387,7 @@ class DryRunCluster:
         """Start a process without waiting until it is ready."""
         self.start([name], timeout=_MARGIN)
 
-    def _up(self, name: str) -> None:
+    def bring_up(self, name: str) -> None:
         """Bring a node up; back before another was elected, it leads what it led."""
         leaders = {
             group: name if leader is None and self._led.get(group) == name else leader

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from functools import cache
 from typing import TYPE_CHECKING, Protocol, cast
 
-from raftfleet.cluster import timing_unsaid
+from raftfleet.cluster import supervisor_of, timing_unsaid
+from raftfleet.cluster.supervision import is_supervised
 from raftfleet.errors import ExitCode, TaskError, worst
 from raftfleet.journal.events import Event, TaskResult, TaskStarted
 from raftfleet.modules.ansible import ALTERNATIVES, ansible_modules
@@ -70,7 +72,8 @@ class DryRun(Record, frozen=True):
 
     ``skipped`` are tasks that cannot be done here, by name, and why. ``refused`` is the first fault that
     the quorum guard or the watchdog check would refuse. ``one_way`` says why an upgrade could not be taken
-    back. ``given_up`` are the reasons for which the drill would be inconclusive.
+    back. ``given_up`` are the reasons for which the drill would be inconclusive. ``side_effects``
+    describe what the nodes' supervisors would do in response.
     """
 
     step: Step
@@ -81,6 +84,7 @@ class DryRun(Record, frozen=True):
     refused: TaskError | None = None
     one_way: str = ""
     given_up: Sequence[str] = ()
+    side_effects: Sequence[str] = ()
 
 
 def look_first(session: Session, report: Callable[[str], None]) -> tuple[RaftView, list[ExitCode]]:
@@ -125,19 +129,41 @@ def dry_run(
     view: RaftView | None = None,
     lacks: Mapping[tuple[str, str], str] | None = None,
     seen: ClusterState | None = None,
+    *,
+    supervised: bool = False,
 ) -> Iterator[DryRun]:
     """Run playbooks dry, one after another, on a cluster that begins with this ``view``.
 
     Without one every node is up, and the first leads all groups. ``lacks`` is what hosts are known to
     lack (`Session.faults_lacking`), ``seen`` what the nodes said, where they were asked. Nothing is
-    changed, and no host is asked.
+    changed. Hosts are queried only with ``supervised``, for the settings of the nodes' supervisors.
     """
     system, nodes = session.fleet.system, session.nodes_as_started
     view = view or fresh_view(system, nodes)
     cluster = DryRunCluster(system, nodes, view, session.limited_nodes(), lacks, seen)
     cluster.watchdogs = session.watchdogs
+    if supervised and any(is_supervised(supervisor_of(system, node, "")) for node in nodes):
+        _add_supervision(cluster, session.control())
     for step in steps:
         yield _dry_run_step(session, step, cluster)
+
+
+def _add_supervision(cluster: DryRunCluster, control: Control) -> None:
+    """Give a dry run the supervisors' settings. The related cluster is queried only on demand."""
+
+    @cache
+    def neighbour() -> DryRunCluster | None:
+        other = control.dependent_nodes.neighbour()
+        if other is None:
+            return None
+        system, nodes = other.cluster.system, other.cluster.nodes
+        planned = DryRunCluster(system, nodes, fresh_view(system, nodes))
+        planned.supervision.nodes = other.cluster.supervision()
+        planned.supervision.neighbour = lambda: cluster
+        return planned
+
+    cluster.supervision.nodes = control.cluster.supervision()
+    cluster.supervision.neighbour = neighbour
 
 
 def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRun:
@@ -195,4 +221,7 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
     refused = cluster.refused if failures else None
     one_way = cluster.upgrades.one_way
     actions = cluster.steps[before:]
-    return DryRun(step, actions, failures, code, skipped, refused, one_way, cluster.given_up)
+    effects = cluster.supervision.take_effects()
+    return DryRun(
+        step, actions, failures, code, skipped, refused, one_way, cluster.given_up, effects
+    )

@@ -155,7 +155,7 @@ class Session:
                 self.recorder.record(as_event(one))
             self.recorder.record(RunEnded(exit_code=error.exit_code, reason=error.message))
         self.signals.disarm()
-        for control in (self.__dict__.get(name) for name in ("_control", "_store")):
+        for control in {self.__dict__.get(name) for name in ("_control", "_store", "_neighbour")}:
             if control is not None:
                 control.release()
                 control.cluster.close()
@@ -432,6 +432,7 @@ class Session:
         from raftfleet.cluster.coordinator_watch import watching_store  # noqa: PLC0415
 
         control = self._control_of(self.fleet, self.recorder)
+        control.dependent_nodes.neighbour = lambda: self._neighbour
         control.stop_store = partial(stop_store_members, control, lambda: self._store)
         if self.fleet.system.votes(self.fleet.nodes[0]).elsewhere:
             control.watch_store = partial(watching_store, control, lambda: self._store)
@@ -462,15 +463,31 @@ class Session:
 
         It is a cluster of its own, so its events are in no journal that is judged.
         """
-        group = str(self.fleet.nodes[0].variables.get("store_group", "store"))
+        group = self._store_group
         if group not in self.inventory.groups:
             raise UsageError(
                 f"the inventory has no group {group!r}, so the store of {self.fleet.group} is not known",
                 hint="put the hosts of the store into a group store, or name theirs: store_group",
             )
+        return self._related_cluster(group)
+
+    @property
+    def _store_group(self) -> str:
+        return str(self.fleet.nodes[0].variables.get("store_group", "store"))
+
+    @cached_property
+    def _neighbour(self) -> Control | None:
+        """The controls of the cluster's DCS or, in a drill of the DCS, of the cluster that uses it."""
+        if self.fleet.group == self._store_group:
+            return self._related_cluster("raft") if "raft" in self.inventory.groups else None
+        return self._store if self._store_group in self.inventory.groups else None
+
+    def _related_cluster(self, group: str) -> Control:
         given = {**self.options.extra_vars, "raft_group": group}
         fleet = Fleet(replace(self.options, extra_vars=given), self._find_setups)
-        return self._control_of(fleet, Recorder(None, self.clock), period=_STORE_PERIOD)
+        control = self._control_of(fleet, Recorder(None, self.clock), period=_STORE_PERIOD)
+        control.dependent_nodes.neighbour = lambda: self._control
+        return control
 
     def _find_setups(self, fleet: Fleet, variables: Variables) -> Variables:
         """Ask the hosts how their nodes are set up; what the inventory says counts more."""
@@ -571,7 +588,7 @@ class Session:
             return
         # Earlier playbooks of this run may have provided what the hosts lacked.
         lacks = self.faults_lacking([playbook]) if self._lacks else {}
-        (plan,) = dry_run(self, [step], view, lacks, self.recorder.cluster_state)
+        (plan,) = dry_run(self, [step], view, lacks, self.recorder.cluster_state, supervised=True)
         if plan.refused and (predictable or isinstance(plan.refused, HostResetError)):
             raise plan.refused
         if predictable and plan.skipped and not any(action.harm for action in plan.actions):

@@ -27,6 +27,7 @@ class Scene:
             names=("n1", "n2"), remember_led=lambda _: None, start=self.restart, stop=self.stop
         )
         self.waits = self
+        self.dependent_nodes = SimpleNamespace(check=lambda _: None)
         self.now = 1.0
         self.interrupted = False
 

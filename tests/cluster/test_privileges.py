@@ -88,8 +88,8 @@ def test_a_log_that_cannot_be_read_is_said_where_it_counts() -> None:
 
 
 def test_two_that_would_run_one_node_are_refused() -> None:
-    both = replace(node("db"), variables={"raft_service": "db", "raft_container": "db"})
-    with pytest.raises(UsageError, match="n1: raft_service and raft_container are set"):
+    both = replace(node("db"), variables={"raft_service": "db", "raft_static_pod": "/a/b/c"})
+    with pytest.raises(UsageError, match="n1: raft_service and raft_static_pod are set"):
         supervisors.external_supervisor(LineSystem(":"), both, "raft")
 
 

@@ -59,6 +59,8 @@ class Scene:
             lock=None,
             leftovers=lambda: ([], {}),
             start=self.restart,
+            supervision=lambda **_: {},
+            restore_dependents=lambda: None,
             settings=SimpleNamespace(compare=lambda: self.did.append("compare")),
             describe=lambda: self.did.append("describe"),
             observing=self.observing,

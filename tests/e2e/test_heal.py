@@ -33,7 +33,11 @@ SLOW = (
 
 
 def killed_drill(
-    cluster: Fleet, expects: str = "starts", *more: str, deadman: bool = False
+    cluster: Fleet,
+    expects: str = "starts",
+    *more: str,
+    deadman: bool = False,
+    target: str = "follower",
 ) -> Path:
     """Run a drill until it has stopped a node, and kill it there.
 
@@ -42,7 +46,7 @@ def killed_drill(
     before = run_names(cluster)
     text = (
         DRILL.format(expects=expects)
-        + "    - raft_stop: {node: follower}\n    - pause: {seconds: 60}\n"
+        + f"    - raft_stop: {{node: {target}}}\n    - pause: {{seconds: 60}}\n"
     )
     drill = cluster.write("killed.yml", text)
     process = cluster.start("drill", str(drill), "-i", str(cluster.inventory), *more)

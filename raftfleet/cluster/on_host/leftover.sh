@@ -1,5 +1,7 @@
 # Prints which run stopped this node and did not start it again, and which removed it from its cluster; and the faults that
 # are armed here, with the run that did. In: $home.
+# include unit.sh
+recorded_dependents | sed 's/^/dependent /'
 print_record undo "$state/undo"
 print_record removed "$home/config/removed"
 now

@@ -1,6 +1,6 @@
 # Prints which of the programs "$@" run on a host, and where: `process PID PROGRAM` and `cgroup PID LINE`; for those in a
 # unit also `main PID MAIN`, with the unit's main process, and for those in containers `container HOW ID NAME`, where HOW
-# is `login` or `sudo`; for those in static pods `pod PID MANIFEST`. It writes nothing.
+# is `login` or `sudo`, and `runner ID UNIT` if a unit runs the container; for those in static pods `pod PID MANIFEST`. It writes nothing.
 echo "login $(id -un)"
 [ "$(id -u)" != 0 ] || echo "root yes"
 contained= started=
@@ -29,7 +29,15 @@ for way in podman sudo-podman docker sudo-docker; do
   case "$contained " in *" $way "*) ;; *) continue ;; esac
   how=login sudo=
   [ "$way" = "${way#sudo-}" ] || [ "$(id -u)" = 0 ] || how=sudo sudo='sudo -n'
-  $sudo "${way#sudo-}" ps --no-trunc --format "container $how {{.ID}} {{.Names}}" 2>/dev/null
+  $sudo "${way#sudo-}" ps --no-trunc --format "{{.ID}} {{.Names}}" 2>/dev/null | while read -r id name; do
+    echo "container $how $id $name"
+    cat $(printf '/proc/%s/cgroup ' $started) 2>/dev/null | grep -q "$id" || continue
+    runner=$(unit_of_container "$name")
+    # podman labels the container with its unit, which may have started it detached.
+    [ -n "$runner" ] || [ "$way" != sudo-podman ] ||
+      runner=$($sudo podman container inspect --format '{{index .Config.Labels "PODMAN_SYSTEMD_UNIT"}}' "$name" 2>/dev/null)
+    [ -z "$runner" ] || echo "runner $id $runner"
+  done
 done
 
 # print_manifests FOLDER...: run by root, as only root may look there.

@@ -3,6 +3,7 @@
 # cluster/supervisors/), and the waiter on standard input.
 # "$@" are its data directories, with or without a file named $marker.
 # Out: `found`, `refused` or `begun`, what the data directories `held` before, and what the records say.
+# include unit.sh
 (umask 077 && mkdir -p "$state") || exit 1
 [ -z "$home" ] || { cat >"$state/waiter.part" && mv -f "$state/waiter.part" "$state/waiter"; } || exit 1
 exec 9>"$state/lock"
@@ -12,7 +13,7 @@ flock -w 5 9 || { echo "refused another start of $node is in progress"; exit 0; 
 count
 if lives "$state/life-$counter"; then
   echo found
-  rm -f "$state/undo" "$state/armed/stop"
+  node_is_back
   print_record life "$state/life-$counter"
   exit 0
 fi
@@ -47,7 +48,7 @@ started_or_not() { ended || [ -f "$state/life-$counter" ] || turned_away; }
 within "${start_wait:-800}" started_or_not
 if [ -f "$state/life-$counter" ]; then
   echo begun
-  rm -f "$state/undo" "$state/armed/stop"
+  node_is_back
   print_record life "$state/life-$counter"
   print_record exit "$state/exit-$counter"
 else

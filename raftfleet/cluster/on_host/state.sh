@@ -71,6 +71,7 @@ as_root() { "$@"; }
 with_right() { shift; "$@"; }
 on_host() { echo "$1"; }
 asked_at() { :; }
+print_supervision() { :; }
 
 # count: the number of the latest process in $counter, 0 when there was none.
 count() {

@@ -1,6 +1,7 @@
 # Signals one process and stamps its end. In: $pid, $start, $counter, $signal (a number), $grace (seconds),
 # $python and $perl (programs with precise times), $methods (which methods to try, in this order), $undo (lines that
 # name the run that will start it again, empty if it stays down).
+# include unit.sh
 by_python() {
   for one in /usr/bin/python3 python3; do
     command -v "$one" >/dev/null 2>&1 || continue
@@ -48,6 +49,17 @@ by_shell() {
 
 can_stop || exit 0
 
+# A kill stops only the dependents that a crash would stop. All are recorded, because an automatic restart of the node
+# restarts them too, and our hold may interrupt that.
+find_dependents
+stopping=$bound
+[ -z "$stops_by_unit" ] || [ "$signal" = 9 ] || stopping=$dependents
+can_restart $stopping || exit 0
+[ -z "$stops_by_unit" ] || [ -z "$undo" ] || can_start_again || exit 0
+record_dependents $dependents || exit 1
+for name in $dependents; do printf '%s\n' "dependent $name"; done
+for name in $stopping; do printf '%s\n' "stopping $name"; done
+
 # Written before the signal is sent, so that `raftfleet heal` finds it even if this controller dies.
 if [ -n "$undo" ]; then
   printf '%s\n' "$undo" >"$state/undo.part" && mv -f "$state/undo.part" "$state/undo" || exit 1
@@ -66,7 +78,7 @@ for method in $methods; do
   "by_$method" && break
 done
 if [ -n "$refused" ]; then
-  rm -f "$state/undo" "$state/armed/stop"
+  rm -f "$state/undo" "$state/armed/stop" "$state/dependents"
   echo "refused $(tr '\n' ' ' <"$state/stop.err")"
   exit 0
 fi

@@ -17,6 +17,7 @@ from .external_commands import ExternalCommands
 from .external_container import ExternalContainer
 from .external_pod import ExternalPod
 from .external_unit import ExternalUnit
+from .external_unit_container import ExternalUnitContainer
 from .systemd import SystemdUnit
 from .waiter import Waiter
 
@@ -40,6 +41,7 @@ __all__ = [
     "is_foreign",
     "manager_of",
     "supervisor_of",
+    "unit_of",
 ]
 
 MANAGER: Final = "raft_service_manager"
@@ -90,9 +92,11 @@ def external_supervisor(
 ) -> ExternalSupervisor | None:
     """Return what runs a node that others deployed; None for one of ours.
 
-    Raises `UsageError` when the inventory names several.
+    Raises `UsageError` when the inventory names several, other than a unit and its container.
     """
     named = [name for name in FOREIGN if node.variables.get(name)]
+    if named == [ExternalUnit.variable, ExternalContainer.variable]:
+        return ExternalUnitContainer(system, node, cluster, root)
     if len(named) > 1:
         raise UsageError(
             f"{node.name}: {' and '.join(named)} are set, but only one of them can run the node",
@@ -106,6 +110,11 @@ def supervisor_of(system: System, node: Node, cluster: str, root: str = "") -> S
     if foreign := external_supervisor(system, node, cluster, root):
         return foreign
     return SUPERVISORS[manager_of(node)](system, node, cluster, root)
+
+
+def unit_of(supervisor: Supervisor) -> str:
+    """Return the name of the systemd unit that runs a node, or an empty string."""
+    return supervisor.variables.get("unit", "")
 
 
 def manager_of(node: Node) -> str:

@@ -21,10 +21,13 @@ if TYPE_CHECKING:
 
     from raftfleet.systems.protocol import Node, System
 
-__all__ = ["ExternalContainer", "program_inside"]
+__all__ = ["UNIT_OF_CONTAINER", "ExternalContainer", "program_inside"]
 
 _ENGINE: Final = "raft_container_engine"
 """The inventory variable that says which program has the container; it is found out."""
+
+UNIT_OF_CONTAINER: Final = Path(__file__).with_name("container_unit.sh").read_text(encoding="utf-8")
+"""The shell function that finds the systemd unit which runs a container."""
 
 _ENGINES: Final = ("podman", "docker")
 _NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]*")
@@ -57,7 +60,7 @@ class ExternalContainer(ExternalSupervisor):
     """A node's container, as podman or docker on its host has it."""
 
     variable = "raft_container"
-    functions = Path(__file__).with_suffix(".sh").read_text(encoding="utf-8")
+    functions = UNIT_OF_CONTAINER + Path(__file__).with_suffix(".sh").read_text(encoding="utf-8")
 
     def __init__(self, system: System, node: Node, cluster: str, root: str = "") -> None:
         super().__init__(system, node, cluster, root)

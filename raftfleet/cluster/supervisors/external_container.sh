@@ -54,7 +54,8 @@ on_host() {
 
 seconds() { printf '%d.%02d' $(($1 / 100)) $(($1 % 100)); }
 
-update_record() {
+update_record() { record_container; }
+record_container() {
   latest
   ! lives "$state/life-$number" || return 0 # asking podman takes longer
   life_pid=
@@ -84,7 +85,8 @@ update_record() {
   } | put "exit-$number"
 }
 
-can_start() {
+can_start() { container_exists; }
+container_exists() {
   container_says && return
   if [ -n "$by_sudo" ]; then whose="of root's"; else whose="of $(id -un)'s"; fi
   echo "refused there is no container $container $whose on its host"
@@ -103,9 +105,19 @@ known_names() {
   done
 }
 
-# What a stop would remove could not be started again.
+# A container that a stop would remove could not be started again. A unit would replace it in the middle of the drill.
+print_supervision() { ! container_says || can_stop; }
 can_stop() {
   can_start || return 1
+  runner=$(unit_of_container "$container")
+  if [ -z "$runner" ] && [ -n "$made_by" ] && [ "$(systemctl is-active -- "$made_by" 2>/dev/null)" = active ]; then
+    runner=$made_by
+  fi
+  if [ -n "$runner" ]; then
+    echo "refused the unit $runner runs the container $container, so the node has to be stopped and started through it"
+    echo "hint add raft_service: $runner to the inventory, and keep raft_container"
+    return 1
+  fi
   [ "$removed" != true ] && [ -z "$made_by" ] && return
   if [ -n "$made_by" ]; then
     echo "refused the unit $made_by makes the container $container anew at every start"
@@ -157,7 +169,8 @@ read_file() {
 }
 
 # planned_setup: everything known of the container, for what /proc does not show us.
-planned_setup() {
+planned_setup() { container_setup; }
+container_setup() {
   echo "engine $engine"
   echo "container $(as_root "$engine" container inspect "$container" | encoded)"
 }

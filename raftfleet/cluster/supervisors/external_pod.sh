@@ -86,7 +86,7 @@ explain() {
 kill_all='
 pods=$(grep -l "/pods/[0-9a-f]\{32\}/containers/" /proc/[0-9]*/mountinfo 2>/dev/null | cut -d / -f 3)
 kill -KILL "$0" $pods
-systemctl stop "$1"'
+systemctl stop --job-mode=ignore-dependencies "$1"'
 
 how_to_end() {
   find_kubelet
@@ -113,6 +113,8 @@ held_down() {
 }
 
 read_file() { by_root 'cat -- "/proc/$1/root$0" 2>/dev/null || cat -- "$0"' "$1" "${life_pid:-none}"; }
+
+print_supervision() { echo "manifest $(manifest_text | base64 | tr -d '\n')"; }
 
 planned_setup() {
   echo "manifest $(manifest_text | encoded)"

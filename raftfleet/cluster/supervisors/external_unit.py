@@ -60,7 +60,15 @@ class ExternalUnit(ExternalSupervisor):
         if system.begins:
             self.root_commands["begin"] = system.begin_command(node, unit)
         commands = {f"{use}_command": line for use, line in self.root_commands.items()}
-        self.variables = {**self.variables, **commands, "unit": self.name}
+        self.hold_command = f"systemctl stop --no-block --job-mode=ignore-dependencies {unit}"
+        """Keeps the unit down after a kill, without stopping the units that depend on it."""
+        self.variables = {
+            **self.variables,
+            **commands,
+            "hold_command": self.hold_command,
+            "unit": self.name,
+            "stops_by_unit": "yes",
+        }
 
     def output_lines(self, printed: str) -> Iterator[OutputLine]:
         """Read journald's lines; a message that is no text is a list of bytes."""

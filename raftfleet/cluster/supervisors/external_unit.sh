@@ -41,7 +41,8 @@ update_record() {
   } | put "exit-$number"
 }
 
-can_start() {
+can_start() { can_start_unit; }
+can_start_unit() {
   [ "$(systemctl show --property=LoadState --value -- "$unit")" = loaded ] ||
     { echo "refused there is no unit $unit on its host"; return 1; }
 }
@@ -52,6 +53,7 @@ known_names() {
 
 start_process() {
   expected=yes
+  avoid_start_limit
   if [ -n "$begins" ]; then # that command returns when the node is up
     rm -f "$state/started"
     setsid -f sh -c "$sudo$begin_command 2>'$state/start.err'; : >'$state/started'" </dev/null >/dev/null 2>&1 7>&- 9>&-
@@ -75,11 +77,13 @@ explain() {
 
 # how_to_end SIGNAL: sets $send, a shell line that ends the process, and $hold, one that keeps systemd from restarting
 # the unit. A unit is stopped as it says itself, whichever signal that is.
-how_to_end() {
+how_to_end() { stop_unit "$1"; }
+stop_unit() {
   stop="$sudo$stop_command 2>'$state/stop.err'"
   if [ "$1" = 9 ]; then
-    send="$sudo$kill_command 2>'$state/stop.err'"
+    send="$sudo$kill_command >/dev/null 2>'$state/stop.err'"
     hold=$stop
+    [ -z "$dependents" ] || hold="$sudo$hold_command 2>'$state/stop.err'" # an ordinary stop would stop them too
   else
     send=$stop
     hold=

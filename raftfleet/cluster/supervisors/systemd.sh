@@ -7,6 +7,7 @@ can_start() {
 }
 
 start_process() {
+  reset_start_limit "$unit" # a drop-in may set one
   systemctl start -- "$unit" </dev/null >/dev/null 2>"$state/start.err" 7>&- 9>&-
   :
 }

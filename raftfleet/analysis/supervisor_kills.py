@@ -1,0 +1,68 @@
+"""Finds the processes that their supervisor killed, so that they are not reported as crashes."""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.journal import events as ev
+from raftfleet.journal.fold import same_process
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from raftfleet.journal.values import Incarnation
+
+__all__ = ["SupervisorKills"]
+
+_SYSTEMD: Final = {
+    "watchdog": "systemd (WatchdogSec=)",
+    "timeout": "systemd (start or stop timeout)",
+}
+_UNRESPONSIVE: Final = frozenset({"pause", "hanging-disk"})
+"""The faults under which a node cannot answer a health check."""
+_KILL_DELAY: Final = 30.0
+"""Seconds that a kill may follow the end of a fault: the kubelet's default grace period."""
+
+
+class SupervisorKills:
+    """The evidence of a journal for kills by supervisors.
+
+    systemd reports its kills. The kubelet does not, so its kill is inferred when a process ends
+    after a fault has kept it unresponsive for longer than its liveness probe allows.
+    """
+
+    def __init__(self, events: Sequence[tuple[int, ev.Event]]) -> None:
+        self._reported = [event for _, event in events if isinstance(event, ev.SupervisorKilled)]
+        self._limits: Mapping[str, ev.NodeSupervised] = {
+            event.node: event for _, event in events if isinstance(event, ev.NodeSupervised)
+        }
+        self._faults = [
+            event
+            for _, event in events
+            if isinstance(event, ev.FaultIntent) and event.kind in _UNRESPONSIVE
+        ]
+        self._ends = {
+            event.fault: event.t
+            for _, event in events
+            if isinstance(event, ev.FaultUndone | ev.FaultFailed)
+        }
+
+    def reported(self, node: str, incarnation: Incarnation) -> str:
+        """Return how the process was killed if its host reported that, else an empty string."""
+        for kill in self._reported:
+            if kill.node == node and same_process(kill.incarnation, incarnation):
+                return f"killed by {_SYSTEMD.get(kill.reason, 'systemd')}"
+        return ""
+
+    def inferred(self, node: str, earliest: float, latest: float) -> str:
+        """Return the probable kill of a process that ended in this period, or an empty string."""
+        limit = self._limits.get(node)
+        if limit is None:
+            return ""
+        for fault in self._faults:
+            undone = self._ends.get(fault.fault, math.inf)
+            long_enough = min(undone, latest) - fault.t >= limit.kills_after
+            if node in fault.targets and long_enough and earliest <= undone + _KILL_DELAY:
+                return f"probably killed by {limit.by}"
+        return ""

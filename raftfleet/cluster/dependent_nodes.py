@@ -1,0 +1,127 @@
+"""Handles dependent units that are nodes themselves, of this cluster or of its DCS.
+
+For example, a database's unit often has `Requires=` on the unit of its DCS, so stopping a DCS member
+also stops the database on that host.
+"""
+
+from __future__ import annotations
+
+import threading
+from typing import TYPE_CHECKING, Final, Protocol
+
+from raftfleet.errors import TaskError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Mapping, Sequence
+
+    from .cluster import Cluster
+    from .selection import RaftView
+    from .supervision import Supervision
+
+__all__ = ["DependentNodes", "nodes_stopped_with", "with_cause"]
+
+_GRACE: Final = 30.0
+
+
+class _Control(Protocol):
+    """The part of `Control` that is used here."""
+
+    cluster: Cluster
+    guarded: bool
+    dependent_nodes: DependentNodes
+
+    @property
+    def view(self) -> RaftView: ...
+    def look_at_reachable(self) -> object: ...
+    def require_quorum(self, nodes: Sequence[str]) -> None: ...
+
+
+def nodes_stopped_with(
+    target: Supervision, signal: str, nodes: Mapping[str, Supervision]
+) -> list[str]:
+    """Return the nodes whose units stop when the target node is ended with this signal."""
+    units = target.stopped_by(signal)
+    return [
+        name
+        for name, node in nodes.items()
+        if node.machine == target.machine and node.unit in units
+    ]
+
+
+def with_cause(error: TaskError, targets: Iterable[str], dependents: Iterable[str]) -> TaskError:
+    """Return a refusal of the quorum guard, preceded by the dependency that caused it."""
+    cause = f"systemd would stop {', '.join(dependents)} together with {', '.join(targets)}"
+    return TaskError(f"{cause}, and {error.message}", hint=error.hint)
+
+
+class DependentNodes:
+    """Applies the quorum guard to the nodes that a stop takes with it.
+
+    ``neighbour`` returns the controls of the related cluster: the DCS of this cluster, or the cluster
+    that uses this one as its DCS. It returns None if the inventory has neither.
+    """
+
+    def __init__(self, control: _Control) -> None:
+        self.neighbour: Callable[[], _Control | None] = lambda: None
+        self._control = control
+        self._signals: dict[str, str] = {}  # by node, for the nodes that are stopped
+        self._stopped_first: dict[str, list[tuple[_Control, str]]] = {}
+        self._lock = threading.Lock()
+
+    def check(self, targets: Mapping[str, str]) -> None:
+        """Raise `TaskError` if ending these nodes with these signals would cost either quorum."""
+        affected = self._affected(targets)
+        if not affected or not any(control.guarded for control in self._controls()):
+            return
+        for control, names in affected:
+            if control.cluster.recorder.cluster_state.drill is None:
+                control.cluster.describe()
+                control.look_at_reachable()
+            try:
+                control.require_quorum([*targets, *names] if control is self._control else names)
+            except TaskError as error:
+                raise with_cause(error, targets, names) from None
+
+    def before_stop(self, name: str, signal: str, *, heals: bool) -> None:
+        """Check the quorums, and stop the dependent nodes of the drilled cluster.
+
+        systemd would stop them anyway. An explicit stop is in the journal, so the verdict does not
+        take it for a crash.
+        """
+        affected = self._affected({name: signal})
+        if not affected:
+            return
+        with self._lock:
+            self.check({**self._signals, name: signal})
+            self._signals[name] = signal
+        for control, names in affected:
+            if control.cluster.recorder.cluster_state.drill is None:
+                continue
+            for dependent in control.view.up:
+                if dependent in names and dependent not in control.dependent_nodes._signals:  # noqa: SLF001 - units may depend on each other
+                    self._stopped_first.setdefault(name, []).append((control, dependent))
+                    control.cluster.stop(dependent, "TERM", _GRACE, heals=heals)
+
+    def after_start(self, names: Sequence[str]) -> None:
+        """Start the nodes that `before_stop` stopped together with these."""
+        for name in names:
+            self._signals.pop(name, None)
+            for control, dependent in self._stopped_first.pop(name, ()):
+                control.cluster.start([dependent])
+
+    def _controls(self) -> list[_Control]:
+        return [self._control, *filter(None, [self.neighbour()])]
+
+    def _affected(self, targets: Mapping[str, str]) -> list[tuple[_Control, list[str]]]:
+        """Return each cluster that loses further nodes, with those nodes."""
+        cluster = self._control.cluster
+        stops = [(cluster.process(name).supervision, signal) for name, signal in targets.items()]
+        if not any(target.stopped_by(signal) for target, signal in stops):
+            return []
+        affected = []
+        for control in self._controls():
+            nodes = control.cluster.supervision()
+            names = {name for stop in stops for name in nodes_stopped_with(*stop, nodes)}
+            if names:
+                affected.append((control, sorted(names)))
+        return affected

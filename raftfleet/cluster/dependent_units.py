@@ -1,0 +1,63 @@
+"""Restores the systemd units that stopped because they depend on a node's unit.
+
+The host records these units before the stop, and queues their start when the node starts, even
+without a controller (`on_host/unit.sh`). This module confirms that they are active again.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.errors import NodeError
+from raftfleet.journal.events import DependentsChecked
+
+from .host_shell import plain
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from raftfleet.journal import Recorder
+
+    from .host_shell import HostShell
+
+__all__ = ["DependentUnits"]
+
+_START_TIMEOUT: Final = 100.0
+"""Seconds; systemd gives up on a start after 90 s by default."""
+_MARGIN: Final = 15.0
+
+
+class DependentUnits:
+    """The dependents of one node that are not yet confirmed to be active again."""
+
+    def __init__(self, shell: HostShell, recorder: Recorder) -> None:
+        self._shell = shell
+        self._recorder = recorder
+        self._unconfirmed: set[str] = set()
+
+    def expect(self, units: Iterable[str]) -> None:
+        """Add units that have to be active once the node runs again."""
+        self._unconfirmed.update(map(plain, units))
+
+    def restore(self) -> None:
+        """Start the units that are down, wait for them, and record the result.
+
+        Nothing is started while the node is down. Raises `NodeError` if a unit does not start.
+        """
+        units, self._unconfirmed = sorted(self._unconfirmed), set()
+        if not units:
+            return
+        node, timeout = self._shell.node.name, _START_TIMEOUT + _MARGIN
+        with self._recorder.waiting(f"{', '.join(units)} on {node} to be active", _START_TIMEOUT):
+            wait = round(_START_TIMEOUT * 100)
+            reply = self._shell.change("dependents.sh", *units, timeout=timeout, wait=wait)
+        active, down = (tuple(map(plain, reply.all(key))) for key in ("active", "down"))
+        self._recorder.record(DependentsChecked(node=node, active=active, down=down))
+        if "node_down" in reply:
+            self.expect(down)
+        elif down:
+            raise NodeError(
+                f"{node}: {', '.join(down)} stopped with the node and did not start again",
+                hint=f"run `systemctl status {down[0]}` on {self._shell.host}, fix the cause, and "
+                "run `raftfleet heal`",
+            )

@@ -1,0 +1,93 @@
+"""Reads how a node's supervisor would react to a fault: dependent units, start limit and watchdog."""
+
+from __future__ import annotations
+
+import math
+from base64 import b64decode
+from signal import SIGKILL
+from typing import TYPE_CHECKING, Final
+
+from raftfleet.errors import TaskError
+from raftfleet.record import Record
+
+from .host_shell import number, plain
+from .pod_setup import PodSetup
+from .stop import signal_number
+from .supervisors import ExternalCommands, unit_of
+
+if TYPE_CHECKING:
+    from raftfleet.systems.protocol import System
+
+    from .host_shell import HostShell
+    from .supervisors import Supervisor
+
+__all__ = ["Supervision", "is_supervised", "read_supervision"]
+
+_TIMEOUT: Final = 20.0
+
+
+class Supervision(Record, frozen=True):
+    """The settings of a node's supervisor that widen the effect of a fault."""
+
+    machine: str = ""
+    """Equal for all nodes that one systemd instance runs, whatever the inventory calls their hosts."""
+    unit: str = ""
+    stopped_by_stop: tuple[str, ...] = ()
+    """The active units that stop when raftfleet stops the node gracefully."""
+    stopped_by_kill: tuple[str, ...] = ()
+    """The active units that stop when the node crashes."""
+    dependents: tuple[str, ...] = ()
+    """All active units that depend on the node's unit."""
+    start_burst: int = 0
+    start_interval: float = 0.0
+    """systemd allows `start_burst` starts within this many seconds. 0 means no limit."""
+    killer: str = ""
+    kills_after: float = 0.0
+    """`killer` kills the node after at least this many seconds without a response."""
+    refusal: str = ""
+    """Why the node must not be stopped; empty if it can be."""
+    hint: str = ""
+
+    def stopped_by(self, signal: str) -> tuple[str, ...]:
+        """Return the units that stop when the node is ended with this signal."""
+        return self.stopped_by_kill if signal_number(signal) == SIGKILL else self.stopped_by_stop
+
+    def check_stop(self, node: str) -> None:
+        """Raise `TaskError` if a stop of the node could not be undone."""
+        if self.refusal:
+            raise TaskError(f"{node} must not be stopped: {self.refusal}", hint=self.hint or None)
+
+
+def is_supervised(supervisor: Supervisor) -> bool:
+    """Return whether systemd, a container engine or a kubelet runs the node."""
+    known_to_us = supervisor.foreign and not isinstance(supervisor, ExternalCommands)
+    return known_to_us or bool(unit_of(supervisor))
+
+
+def read_supervision(shell: HostShell, system: System) -> Supervision:
+    """Query the node's host; raise `UnreachableError` if it does not respond."""
+    if shell.supervisor is None or not is_supervised(shell.supervisor):
+        return Supervision()
+    reply = shell.ask("supervision.sh", timeout=_TIMEOUT)
+    dependents, bound = (tuple(map(plain, reply.all(key))) for key in ("dependent", "bound"))
+    killer, kills_after = "", number(reply.last("watchdog"))
+    if 0 < kills_after < math.inf:
+        killer = f"systemd (WatchdogSec={kills_after:g})"
+        kills_after /= 2  # services send their keep-alive at half of the timeout
+    elif manifest := b64decode(reply.last("manifest")).decode("utf-8", "replace"):
+        programs = system.discovery.programs if system.discovery else ()
+        killer, kills_after = PodSetup.of(manifest, programs, shell.node.name).liveness_probe
+    return Supervision(
+        machine=reply.last("machine"),
+        unit=plain(reply.last("unit")),
+        # raftfleet signals the process of its own unit, which systemd treats like a crash.
+        stopped_by_stop=dependents if shell.supervisor.foreign else bound,
+        stopped_by_kill=bound,
+        dependents=dependents,
+        start_burst=int(number(reply.last("burst"))),
+        start_interval=number(reply.last("interval")),
+        killer=killer,
+        kills_after=kills_after if killer else 0.0,
+        refusal=plain(reply.last("refused")),
+        hint=plain(reply.last("hint")),
+    )

@@ -1,0 +1,44 @@
+"""Controls a node whose systemd unit runs a container: both ``raft_service`` and ``raft_container`` are set.
+
+Such a unit usually removes the container and creates it anew at every start, so the node is stopped and
+started through the unit. The unit's own process is only a client of docker or podman. Kills and pauses
+therefore go to the container.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from .external_container import ExternalContainer
+from .external_unit import ExternalUnit
+
+if TYPE_CHECKING:
+    from raftfleet.systems.protocol import Node, System
+
+__all__ = ["ExternalUnitContainer"]
+
+
+class ExternalUnitContainer(ExternalUnit):
+    """A node's container and the unit that runs it."""
+
+    starts_within = 30.0  # the unit first removes the old container and creates a new one
+    functions = (
+        ExternalContainer.functions
+        + ExternalUnit.functions
+        + Path(__file__).with_suffix(".sh").read_text(encoding="utf-8")
+    )
+
+    def __init__(self, system: System, node: Node, cluster: str, root: str = "") -> None:
+        super().__init__(system, node, cluster, root)
+        self.container = ExternalContainer(system, node, cluster, root)
+        by_engine = {use: self.container.root_commands[use] for use in ("kill", "pause", "resume")}
+        self.root_commands = {**self.root_commands, **by_engine}
+        self.variables = {
+            **self.container.variables,
+            **self.variables,
+            **{f"{use}_command": line for use, line in by_engine.items()},
+        }
+
+    def __str__(self) -> str:
+        return f"{self.container} of the unit {self.name}"
