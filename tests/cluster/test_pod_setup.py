@@ -42,3 +42,16 @@ def test_a_network_of_its_own_needs_an_address() -> None:
 def test_another_file_is_refused(text: str) -> None:
     with pytest.raises(UsageError, match="n1: the static pod of /x: the file does not describe"):
         pod(text)
+
+
+@pytest.mark.parametrize(
+    ("probe", "seconds"),
+    [
+        ("null", 0.0),
+        ("{httpGet: {path: /livez}}", 20.0),
+        ("{periodSeconds: 10, failureThreshold: 8}", 70.0),
+    ],
+)
+def test_the_liveness_probe_gives_the_earliest_kill(probe: str, seconds: float) -> None:
+    killer, after = pod(MANIFEST.format(network="") + f"    livenessProbe: {probe}").liveness_probe
+    assert (bool(killer), after) == (bool(seconds), seconds)

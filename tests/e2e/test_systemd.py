@@ -12,7 +12,7 @@ import pytest
 
 from tests.e2e.conftest import REPOSITORY, Fleet, only_in_soak, sandbox_fleet
 from tests.e2e.test_deploy import changed
-from tests.e2e.test_drills import events
+from tests.e2e.test_drills import DRILL, events
 from tests.e2e.test_heal import killed_drill
 
 if TYPE_CHECKING:
@@ -206,6 +206,22 @@ def test_the_host_starts_the_unit_that_a_killed_drill_had_stopped(running: Fleet
     output = running.run("heal", "-i", running.inventory)
     assert output.code == 0, output.text
     assert victim not in output.text, "all that may be left is the dead run's lock"
+
+
+def test_a_unit_that_is_bound_to_the_node_is_listed_and_restarted(running: Fleet) -> None:
+    unit = "[Unit]\\nBindsTo=robustmq-n2.service\\n[Service]\\nExecStart=/bin/sleep infinity\\n"
+    install = f"printf '{unit}' >/run/systemd/system/sidecar.service; systemctl daemon-reload"
+    on(running, "n2", f"{install}; systemctl start sidecar")
+    before = on(running, "n2", "systemctl show -P MainPID sidecar")
+    text = DRILL.format(expects="starts") + "    - raft_kill: {node: n2}\n"
+    drill = ("drill", running.write("kill.yml", text), "-i", running.inventory)
+    try:
+        assert "n2: systemd also stops sidecar.service" in running.run(*drill, "--plan").text
+        output = running.run(*drill)
+        assert output.code == 0, output.text
+        assert on(running, "n2", "systemctl show -P MainPID sidecar") not in {before, "0"}
+    finally:
+        on(running, "n2", "systemctl stop sidecar")
 
 
 def test_what_is_stopped_and_started_by_hand_is_seen(running: Fleet) -> None:
