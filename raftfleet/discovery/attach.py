@@ -79,6 +79,8 @@ def attach(
         store = find_store(session, cluster)
         if store.cluster:
             cluster = with_watchers(cluster, store.cluster)
+            login = {k: v for k, v in options.extra_vars.items() if k.startswith("ansible_")}
+            store = FoundStore(_with(login, given, store.cluster, session.inventory))
         cluster = _with(options.extra_vars, given, cluster, session.inventory)
         missing = tuple(
             right
@@ -134,7 +136,8 @@ def _with(
     }
 
     def added(one: FoundNode) -> FoundNode:
-        known = inventory.hosts[one.host.name].variables
+        host = inventory.hosts.get(one.host.name)
+        known = host.variables if host else one.added
         more = {key: value for key, value in add_defaults(known, given).items() if key not in known}
         return replace(one, added={**more, **one.added, **own})
 

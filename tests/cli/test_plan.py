@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import socket
 from random import Random
 from types import SimpleNamespace
 from typing import TYPE_CHECKING
@@ -361,8 +362,12 @@ def test_a_plan_names_the_pod_and_all_that_a_control_plane_loses(
     hosts: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     pod = ["-e", "raft_system=etcd", "-e", "raft_static_pod=/etc/kubernetes/manifests/etcd.yaml"]
-    steps = planned(hosts, capsys, "crash", *pod)
-    assert any("kill the static pod of /etc/kubernetes/manifests/etcd.yaml" in s[2] for s in steps)
     more = ["-e", "kubernetes_config=/etc/kubernetes/admin.conf"]
-    steps = planned(hosts, capsys, "control-plane", *pod, *more)
+    with socket.socket() as closed:  # the plan for external nodes connects to their hosts
+        closed.bind(("127.0.0.1", 0))
+        port = closed.getsockname()[1]
+        hosts.write_text(re.sub(r"198\.51\.100\.\d", f"127.0.0.1, ansible_port: {port}", INVENTORY))
+        crash = planned(hosts, capsys, "crash", *pod)
+        steps = planned(hosts, capsys, "control-plane", *pod, *more)
+    assert any("kill the static pod of /etc/kubernetes/manifests/etcd.yaml" in s[2] for s in crash)
     assert any("kill the kubelet and all static pods of its host" in step[2] for step in steps)
