@@ -6,7 +6,7 @@ cp -a "$directory/seed" "$directory/../hidden" .
 mkdir upper work root images
 layers=lowerdir=$PWD/seed:$PWD/hidden:/,upperdir=$PWD/upper,workdir=$PWD/work
 mount -t overlay -o "$layers" raftfleet root
-cd root
+cd root || exit
 
 # /dev must be a mount point, or systemd mounts the machine's devices there.
 mount -t tmpfs -o size=1m,mode=0755,nosuid raftfleet dev

@@ -20,13 +20,14 @@ import yaml
 from raftfleet.errors import SandboxError
 from raftfleet.sandbox.tools import require_systemd
 from tests import commands
-from tests.requirements import need_hosts
+from tests.requirements import need, need_hosts
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from concurrent.futures import ProcessPoolExecutor
 
 REPOSITORY = Path(__file__).parents[2]
+_PROGRAMS = {"etcd": ("etcd",), "redis": ("redis-sentinel",)}
 SOAK = bool(os.environ.get("RAFTFLEET_SOAK"))
 only_in_soak = pytest.mark.skipif(not SOAK, reason="make soak runs it")
 """Marks a long test whose subject another test already covers in part."""
@@ -184,6 +185,7 @@ def shipped_fleet(
 
     What is None is left out.
     """
+    need(*_PROGRAMS.get(system, ()))
     with sandbox_hosts(folder, f"{system}-{os.getpid()}", systemd=systemd) as (made, text):
         hosts = yaml.safe_load(text)
         shipped = yaml.safe_load((REPOSITORY / f"inventory/{system}-sandbox.yml").read_text())

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 import re
-import shutil
 from dataclasses import replace
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, Any
@@ -21,6 +20,7 @@ from tests.e2e.conftest import Fleet, need_hosts, only_in_soak, sandbox_fleet
 from tests.e2e.test_attach import HOSTS, allow, documented_rights, log_in_as_ops
 from tests.e2e.test_drills import events
 from tests.e2e.test_heal import killed_drill
+from tests.requirements import need
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -61,8 +61,7 @@ podman --runtime=runc --cgroup-manager=cgroupfs run --detach --name etcd --resta
 def containers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
     """Three hosts with etcd in containers that always restart, and the inventory that `init` writes."""
     need_hosts()
-    if missing := [one for one in ("podman", "runc", "etcd") if not shutil.which(one)]:
-        pytest.skip(f"needs {', '.join(missing)}")
+    need("podman", "runc", "etcd")
     if not (DEVICES / "cgroup.procs").exists():
         pytest.skip("runc needs the control groups `devices` of version 1 in sandbox hosts")
     group = f"e2e-containers-{os.getpid()}"

@@ -9,6 +9,8 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+import pytest
+
 from raftfleet.sandbox import state
 from tests.e2e.test_cut_deploy import eventually, processes
 from tests.e2e.test_drills import DRILL, events, new_run, run_names, until_event
@@ -20,6 +22,8 @@ if TYPE_CHECKING:
     from raftfleet.sandbox import SandboxHost
     from tests.e2e.conftest import Fleet
     from tests.e2e.test_cut_deploy import Process
+
+pytestmark = pytest.mark.hosts
 
 ENOUGH = "run/raftfleet-test-over"
 SLOW = (

@@ -13,6 +13,7 @@ from raftfleet.sandbox.tools import require_systemd
 from raftfleet.simulator.bundle import bundle
 from tests.e2e.conftest import REPOSITORY, Fleet, Output, need_hosts
 from tests.e2e.test_deploy import changed
+from tests.requirements import need
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -112,6 +113,7 @@ def test_a_playbook_changes_something_once(hosts: Fleet, playbook: str) -> None:
     ("role", "variant"), [(role, one) for role, variants in ROLES.items() for one in variants]
 )
 def test_a_role_changes_something_once(hosts: Fleet, role: str, variant: str) -> None:
+    need(*{"etcd": ["etcd"], "redis": ["redis-sentinel"]}.get(role, []))
     folder = REPOSITORY / "roles" / role
     book = hosts.write("role.yml", f"- hosts: raft\n  gather_facts: false\n  roles: [{folder}]\n")
     first, second = (changed(play(hosts, book, VARIANTS[variant]).text) for _ in range(2))

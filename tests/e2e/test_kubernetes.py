@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import os
-import shutil
 import signal
 from typing import TYPE_CHECKING
 
@@ -14,6 +13,7 @@ import pytest
 import yaml
 
 from tests.kubernetes.control_planes import control_planes, on
+from tests.requirements import need
 
 from .conftest import SOAK, need_hosts, only_in_soak
 from .leftovers import left_on
@@ -43,8 +43,7 @@ md5sum $files
 def planes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
     """Three control planes, and the inventory that `init` writes."""
     need_hosts()
-    if missing := [one for one in ("etcd", "openssl") if not shutil.which(one)]:
-        pytest.skip(f"needs {', '.join(missing)}")
+    need("etcd", "openssl")
     folder, name = tmp_path_factory.mktemp("kubernetes"), f"e2e-kubernetes-{os.getpid()}"
     with control_planes(folder, name) as fleet:
         output = fleet.run("init", "-i", fleet.inventory)

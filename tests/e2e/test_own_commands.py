@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import os
 import re
-import shutil
 from typing import TYPE_CHECKING
 
 import pytest
 
 from tests.e2e.conftest import need_hosts, sandbox_fleet
 from tests.e2e.test_containers import members, on
+from tests.requirements import need
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -31,8 +31,7 @@ COMMANDS = (
 
 def test_a_drill_of_the_leader_passes_though_nobody_keeps_exit_statuses(tmp_path: Path) -> None:
     need_hosts()
-    if not shutil.which("etcd"):
-        pytest.skip("needs etcd")
+    need("etcd")
     with sandbox_fleet(tmp_path, f"e2e-own-{os.getpid()}") as fleet:
         for host, etcd in members(fleet).items():
             on(fleet, host, RUN.format(etcd=etcd.strip()))

@@ -196,7 +196,7 @@ scrape_configs:
 _LAST = 'raftfleet_failover_last_seconds{{drill="{}",group="{}",cause="{}"}}'
 
 
-@pytest.mark.skipif(not shutil.which("prometheus"), reason="needs Debian's prometheus")
+@pytest.mark.skipif(not shutil.which("prometheus"), reason="run: apt-get install prometheus")
 def test_prometheus_reads_what_the_journal_says(
     cluster: Fleet, schedule: Path, tmp_path: Path
 ) -> None:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from raftfleet import sandbox
+from tests.requirements import need
 
 from .conftest import only_in_soak
 from .firewalls import firewall, firewalls_of_others
@@ -99,6 +100,7 @@ def test_a_host_without_a_firewall_has_none_after_a_slow_link(cluster: Fleet) ->
 
 
 def test_a_firewall_of_others_that_changed_is_seen(fleet: Fleet) -> None:
+    need("iptables")
     host, *_ = hosts_of(fleet)
     with pytest.raises(AssertionError), firewalls_of_others([host]):
         in_network(host, "iptables", "-I", "INPUT", "-s", "192.0.2.3", "-j", "DROP")
@@ -174,6 +176,7 @@ DISK = ("-e", "victim=n2", "-e", "seconds=1")
 
 
 def test_writes_go_on_while_a_disk_hangs(cluster: Fleet) -> None:
+    need("strace")
     output = cluster.run("drill", "hanging-disk", "-i", cluster.inventory)
     assert output.code == 0, output.text
     assert cluster.summary()["drills"][0]["evidence"]["bad_disks"] == 1

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.published.releases import go_program, wheels
+from tests.requirements import need
 from tests.systems.etcd.versions import SOURCES
 
 from .conftest import only_in_soak
@@ -80,8 +81,7 @@ def pack(folder: Path, version: str, program: Path) -> None:
 @pytest.fixture(scope="module")
 def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
     """Three hosts with Debian's etcd, and with packages of that one and a newer one."""
-    if missing := [one for one in ("dpkg-scanpackages", "etcd") if not shutil.which(one)]:
-        pytest.skip(f"needs {', '.join(missing)}")
+    need("dpkg-scanpackages", "etcd")
     source = (SOURCES / "main.go").read_text()
     newer = go_program("etcd", source, {"go.etcd.io/etcd/server/v3": f"v{NEWER}"})
     folder = tmp_path_factory.mktemp("packages")

@@ -25,7 +25,7 @@ REPOSITORY = Path(__file__).parents[2]
 PAGE = (REPOSITORY / "docs" / "serve.md").read_text()
 
 
-@pytest.mark.skipif(not shutil.which("promtool"), reason="needs Debian's prometheus")
+@pytest.mark.skipif(not shutil.which("promtool"), reason="run: apt-get install prometheus")
 def test_prometheus_takes_the_scrape_configuration_of_the_probe(tmp_path: Path) -> None:
     text = (REPOSITORY / "config/prometheus/prometheus.yml").read_text()
     shown = re.sub(r"^  # (?=- job_name|  )", "  ", text, flags=re.MULTILINE)

@@ -70,7 +70,7 @@ def test_nothing_in_it_is_a_specifier_or_a_variable_of_systemds() -> None:
     assert line == 'ExecStart=/bin/sh -c "exec ./run \\"$$HOME\\" 100%% \'\\\\n\'"'
 
 
-@pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="needs systemd")
+@pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="run: apt-get install systemd")
 def test_systemd_finds_nothing_wrong_with_it(tmp_path: Path) -> None:
     made = unit(Odd())
     file = tmp_path / made.name

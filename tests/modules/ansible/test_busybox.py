@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from tests.modules.conftest import Bench
 
 BUSYBOX = shutil.which("busybox")
-pytestmark = pytest.mark.skipif(BUSYBOX is None, reason="needs busybox")
+pytestmark = pytest.mark.skipif(BUSYBOX is None, reason="run: apt-get install busybox")
 
 
 @pytest.fixture

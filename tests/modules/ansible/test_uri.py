@@ -278,7 +278,7 @@ class TestTls:
             assert bench.run("uri", url=web.url, **ca, **own).status is Status.OK
 
 
-@pytest.mark.skipif(missing() is not None, reason="needs sshd")
+@pytest.mark.skipif(missing() is not None, reason="run: apt-get install openssh-server")
 class TestThroughSsh:
     def test_a_host_needs_no_program_for_it(
         self, bench: Bench, web: HttpClient, tmp_path: Path

@@ -65,7 +65,7 @@ def test_check_mode_waits_for_nothing(faked: Bench, fake: FakeTransport) -> None
     assert fake.calls == []
 
 
-@pytest.mark.skipif(missing() is not None, reason="needs sshd")
+@pytest.mark.skipif(missing() is not None, reason="run: apt-get install openssh-server")
 def test_an_sshd_that_starts_later(bench: Bench, tmp_path: Path) -> None:
     sshd = Sshd(tmp_path)
     transport = make_transport("h1", sshd.options())

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -20,6 +19,7 @@ from raftfleet.modules.ansible.shell import Shell
 from raftfleet.playbook.module import Argument, Module, ModuleContext, Result
 from raftfleet.playbook.syntax import load_playbook
 from raftfleet.playbook.syntax.paths import Location
+from tests.requirements import need
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -99,8 +99,7 @@ def test_every_file_of_tasks_can_be_read_and_is_used() -> None:
 
 
 def test_the_self_signed_pair_is_one(tmp_path: Path) -> None:
-    if shutil.which("openssl") is None:
-        pytest.skip("needs openssl")
+    need("openssl")
     task = yaml.safe_load((TASKS / "self-signed.yml").read_text())[-1]
     line = task["shell"]["cmd"].replace("{{ inventory_hostname }}", "n1")
     subprocess.run(["sh", "-c", line], cwd=tmp_path, check=True, capture_output=True, timeout=60)
