@@ -8,7 +8,7 @@
     ├── TaskError                  2  an operation on a host failed
     │   ├── CommandFailedError     2  a remote command failed; carries its output
     │   ├── NodeError              2  an operation on a cluster node failed
-    │   ├── LackingError           2  a prerequisite of a fault is missing; the drill is skipped
+    │   ├── PrerequisiteError      2  a prerequisite of a fault is missing; the drill is skipped
     │   ├── LockHeldError          2  another controller holds the cluster lock
     │   └── LockLostError          2  this controller does not hold the cluster lock
     ├── UnreachableError           4  a host did not respond
@@ -44,11 +44,11 @@ __all__ = [
     "HostKeyError",
     "InterruptedRun",
     "JournalError",
-    "LackingError",
     "LockHeldError",
     "LockLostError",
     "Mark",
     "NodeError",
+    "PrerequisiteError",
     "RaftfleetError",
     "SandboxError",
     "SourceError",
@@ -236,7 +236,7 @@ class NodeError(TaskError):
     """An operation on a node of the cluster under test failed."""
 
 
-class LackingError(TaskError):
+class PrerequisiteError(TaskError):
     """A host is missing a prerequisite for injecting or undoing a fault. Nothing was changed."""
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, ClassVar, Protocol
 
-from raftfleet.errors import LackingError, try_all
+from raftfleet.errors import PrerequisiteError, try_all
 
 from .clock_jump import ClockJump
 from .cpu_load import CpuLoad
@@ -76,12 +76,12 @@ def inject(control: Control, fault: Fault) -> bool:
     """Check quorum and lock, then inject a fault; return whether its effect was confirmed.
 
     Changes nothing and raises `TaskError` when a guarded drill would lose its quorum or a watchdog
-    would reset a host, and `LackingError` when something is missing to inject or undo the fault.
+    would reset a host, and `PrerequisiteError` when something is missing to inject or undo the fault.
     """
     control.check_quorum(fault.targets)
     if missing := fault.missing(control):
         ours = "say leaves: down in drill: if nothing is to be undone"
-        raise LackingError(missing, hint=None if isinstance(fault, HostFault) else ours)
+        raise PrerequisiteError(missing, hint=None if isinstance(fault, HostFault) else ours)
     if isinstance(fault, _STALLING):
         control.host_faults.check_watchdogs(fault.kind, fault.targets)
     elif isinstance(fault, Stop) and fault.signal == "KILL":

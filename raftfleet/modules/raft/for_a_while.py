@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.errors import LackingError
+from raftfleet.errors import PrerequisiteError
 from raftfleet.faults import inject
 from raftfleet.playbook.module import Argument, Result, Status
 
@@ -45,7 +45,7 @@ def for_a_while(
         what = f"{fault.kind} of {', '.join(nodes)}"
         try:
             seen = inject(control, fault)
-        except LackingError as error:
+        except PrerequisiteError as error:
             if not control.give_up(f"{what} was skipped: {error.message}"):
                 raise
             return Result(Status.SKIPPED, error.message, values=values)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.cluster import select
-from raftfleet.errors import LackingError, UnreachableError
+from raftfleet.errors import PrerequisiteError, UnreachableError
 from raftfleet.faults import Stop, inject
 from raftfleet.playbook.module import Argument, Result, Status
 
@@ -67,7 +67,7 @@ class RaftStop(FaultModule):
                 with_all = arguments.get("control_plane", False)
                 if not inject(control, Stop(node, signal, grace, with_all=with_all)):
                     alive.append(node)
-            except LackingError as error:
+            except PrerequisiteError as error:
                 if not control.give_up(f"stop of {node} was skipped: {error.message}"):
                     raise
                 wanted.remove(node)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, cast
 import pytest
 
 from raftfleet.cluster import RaftView
-from raftfleet.errors import InterruptedRun, LackingError
+from raftfleet.errors import InterruptedRun, PrerequisiteError
 from raftfleet.modules.raft.for_a_while import for_a_while
 from raftfleet.playbook.module import Status
 
@@ -104,7 +104,7 @@ def test_what_a_host_cannot_do_is_skipped_by_name_in_a_drill_and_fails_elsewhere
     assert (result.status, result.values["node"]) == (Status.SKIPPED, "n1")
     assert scene.given_up == "pause of n1 was skipped: n1: its host lacks nft"
     assert scene.did == ["guard"]
-    with pytest.raises(LackingError, match="nft"):
+    with pytest.raises(PrerequisiteError, match="nft"):
         Scene(lacks="n1: its host lacks nft", drill=False).run(3.0)
 
 
