@@ -364,11 +364,10 @@ def test_a_plan_names_the_pod_and_all_that_a_control_plane_loses(
     pod = ["-e", "raft_system=etcd", "-e", "raft_static_pod=/etc/kubernetes/manifests/etcd.yaml"]
     more = ["-e", "kubernetes_config=/etc/kubernetes/admin.conf"]
     with socket.socket() as closed:  # the plan for external nodes connects to their hosts
-        closed.bind(("", 0))
+        closed.bind(("127.0.0.1", 0))
         port = closed.getsockname()[1]
-        hosts.write_text(
-            re.sub(r"198\.51\.100(\.\d)", rf"127.0.0\1, ansible_port: {port}", INVENTORY)
-        )
+        address = rf"127.0.0.1, ansible_port: {port}, raft_port_offset: \g<1>000"
+        hosts.write_text(re.sub(r"198\.51\.100\.(\d)", address, INVENTORY))
         crash = planned(hosts, capsys, "crash", *pod)
         steps = planned(hosts, capsys, "control-plane", *pod, *more)
     assert any("kill the static pod of /etc/kubernetes/manifests/etcd.yaml" in s[2] for s in crash)
