@@ -38,6 +38,11 @@ def galera(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
         yield made
 
 
+def test_keys_are_read_in_batches(galera: Fleet) -> None:
+    output = galera.run("check-system", "galera", "-i", galera.inventory)
+    assert "read_many reads several keys with one query" in output.text
+
+
 def test_a_node_with_changed_data_is_found(galera: Fleet) -> None:
     assert "writes-survive" in violated(galera, str(galera.write("changed.yml", CHANGED)))
 

@@ -136,6 +136,11 @@ def test_failovers_take_as_long_as_a_plain_client_loop_sees(patroni: Fleet) -> N
     check_many_kills(patroni, PatroniMember, FAILOVERS)
 
 
+def test_keys_are_read_in_batches(patroni: Fleet) -> None:
+    output = patroni.run("check-system", "patroni", "-i", patroni.inventory)
+    assert "read_many reads several keys with one query" in output.text
+
+
 def test_a_replica_with_changed_data_is_found(patroni: Fleet) -> None:
     drill = patroni.write("changed.yml", CHANGED_REPLICA)
     output = patroni.run("drill", drill, "-i", patroni.inventory)

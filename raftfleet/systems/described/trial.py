@@ -12,11 +12,11 @@ from raftfleet.errors import SourceError
 from raftfleet.inventory import mark_of
 from raftfleet.journal.values import Role
 from raftfleet.record import Record
-from raftfleet.systems.protocol import AccessError, Ack, Refused
+from raftfleet.systems.protocol import UNUSED_KEY, AccessError, Ack, Refused
 from raftfleet.systems.queries import HttpQuery
 
 from .conversation import Conversation, SenselessAnswerError
-from .writes import UNPREPARED
+from .writes import UNPREPARED, DescribedWrites
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -181,6 +181,9 @@ def try_writes(system: Described, accesses: Mapping[str, Access], key: str) -> I
         yield _problem("writes", part.write.acknowledged, "no node acknowledges a write")
         return
     yield from _try_reading(system, accesses, part, written[0])
+    if part.read_many and isinstance(writes, DescribedWrites):
+        leader = accesses[_leader_first(system, accesses)[0]]
+        yield _try_reading_many(writes, leader, part.read_many.value, written[0])
     yield from _try_removing(system, accesses, part, written)
 
 
@@ -217,6 +220,19 @@ def _try_reading(
             text = f"{name}: {VALUE!r} was written, and {found!r} is read"
             hint = "`quotes` of the way says how values are written, `value` how they are read"
             yield _problem("writes", part.read.value, text, hint)
+
+
+def _try_reading_many(writes: DescribedWrites, at: Access, expression: str, key: str) -> Tried:
+    try:
+        values = writes.read_many(at, [key, UNUSED_KEY], timeout=_TIMEOUT)
+    except AccessError as error:
+        return _failed("writes", expression, f"{at.node.name}: read_many failed: {error}", error)
+    if values == {key: VALUE}:
+        return Tried("writes", "read_many reads several keys with one query")
+    if not values:  # older versions of a product may lack the query, and drills work without it
+        return Tried("writes", "read_many returns nothing, so keys are read one by one")
+    text = f"{at.node.name}: read_many returns {values!r} instead of { ({key: VALUE})!r}"
+    return _problem("writes", expression, text)
 
 
 def _try_removing(

@@ -104,7 +104,7 @@ class DescribedWrites:
         """
         until = time.monotonic() + timeout
         part, talk = self._part.read, self._talk_to(at)
-        found = self._read_many(talk, keys, timeout)
+        found = self.read_many(at, keys, timeout=timeout)
         for key in [key for key in keys if key not in found]:
             left = until - time.monotonic()
             if left <= 0:
@@ -120,10 +120,11 @@ class DescribedWrites:
             found[key] = see.text(part.value)
         return found
 
-    def _read_many(
-        self, talk: Conversation, keys: Sequence[str], timeout: float
+    def read_many(
+        self, at: Access, keys: Sequence[str], *, timeout: float
     ) -> dict[str, str | None]:
-        part = self._part.read_many
+        """Return the keys that the description's `read_many` finds; none if it is missing or fails."""
+        part, talk = self._part.read_many, self._talk_to(at)
         if part is None or len(keys) < 2:
             return {}
         try:
