@@ -587,7 +587,7 @@ class Session:
         if not (predictable or (self.watchdogs and _is_shipped(playbook))):
             return
         # Earlier playbooks of this run may have provided what the hosts lacked.
-        lacks = self.faults_lacking([playbook]) if self._lacks else {}
+        lacks = self.faults_lacking([playbook]) if self._lacks and predictable else {}
         (plan,) = dry_run(self, [step], view, lacks, self.recorder.cluster_state, supervised=True)
         if plan.refused and (predictable or isinstance(plan.refused, HostResetError)):
             raise plan.refused
