@@ -75,7 +75,7 @@ class Blockinfile(TaskModule):
 
     @sets_context
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Edit the file."""
+        """Insert, update or remove the block in the file on the host."""
         edit = _edit(arguments)
         inserting = arguments["state"] == "present" and bool(edit.block)
         host = OnHost(context)

@@ -75,7 +75,7 @@ class Lineinfile(TaskModule):
 
     @sets_context
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Edit the file."""
+        """Add, replace or remove the line in the file on the host."""
         present = arguments["state"] == "present"
         edit = _edit(arguments)
         host = OnHost(context)

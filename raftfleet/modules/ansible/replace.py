@@ -61,7 +61,7 @@ class Replace(TaskModule):
 
     @sets_context
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Edit the file."""
+        """Replace the matches in the file on the host."""
         host = OnHost(context)
         original = read_text(host, arguments["path"], encoding=arguments["encoding"])
         if isinstance(original, Result):

@@ -40,7 +40,7 @@ class Tree(Record, frozen=True):
     """
 
     name: str
-    folders: tuple[str, ...]
+    directories: tuple[str, ...]
     files: Mapping[str, Path | HostFile]
     links: Mapping[str, str]
     modes: Mapping[str, int]
@@ -131,7 +131,7 @@ def copy_tree(host: OnHost, tree: Tree, arguments: Mapping[str, Any]) -> Result:
     changed |= _make_directory(
         host, root, arguments, tree.modes[""] if tree.on_host else arguments["directory_mode"]
     )
-    for name in tree.folders:
+    for name in tree.directories:
         mode = tree.modes[name] if tree.on_host else arguments["directory_mode"]
         changed |= _make_directory(host, f"{root}/{name}", arguments, mode)
     for name, content in tree.files.items():

@@ -208,7 +208,7 @@ _REGULAR: Final = 0o666
 
 # A temporary file that has not changed for ten minutes was left by an interrupted run.
 _MOVE_INTO_PLACE: Final = f"""
-[ -d {{folder}} ] || {{{{ stat -L -- {{folder}} >/dev/null; exit {_NO_DIRECTORY}; }}}}
+[ -d {{directory}} ] || {{{{ stat -L -- {{directory}} >/dev/null; exit {_NO_DIRECTORY}; }}}}
 q=$p.part.{{token}}
 drop() {{{{ rm -f -- "$q"; exit 1; }}}}
 seen() {{{{ s=$(stat -c '{FORMAT}' -- "$q") || drop; set -f; IFS=/; set -- $s; unset IFS; set +f; u=$3 g=$4 z=$7 o=$5 h=$6; }}}}
@@ -249,7 +249,7 @@ def _replace_file(
         describe = describe.replace("|| exit 1", f"2>/dev/null || exit {_DANGLING_LINK}", 1)
         line += f'; if [ -e "$p" ] || [ -L "$p" ]; then {describe}; exit; fi'
     line += _MOVE_INTO_PLACE.format(
-        folder=word(parent(path)),
+        directory=word(parent(path)),
         token=secrets.token_hex(4),
         umask=_REGULAR & ~mode,
         size=len(content),
