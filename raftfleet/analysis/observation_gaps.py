@@ -72,6 +72,14 @@ class ObservationGaps:
         """
         return overlapping({n: longer(least, spans) for n, spans in self._silent.items()}, lo, hi)
 
+    @property
+    def lost_contact(self) -> tuple[str, ...]:
+        """The nodes that were in an observation gap when the drill ended."""
+        end = self._window.end
+        return tuple(
+            n for n, spans in sorted(self.nodes.items()) if any(hi >= end for _, hi in spans)
+        )
+
     @cached_property
     def late_ticks(self) -> list[TimeSpan]:
         """When the observer itself did not run."""
@@ -168,11 +176,14 @@ class ObservationGaps:
         size, votes = len(self._window.after.nodes), self._window.after.votes
         enough = max(majority(size), size + 1 - votes.to_go_on(size))  # the others alone took none
         ends = {t for spans in (*there.values(), *tried.values()) for span in spans for t in span}
-        return [
-            (lo, hi)
-            for lo, hi in pairwise(sorted(ends))
-            if len(overlapping(tried, lo, hi)) < min(enough, len(overlapping(there, lo, hi)))
-        ]
+        unsent: list[TimeSpan] = []
+        for lo, hi in pairwise(sorted(ends)):
+            reached, present = len(overlapping(tried, lo, hi)), len(overlapping(there, lo, hi))
+            # Until contact is restored, nodes that seem to be away may have returned unnoticed.
+            continues = bool(unsent) and unsent[-1][1] == lo and not reached
+            if continues or reached < min(enough, present):
+                unsent.append((lo, hi))
+        return unsent
 
     def _unsent(self, via: str) -> list[TimeSpan]:
         """A node that leads nothing sends a write on to the leader, and that may be the one we cannot reach."""

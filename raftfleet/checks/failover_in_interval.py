@@ -18,6 +18,7 @@ from raftfleet.journal.values import Interval
 
 from .finding import Check, Finding, Severity
 from .leader_moves import not_exercised
+from .missing_evidence import HINT_GAP
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -27,7 +28,6 @@ if TYPE_CHECKING:
 __all__ = ["FAILOVER_IN_INTERVAL", "slowest_failover"]
 
 _NAME = "failover-in-interval"
-_HINT_GAP = "fix the cause of the observation gap and run the drill again"
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
@@ -58,7 +58,7 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
                 f"{failover.counts_from} of {failover.victim}. An observation gap hides whether "
                 f"that was within the expected {promised}"
             )
-            yield replace(_finding(failover, Severity.GAP, text), hint=_HINT_GAP)
+            yield replace(_finding(failover, Severity.GAP, text), hint=HINT_GAP)
     elif failover.versus_promise != "inside":
         text = (
             f"{failover.group}: {failover.new_leader} led {took} after the {failover.counts_from} of {failover.victim}, "
@@ -106,7 +106,7 @@ def _held_to_limit(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
             f"{failover.counts_from} of {failover.victim}, which may or may not be within the "
             f"limit ({said})"
         )
-        severity, hint = Severity.GAP, _HINT_GAP if failover.unobserved else "run the drill again"
+        severity, hint = Severity.GAP, HINT_GAP if failover.unobserved else "run the drill again"
     else:
         return
     yield replace(_finding(failover, severity, f"{group}: {text}"), stated=True, hint=hint)
@@ -129,7 +129,9 @@ def slowest_failover(window: DrillFacts) -> Interval | None:
         if one.elected is not None and one.outcome in {Outcome.ELECTED, Outcome.CENSORED}
         for share in [_own_share(window, one)]
     ]
-    if any(one.unobserved and one.elected is None for one in window.leadership_changes.failovers):
+    failovers = window.leadership_changes.failovers
+    hidden = any(failover.unobserved and failover.elected is None for failover in failovers)
+    if hidden or window.holes or (window.blind_spots.lost_contact and not took):
         took.append(Interval(0.0, math.inf))
     return longest_of(took)
 

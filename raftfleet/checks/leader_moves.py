@@ -10,6 +10,7 @@ from raftfleet.analysis.failovers import LOST, STORELESS, Failover, Move, Outcom
 from raftfleet.journal.values import reaction_of
 
 from .finding import Check, Finding, Severity
+from .missing_evidence import HINT_GAP
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -88,7 +89,7 @@ def not_exercised(check: str, failover: Failover) -> Finding:
             f"{failover.group}: {failover.victim} is leader again in a later term, and an "
             "observation gap hides whether another node was leader in between"
         )
-        hint = "fix the cause of the observation gap and run the drill again"
+        hint = HINT_GAP
     t = failover.counted_from.hi
     return Finding(check, Severity.GAP, text, failover.victim, failover.group, t, hint=hint)
 

@@ -9,9 +9,12 @@ from raftfleet.analysis.spans import overlapping, total, within
 if TYPE_CHECKING:
     from raftfleet.analysis.drill import DrillFacts
 
-__all__ = ["HINT_CONTROLLER", "shortfall", "silence_hint"]
+__all__ = ["HINT_CONTROLLER", "HINT_GAP", "shortfall", "silence_hint"]
 
 HINT_CONTROLLER: Final = "raftfleet itself did not run: repeat the drill from a machine that is not overloaded or suspended"
+HINT_GAP: Final = "fix the cause of the observation gap and run the drill again"
+_ALSO_SILENT: Final = 1.0
+"""Seconds without a response from which on another node counts as affected too."""
 _HINT_WRITES: Final = "`raftfleet analyze` shows the outages; if there are none, raise write_rate or lengthen the drill"
 _HINT_TASKS: Final = "check in the task output why the drill's tasks were skipped or had no effect"
 _HINT_STATUS: Final = "`raftfleet status` shows why nodes do not respond"
@@ -69,8 +72,10 @@ def silence_hint(window: DrillFacts, node: str, lo: float, hi: float) -> str:
         return HINT_CONTROLLER
     middle = lo + half
     others = [name for name in window.after.nodes if name != node and not window.away(name, middle)]
-    if others and set(others) <= set(gaps.silent(middle, middle)):
-        return "no node responded: check this machine's load and its network path to the hosts"
-    if overlapping(gaps.hosts, middle, middle).count(node):
+    if others and set(others) <= set(gaps.silent(lo, hi, least=_ALSO_SILENT)):
+        return (
+            "all nodes missed polls: check the load of this machine and the hosts, and the network"
+        )
+    if node in overlapping(gaps.hosts, middle, middle):
         return f"the host of {node} did not respond either: check it and the network path to it"
     return f"{node} itself was stalled: check its log, and the CPU and disk load of its host"

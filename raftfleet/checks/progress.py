@@ -18,7 +18,9 @@ from raftfleet.analysis.spans import overlapping, within, without
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval, reaction_of
 
+from .damaged_journal import HINT_COPY
 from .finding import Check, Finding, Severity
+from .missing_evidence import HINT_GAP
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -32,7 +34,6 @@ __all__ = ["PROGRESS", "longest_outage"]
 _NAME = "progress"
 _HINT_WRITE = "let writers run through the whole drill"
 _HINT_OFTEN = "write more often: write_rate; a greater write_budget lets writers go on as fast"
-_HINT_GAP = "fix the cause of the observation gap and run the drill again"
 _INSTANT = 0.001
 _SLOTS = 4
 _MOST_ROUNDS = 3
@@ -81,7 +82,7 @@ def _finding(window: DrillFacts, outage: Outage, budget: float) -> Finding:
         limit = "nobody took over in the time that the configuration promises"
     text = _described(outage, limit)
     counted = _counted(window, outage)
-    if counted.lo < outage.bounds.lo:
+    if counted.lo < outage.bounds.lo and not window.holes:
         text += f"; {counted.lo:.1f} s count, without the time in which the drill left no quorum"
     severity = Severity.WARNING if outage.via else Severity.VIOLATION
     unseen = _no_quorum_seen(window, outage)
@@ -106,13 +107,14 @@ def _may_take_any_time(window: DrillFacts, outage: Outage) -> bool:
 def _undecided(window: DrillFacts, outage: Outage, budget: float) -> Finding | None:
     """Report an outage of the whole cluster whose upper bound exceeds the limit."""
     stated = "outage" in window.drill.stated
-    if outage.via or not (outage.gaps or stated) or _counted(window, outage).hi <= budget:
+    uncertain = outage.gaps or window.holes or stated
+    if outage.via or not uncertain or _counted(window, outage).hi <= budget:
         return None
     if outage.ended and (_may_take_any_time(window, outage) or not _has_limit(window)):
         return None
     limit = window.drill.stated.get("outage", f"budget {budget:g} s")
     text = f"{_described(outage, limit)}; it is unknown whether the outage exceeded the limit"
-    hint = _HINT_GAP if outage.gaps else _HINT_WRITE
+    hint = HINT_COPY if window.holes else HINT_GAP if outage.gaps else _HINT_WRITE
     return Finding(
         _NAME, Severity.GAP, text, t=outage.start, cause=outage.cause, stated=stated, hint=hint
     )
@@ -136,17 +138,20 @@ def _described(outage: Outage, limit: str) -> str:
 
 def _counted(window: DrillFacts, outage: Outage) -> Interval:
     """Return an outage's duration without the time in which the drill itself left no quorum."""
+    if window.holes:  # the start or the end of a fault may be missing
+        return Interval(0.0, outage.bounds.hi)
     excluded = window.excluded_from_limits
-    lo = max((hi - lo - excluded(lo, hi) for lo, hi in outage.confirmed), default=0.0)
+    # If a leader in failsafe mode may have lost another node too, its demotion may be legitimate.
+    excusable = any(
+        failsafe.silent and failsafe.fault.lo < outage.end and outage.start < failsafe.fault.hi
+        for failsafe in window.failsafe_outages
+    )
+    at_most = window.without_quorum if excusable else excluded
+    lo = max((end - start - at_most(start, end) for start, end in outage.confirmed), default=0.0)
     # During an observation gap, the quorum may have returned earlier than the journal shows.
     observed = without([(outage.start, outage.end)], outage.gaps)
     hi = outage.seconds + outage.hidden - sum(excluded(*span) for span in observed)
     left_without_quorum = not outage.gaps and excluded(outage.end - _INSTANT, outage.end) > 0
-    if any(
-        demotion.silent and demotion.fault.lo < outage.end and outage.start < demotion.fault.hi
-        for demotion in window.failsafe_outages
-    ):
-        lo = max((b - a - window.without_quorum(a, b) for a, b in outage.confirmed), default=0.0)
     return Interval(max(0.0, lo), max(0.0, hi) if outage.ended or left_without_quorum else math.inf)
 
 

@@ -20,7 +20,7 @@ from raftfleet.analysis.failovers import Outcome
 from raftfleet.analysis.outages import longest_bounds, shortest_seen
 from raftfleet.analysis.rejoins import Rejoin, rejoin_times
 from raftfleet.analysis.run import Run
-from raftfleet.analysis.spans import longest_of, overlapping
+from raftfleet.analysis.spans import longest_of
 from raftfleet.analysis.upgrades import Upgrades
 from raftfleet.errors import ExitCode
 from raftfleet.journal.events import ClusterDescribed
@@ -247,7 +247,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         applied_changes=window.applied_changes,
         started=not refusal,
         damaged=bool(window.holes),
-        lost_contact=tuple(overlapping(window.blind_spots.nodes, window.end - 0.001, window.end)),
+        lost_contact=window.blind_spots.lost_contact,
     )
 
 

@@ -175,7 +175,7 @@ def _expected(whole: DrillAnswers) -> tuple[str, Verdict]:
         verdict = Verdict.FAIL if late else Verdict.INCONCLUSIVE
     elif not slowest.versus_promise:
         text, verdict = (
-            f"not known, the election was not observed: {promised}",
+            f"not known because of an observation gap: {promised}",
             Verdict.INCONCLUSIVE,
         )
     elif slowest.versus_promise == "inside":

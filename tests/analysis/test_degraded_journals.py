@@ -48,6 +48,13 @@ def recorded(run: str) -> tuple[bytes, Journal, DrillJudgement]:
     return data, journal, judge(journal).drills[0]
 
 
+@cache
+def failing_lines(run: str) -> set[str]:
+    journal = recorded(run)[1]
+    answers = answers_in_words(summarize_verdict(judge(journal), journal))
+    return {answer.about for answer in answers if answer.verdict is Verdict.FAIL}
+
+
 def stretch(run: str, chance: random.Random) -> tuple[float, float]:
     """Pick a time span in the drill, most often around the start or end of an outage."""
     drill = recorded(run)[2]
@@ -89,9 +96,12 @@ def damaged(run: str, chance: random.Random) -> Journal:
     return parse_journal(b"\n".join(lines) + b"\n", FOLDER)
 
 
-def contains(reported: Interval, true: Interval) -> bool:
-    """The true value is known only as a narrow range itself, so the two have to overlap."""
-    return reported.lo - TOLERANCE <= true.hi and true.lo <= reported.hi + TOLERANCE
+def contains(reported: Interval, true: Interval, resolution: float = 0.0) -> bool:
+    """The true value is known only as a narrow range itself, so the two have to overlap.
+
+    A gap shorter than the writers' ``resolution`` cannot be detected, and may lengthen an outage.
+    """
+    return reported.lo - resolution - TOLERANCE <= true.hi and true.lo <= reported.hi + TOLERANCE
 
 
 @pytest.mark.parametrize("seed", range(MANY or 3))
@@ -111,13 +121,13 @@ def test_ranges_contain_the_true_values_and_a_pass_never_becomes_a_fail(
     lines = {answer.about: answer for answer in answers_in_words(summary)}
 
     assert [finding.message for finding in drill.of(Severity.VIOLATION)] == []
-    assert [line for line in lines.values() if line.verdict is Verdict.FAIL] == []
+    assert {about for about in lines if lines[about].verdict is Verdict.FAIL} <= failing_lines(run)
 
     undetectable = Interval(0.0, true.longest["outage"].hi) if true.longest["outage"] else None
     for name in ("total outage", "outage"):
         reported, expected = drill.longest[name], true.longest[name] or undetectable
         if reported and expected:
-            assert contains(reported, expected), name
+            assert contains(reported, expected, true.shortest_outage), name
         elif true.longest[name]:
             assert drill.damaged or true.longest[name].lo < 2 * true.shortest_outage, name
 

@@ -117,7 +117,7 @@ def test_a_single_stalled_node_is_blamed_and_not_the_controller() -> None:
 
 
 @pytest.mark.parametrize(
-    ("nodes", "blamed"), [(("n2",), "the host of n2"), (("n1", "n2", "n3"), "no node responded")]
+    ("nodes", "blamed"), [(("n2",), "the host of n2"), (("n1", "n2", "n3"), "all nodes missed")]
 )
 def test_a_lost_connection_is_blamed(nodes: tuple[str, ...], blamed: str) -> None:
     cluster = Story().running().drill("terms-monotonic").let(12)

@@ -106,7 +106,7 @@ def test_with_failsafe_mode_writes_go_on_without_the_store(layout: Fleet, drill:
         output = layout.run("drill", drill, "-i", layout.inventory, timeout=400)
         assert output.code == 0, output.text
         assert longest_outage(layout) < DOWN / 2
-        (described, *_) = read_journal(layout.folder / "runs/latest").of(ClusterDescribed)
+        described = read_journal(layout.runs / "latest").of(ClusterDescribed)[-1]
         assert described.votes.failsafe is True
     finally:
         configure(layout, failsafe_mode=None)

@@ -64,7 +64,21 @@ tests:
               summary: "Failover on raft took 41 in drill a-remove: over its budget (outage)"
               description: "outage: writes stood still longer than the drill allows. timing: longer than the system's own timing promises. watch: nobody led when watching ended (the value counts these)."
 
-  - name: so does a failover that is longer than promised
+  - name: an observation gap or a planned loss of quorum does not
+    interval: 1m
+    input_series:
+      - series: raftfleet_outage_longest_seconds{cluster="raft",drill="a-remove"}
+        values: "41"
+      - series: raftfleet_outage_counted_min_seconds{cluster="raft",drill="a-remove"}
+        values: "3"
+      - series: raftfleet_outage_budget_seconds{cluster="raft",drill="a-remove"}
+        values: "40"
+    alert_rule_test:
+      - alertname: RaftfleetFailoverBudgetBroken
+        eval_time: 0m
+        exp_alerts: []
+
+  - name: a failover that is longer than promised breaks its budget
     interval: 1m
     input_series:
       - series: raftfleet_failover_last_seconds{cluster="raft",drill="a-remove",group="data",cause="stop"}

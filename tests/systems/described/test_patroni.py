@@ -93,3 +93,21 @@ def test_what_patroni_logs_without_its_store_is_known(line: str) -> None:
     assert logs
     judged = {rule.judge for rule in logs.rules() if re.search(rule.message, line)}
     assert judged == {LogVerdict.BENIGN}
+
+
+@pytest.mark.parametrize(
+    ("config", "expected"),
+    [({}, False), ({"failsafe_mode": False}, False), ({"failsafe_mode": True}, True)],
+)
+def test_failsafe_mode_is_read_from_the_dynamic_configuration(
+    config: dict[str, bool], *, expected: bool
+) -> None:
+    patroni = system_named("patroni")
+    patroni.check([node("n1"), node("n2")])
+
+    def answer(question: Query) -> str:
+        return json.dumps(config) if isinstance(question, HttpQuery) else ""
+
+    settings = patroni.own_settings(saying(node("n1"), answer, 200), timeout=1)
+    assert settings["patroni_failsafe_mode"] is expected
+    assert patroni.votes(node("n1", **settings)).failsafe is expected
