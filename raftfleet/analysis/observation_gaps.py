@@ -179,10 +179,12 @@ class ObservationGaps:
         unsent: list[TimeSpan] = []
         for lo, hi in pairwise(sorted(ends)):
             reached, present = len(overlapping(tried, lo, hi)), len(overlapping(there, lo, hi))
-            # Until contact is restored, nodes that seem to be away may have returned unnoticed.
-            continues = bool(unsent) and unsent[-1][1] == lo and not reached
-            if continues or reached < min(enough, present):
+            if reached < min(enough, present):
                 unsent.append((lo, hi))
+            elif unsent and unsent[-1][1] == lo and not reached:
+                # Until contact is restored, nodes that seem to be away may have returned unnoticed.
+                contact = next((view.t for view in self._window.views_from(lo)), hi)
+                unsent += longer(0.0, [(lo, min(hi, contact))])
         return unsent
 
     def _unsent(self, via: str) -> list[TimeSpan]:

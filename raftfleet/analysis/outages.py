@@ -202,7 +202,19 @@ def _written(window: Window, via: str = "") -> list[Writing]:
             end = min(event.t, window.last_written.get(event.writer, event.t) + first.period)
             found.append(Writing(first.t, end, first.period))
     found += [Writing(first.t, window.end, first.period) for first in began.values()]
+    if window.holes:
+        found += _without_recorded_start(window, via)
     return [span for span in found if span.hi >= window.start]
+
+
+def _without_recorded_start(window: Window, via: str) -> list[Writing]:
+    """Return when those writers were at work whose start is missing from a damaged journal."""
+    started = {event.writer for event in window.run.journal.of(ev.WriterStarted)}
+    first_sent: dict[str, float] = {}
+    for write in window.of(ev.WriteEnded):
+        if write.writer not in started and via in {"", write.via}:
+            first_sent.setdefault(write.writer, write.sent)
+    return [Writing(sent, window.last_written[writer], 0.0) for writer, sent in first_sent.items()]
 
 
 def _joined(spans: list[Writing]) -> list[Writing]:
