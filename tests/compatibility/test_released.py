@@ -83,8 +83,11 @@ def test_a_released_run_has_the_same_verdict_and_figures(
     shutil.copytree(RUN, project.folder / "run")
     judged = json.loads(project.run("analyze", "run", "--json").check().out)
     before = json.loads((RUN / "summary.json").read_text())
-    for key in ("verdict", "exits", "failovers", "outages", "evidence"):
+    for key in ("verdict", "evidence"):
         assert list(lost(before[key], judged[key], key)) == []
+    for key in ("exits", "failovers", "outages"):  # rows may gain keys
+        for old, new in zip(before[key], judged[key], strict=True):
+            assert list(lost(old, new, key)) == []
 
 
 def test_a_released_series_has_the_same_verdict_and_figures(
