@@ -312,6 +312,8 @@ class DryRunCluster:
             does = "kill the kubelet and all static pods of its host; with k3s, its server"
         if units:
             does += f" (also stops {', '.join(units)})"
+            if not all(self.view.leaders.values()):  # one of these units may be the leader
+                outage = self.reaction
         if outage and signal != "KILL":
             outage += self._exit_bound
         harm = self.upgrades.harm(name) or ("kill" if signal == "KILL" else "stop")
@@ -324,7 +326,8 @@ class DryRunCluster:
         harm, outage = "stop", 0.0 if members else seconds + self.reaction
         undo = f"{who} are {_HEAL}"
         does = f"stop {who} of the store for {seconds:g} s"
-        with self._noting_refusal(), self.supervision.stopping_store(members):
+        with self._noting_refusal(), self.supervision.stopping_store(members) as stops_nodes:
+            outage = max(outage, self.reaction if stops_nodes else 0.0)
             self.note(
                 "store", does, seconds + _MARGIN, undo, usual=seconds, harm=harm, outage=outage
             )

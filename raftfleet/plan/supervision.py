@@ -82,22 +82,28 @@ class DryRunSupervision:
                 self._stopped_with.setdefault(name, []).append((cluster, dependent))
 
     @contextmanager
-    def stopping_store(self, members: int | None) -> Iterator[None]:
-        """Stop this many DCS members for the duration of the block; by default a majority."""
+    def stopping_store(self, members: int | None) -> Iterator[bool]:
+        """Stop this many DCS members for the duration of the block; by default a majority.
+
+        Yields whether nodes of the cluster stop with them.
+        """
         store = self.neighbour()
         if store is None:
-            yield
+            yield False
             return
         names = store.view.nodes
         chosen = names[: members or len(names) - majority(len(names)) + 1]
         for name in names:  # which members are stopped depends on the DCS's leader at that time
             store.supervision.note_stop(name, "TERM", heals=True)
-        for name in chosen:
-            store.supervision.before_stop(name, "TERM", heals=True)
-        yield
-        for name in chosen:
-            store.supervision.after_start(name)
-        self._store_effects += store.supervision.take_effects()
+        down = self._cluster.view.down
+        try:
+            for name in chosen:
+                store.supervision.before_stop(name, "TERM", heals=True)
+            yield self._cluster.view.down != down
+        finally:
+            for name in chosen:
+                store.supervision.after_start(name)
+            self._store_effects += store.supervision.take_effects()
 
     def after_start(self, name: str) -> None:
         """Count a start, and bring back the nodes that stopped with this one."""
