@@ -91,7 +91,7 @@ def members(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
         require_systemd()
     except SandboxError as missing:
         pytest.skip(str(missing))
-    need("etcd", "sudo")
+    need("etcd", "strace", "sudo")
     folder = tmp_path_factory.mktemp("attach")
     made = Fleet(f"attach-{os.getpid()}", folder, folder / "hosts.yml")
     output = made.run("sandbox", "up", "--name", made.name, "--init", "systemd")

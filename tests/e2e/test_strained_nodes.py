@@ -195,6 +195,7 @@ CUT_WHILE_IT_HANGS = """
 
 
 def test_a_node_loses_its_power_while_its_disk_hangs(cluster: Fleet) -> None:
+    need("strace")
     drill = cluster.write("cut-while-it-hangs.yml", CUT_WHILE_IT_HANGS)
     output = cluster.run("drill", drill, "-i", cluster.inventory)
     assert output.code == 0, output.text
@@ -205,6 +206,7 @@ def test_a_node_loses_its_power_while_its_disk_hangs(cluster: Fleet) -> None:
 @only_in_soak
 @pytest.mark.parametrize("drill", ["slow-disk", "disk-errors"])
 def test_a_node_with_a_bad_disk_loses_nothing(cluster: Fleet, drill: str) -> None:
+    need("strace")
     output = cluster.run("drill", drill, "-i", cluster.inventory, *DISK, "-e", "catch_up=1")
     assert output.code == 0, output.text
     assert is_clean(cluster, "n2")
@@ -212,6 +214,7 @@ def test_a_node_with_a_bad_disk_loses_nothing(cluster: Fleet, drill: str) -> Non
 
 def test_a_disk_that_nobody_needs_shows_no_effect(cluster: Fleet) -> None:
     """Outside of a drill nothing is written."""
+    need("strace")
     tasks = "[{raft_disk: {node: n2, seconds: 1}}]"
     play = cluster.write("disk.yml", f"- {{hosts: raft, gather_facts: false, tasks: {tasks}}}\n")
     output = cluster.run("play", play, "-i", cluster.inventory)
