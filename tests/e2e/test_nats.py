@@ -37,9 +37,9 @@ RESTART_ALL = """
 """
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def nats(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
-    """Three hosts with the settings of the inventory that ships."""
+    """A new cluster for each test: a crash can leave version 2.9.10 with diverged replicas."""
     need("nats-server")
     with shipped_fleet(tmp_path_factory.mktemp("nats"), "nats") as made:
         yield made
@@ -65,12 +65,11 @@ def asked(nats: Fleet, subject: str, question: str = "") -> dict[str, object]:
 
 
 def violations_of(nats: Fleet, drill: str) -> list[dict[str, Any]]:
-    """Run a drill on empty data, and return its violations other than a known race.
+    """Run a drill, and return its violations other than a known race.
 
     Version 2.9.10 sometimes lets two clients replace the same revision of a key (nats-server#4320).
-    It can also be left with diverged replicas by an earlier drill.
     """
-    output = nats.run("drill", drill, "-i", nats.inventory, "-e", "victim=leader", "--clean")
+    output = nats.run("drill", drill, "-i", nats.inventory, "-e", "victim=leader")
     assert output.code in {0, 3}, output.text
     return [
         finding
@@ -98,14 +97,13 @@ def test_nobody_but_the_old_leader_lacks_writes(nats: Fleet, drill: str) -> None
 
 @only_in_soak
 def test_failovers_take_as_long_as_a_plain_client_loop_sees(nats: Fleet) -> None:
-    violations_of(nats, "a-remove")  # discards the data that earlier drills left diverged
     check_many_kills(nats, partial(NatsServer, numbers=count(1)), FAILOVERS)
 
 
 @only_in_soak
 def test_a_stream_in_memory_loses_writes_when_all_servers_restart(nats: Fleet) -> None:
     drill = nats.write("restart-all.yml", RESTART_ALL)
-    output = nats.run("drill", drill, "-i", nats.inventory, "--clean")
+    output = nats.run("drill", drill, "-i", nats.inventory)
     assert output.code == 0, output.text
     made = asked(nats, "STREAM.INFO.raftfleet")["config"]
     assert isinstance(made, dict)
