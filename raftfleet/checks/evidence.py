@@ -136,7 +136,7 @@ def _time_of_actions(window: DrillFacts) -> tuple[float, float]:
 
 
 def _nodes_read(window: DrillFacts) -> int:
-    return len({event.node for event in window.of(ev.StoreRead)})
+    return len({event.node for event in window.of(ev.StoreRead) if not event.unread})
 
 
 def _nodes_seen(window: DrillFacts) -> int:

@@ -31,6 +31,8 @@ def in_short(plans: Sequence[DryRun], above: Sequence[str] = ()) -> Iterator[str
     failures = [line for plan in plans for line in _not_done(plan)]
     by_host = any("by its host" in harm.undo for look in looks for harm in look.harms)
     last = ["If this run dies, the hosts undo it 15 s later."] if by_host else []
+    hashing = dict.fromkeys(plan.hashing for plan in plans if plan.hashing)
+    last += [f"{text[0].upper()}{text[1:]}." for text in hashing]
     last.append("Each step, with its command and worst case: add -v")
     taken = sum(-(-cells(line) // _WIDTH) or 1 for line in [*above, *failures, *last])
     room = _HEIGHT - taken - 1

@@ -95,7 +95,7 @@ def _write_and_run(
     A task may give up the drill when what it needs cannot be had.
     """
     if declaration.writes and control.system.writes:
-        error = control.writes.begin(declaration.rates)
+        error = control.writes.begin(declaration.rates, declaration.verification)
         if error:
             return f"no writes to begin with: {error}"
     control.guarded = not declaration.allow_quorum_loss

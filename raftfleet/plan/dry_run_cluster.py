@@ -25,6 +25,7 @@ from raftfleet.journal.values import MemberState, majority, reaction_of
 from raftfleet.playbook.module import Result, Status
 from raftfleet.record import Record
 from raftfleet.systems import needed
+from raftfleet.workload.verification import REQUEST_TIMEOUT, Verification
 
 from .predicted_state import healthy, imagined
 from .supervision import DryRunSupervision
@@ -61,7 +62,6 @@ _MARGIN = 15.0
 """Seconds on top of a grace for connecting and interpreters; see `cluster/stop.py`."""
 _STARTS = 1.5
 _WRITE = 16.0
-_READ = 20.0
 _COLLECT = 300.0
 _BURST = 500
 """Writes per second that a burst usually reaches."""
@@ -132,6 +132,8 @@ class DryRunCluster:
         self.nodes = tuple(nodes)
         self.view = view
         self.guarded = False
+        self.hashing = ""
+        self._verification = Verification()
         self.limit = limit
         self.lacks = lacks or {}
         self.watchdogs: Mapping[str, Watchdog] = {}
@@ -198,6 +200,7 @@ class DryRunCluster:
     def begin(self, drill: Declaration) -> None:
         """Add the steps that come before a drill's tasks."""
         self.guarded = not drill.allow_quorum_loss
+        self._verification = drill.verification
         self.heals = drill.leaves == "running"
         self.note("all", "ask what runs, and wait until every node agrees", self.wait_timeout)
         if drill.writes and self.system.writes:
@@ -506,9 +509,15 @@ class DryRunCluster:
         return count if self.margin >= 0 else 0
 
     def read_back(self, timeout: float | None) -> tuple[dict[str, int], str | None]:
-        """Read every store."""
+        """Add the steps that read the writes back and compare the nodes' data."""
         rest = 2 * (self.wait_timeout if timeout is None else timeout)
-        self.note("all", "come to rest and read every node's own store", rest + _READ)
+        settings = self._verification
+        does = f"wait for convergence, and read the writes back {settings.describe_timeout()}"
+        self.note("all", does, rest + settings.seconds_for(0))
+        if self.system.digests:
+            self.hashing = settings.describe_comparison()
+            worst = REQUEST_TIMEOUT * len(self.view.up) if settings.compare_data else 0.0
+            self.note("all", self.hashing, worst)
         return dict.fromkeys(self.view.up, 0), None
 
     def without_quorum(self) -> list[str]:

@@ -80,7 +80,7 @@ def show_verdict_screen(out: Terminal, glance: VerdictSummary, folder: Path | No
         answers = [
             one
             for one in answers
-            if one.about in {"simulated", "upgrade", "failover", "expected", "kubectl"}
+            if one.about in {"simulated", "upgrade", "failover", "expected", "kubectl", "hashes"}
         ]
     above = [line for answer in answers for line in _lines(answer, most=_ANSWER)]
     below = [Answer("report", str(_report(folder)))] if folder else []

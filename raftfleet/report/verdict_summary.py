@@ -119,6 +119,8 @@ class VerdictSummary(Record, frozen=True):
     nodes: tuple[str, ...]
     simulated: tuple[str, ...] = ()
     """The nodes that ran a simulator instead of the real product."""
+    digests_skipped: str = ""
+    """Why a drill did not compare the nodes' complete data by hash, if one did not."""
 
 
 def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
@@ -138,6 +140,9 @@ def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
         cluster=cluster_in_words(journal),
         nodes=tuple(node.name for node in clusters[-1].nodes) if clusters else (),
         simulated=judgement.simulated,
+        digests_skipped=next(
+            filter(None, (drill.stores.digests_skipped for drill in judgement.drills)), ""
+        ),
     )
 
 
@@ -192,7 +197,7 @@ def _together(judgement: Judgement, drills: Sequence[DrillAnswers]) -> DrillAnsw
     lost: dict[str, int] = {}
     for drill in drills:
         for node, count in drill.lost.items():
-            lost[node] = max(count, lost.get(node, 0))
+            lost[node] = lost.get(node, 0) + count  # each drill writes its own keys
     findings = (*judgement.findings, *(finding for drill in drills for finding in drill.look_at))
     return DrillAnswers(
         drill="",

@@ -73,7 +73,8 @@ class DryRun(Record, frozen=True):
     ``skipped`` are tasks that cannot be done here, by name, and why. ``refused`` is the first fault that
     the quorum guard or the watchdog check would refuse. ``one_way`` says why an upgrade could not be taken
     back. ``given_up`` are the reasons for which the drill would be inconclusive. ``side_effects``
-    describe what the nodes' supervisors would do in response.
+    describe what the nodes' supervisors would do in response. ``hashing`` says whether and how the nodes'
+    data would be hashed; it is empty for products that cannot do that.
     """
 
     step: Step
@@ -85,6 +86,7 @@ class DryRun(Record, frozen=True):
     one_way: str = ""
     given_up: Sequence[str] = ()
     side_effects: Sequence[str] = ()
+    hashing: str = ""
 
 
 def look_first(session: Session, report: Callable[[str], None]) -> tuple[RaftView, list[ExitCode]]:
@@ -223,5 +225,14 @@ def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRu
     actions = cluster.steps[before:]
     effects = cluster.supervision.take_effects()
     return DryRun(
-        step, actions, failures, code, skipped, refused, one_way, cluster.given_up, effects
+        step,
+        actions,
+        failures,
+        code,
+        skipped,
+        refused,
+        one_way,
+        cluster.given_up,
+        effects,
+        cluster.hashing,
     )

@@ -62,11 +62,9 @@ class Verification(Record, frozen=True):
     def describe_comparison(self) -> str:
         """Describe the comparison by digest, for a plan."""
         if not self.compare_data:
-            return "skip hashing the nodes' data, because compare_data is false"
-        return (
-            "hash each node's data, one node at a time, unless a node reports more than"
-            f" {format_size(self.max_size)} (compare_data_max_size)"
-        )
+            return "do not hash the nodes' data (compare_data is false)"
+        limit = format_size(self.max_size)
+        return f"hash one node's data at a time, if at most {limit} (compare_data_max_size)"
 
 
 def format_size(size: int) -> str:

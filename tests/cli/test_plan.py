@@ -372,3 +372,22 @@ def test_a_plan_names_the_pod_and_all_that_a_control_plane_loses(
         steps = planned(hosts, capsys, "control-plane", *pod, *more)
     assert any("kill the static pod of /etc/kubernetes/manifests/etcd.yaml" in s[2] for s in crash)
     assert any("kill the kubelet and all static pods of its host" in step[2] for step in steps)
+
+
+@pytest.mark.parametrize(
+    ("variables", "line"),
+    [
+        ([], "Hash one node's data at a time, if at most 100 MB (compare_data_max_size)."),
+        (["-e", "compare_data_max_size=2GB"], "if at most 2 GB"),
+        (["-e", "compare_data=false"], "Do not hash the nodes' data"),
+    ],
+)
+def test_a_plan_shows_whether_the_data_is_hashed(
+    hosts: Path, capsys: pytest.CaptureFixture[str], variables: list[str], line: str
+) -> None:
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        address = rf"127.0.0.1, ansible_port: {closed.getsockname()[1]}, raft_port_offset: \g<1>000"
+        hosts.write_text(re.sub(r"198\.51\.100\.(\d)", address, INVENTORY))
+        run(["drill", "crash", "--plan", "-i", str(hosts), "-e", "raft_system=etcd", *variables])
+    assert line in capsys.readouterr().out
