@@ -82,6 +82,7 @@ def answers_in_words(glance: VerdictSummary) -> list[Answer]:
         Answer("outage", *_outage(whole)),
         *_kubectl(whole.applied_changes),
         Answer("lost", *_lost(whole)),
+        *_hashes(glance),
         Answer("exits", *_exits(whole)),
     ]
     return [*_simulated(glance), *(map(_unconfirmed, answers) if whole.damaged else answers)]
@@ -250,7 +251,11 @@ def _kubectl(servers: Sequence[AppliedChanges]) -> Iterator[Answer]:
 
 
 def _lost(one: DrillAnswers) -> tuple[str, Verdict]:
-    lost = [f"{node} lacks {count}" for node, count in one.lost.items() if count]
+    lost = [
+        f"{node} lacks {'at least ' if node in one.unread else ''}{count}"
+        for node, count in one.lost.items()
+        if count
+    ]
     of = f"of {one.acknowledged} acknowledged writes"
     allowed = one.lost_as_configured
     since = f", the oldest from {one.oldest_lost:.1f} s before a leader was lost"
@@ -260,17 +265,22 @@ def _lost(one: DrillAnswers) -> tuple[str, Verdict]:
         return f"YES: {', '.join(lost)} {of}{more}{age}", Verdict.FAIL
     if allowed:
         known = Verdict.INCONCLUSIVE if one.unread else Verdict.PASS
-        return f"yes, as configured: {allowed} {of}{age}", known
+        return f"yes, as configured: {'at least ' if one.unread else ''}{allowed} {of}{age}", known
     if not one.acknowledged:
         return "nothing: no write was acknowledged", Verdict.PASS
     if not one.lost:
-        return f"not known: no store was read at rest, {of}", Verdict.INCONCLUSIVE
+        return f"not known: no node was read completely at rest, {of}", Verdict.INCONCLUSIVE
     if one.unread:
         return (
-            f"none {of} as far as is known: {', '.join(one.unread)} not read",
+            f"none {of} as far as is known: {', '.join(one.unread)} not read completely",
             Verdict.INCONCLUSIVE,
         )
     return f"none {of}", Verdict.PASS
+
+
+def _hashes(glance: VerdictSummary) -> Iterator[Answer]:
+    if glance.digests_skipped:
+        yield Answer("hashes", f"not compared: {glance.digests_skipped}")
 
 
 def _exits(one: DrillAnswers) -> tuple[str, Verdict]:

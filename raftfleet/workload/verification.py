@@ -68,7 +68,7 @@ class Verification(Record, frozen=True):
 
 
 def format_size(size: int) -> str:
-    """Return a number of bytes with a decimal unit, as etcdctl prints it."""
+    """Return a number of bytes with a decimal unit."""
     for unit, factor in (("GB", 1000 * _MB), ("MB", _MB), ("kB", 1000)):
         if size >= factor:
             return f"{size / factor:.4g} {unit}"

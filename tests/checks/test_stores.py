@@ -10,6 +10,8 @@ from msgspec.structs import replace
 from raftfleet.checks import Severity, judge
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import MissingKeys
+from raftfleet.report.verdict_lines import answers_in_words
+from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story, with_changes
 
 if TYPE_CHECKING:
@@ -352,3 +354,24 @@ def test_an_incomplete_read_that_shows_no_loss_is_missing_evidence(ask: Ask, nam
 
     (gap,) = ask(name, with_changes(story().read().end().journal(), incomplete))
     assert (gap.severity, gap.node) == (Severity.GAP, "n2")
+
+
+def verdict_lines(journal: Journal) -> dict[str, str]:
+    summary = summarize_verdict(judge(journal), journal)
+    return {answer.about: answer.text for answer in answers_in_words(summary)}
+
+
+def test_the_verdict_says_why_hashes_were_not_compared() -> None:
+    assert "hashes" not in verdict_lines(digested(("n1", 0, "aa"), ("n2", 0, "aa")))
+    assert "compacted" in verdict_lines(digested(("n1", 5, "aa"), ("n2", 0, "bb")))["hashes"]
+    cluster = story().read()
+    for name in cluster.nodes:
+        cluster.record(ev.ReadMissed(node=name, what="digest", reason="too large", round=1))
+    assert verdict_lines(cluster.end().journal())["hashes"] == "not compared: too large"
+
+
+def test_a_loss_in_an_incomplete_read_is_shown_as_a_lower_bound() -> None:
+    cluster = story().write("k", "1").let(0.5)
+    values: dict[str, str | None] = {"k": None}
+    cluster.record(ev.StoreRead(node="n2", round=1, sent=cluster.now, values=values, unread=9))
+    assert "n2 lacks at least 1 of" in verdict_lines(cluster.end().journal())["lost"]

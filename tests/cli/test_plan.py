@@ -385,9 +385,10 @@ def test_a_plan_names_the_pod_and_all_that_a_control_plane_loses(
 def test_a_plan_shows_whether_the_data_is_hashed(
     hosts: Path, capsys: pytest.CaptureFixture[str], variables: list[str], line: str
 ) -> None:
+    etcd = ["-e", "raft_system=etcd", "-e", "raft_service=etcd"]
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         address = rf"127.0.0.1, ansible_port: {closed.getsockname()[1]}, raft_port_offset: \g<1>000"
         hosts.write_text(re.sub(r"198\.51\.100\.(\d)", address, INVENTORY))
-        run(["drill", "crash", "--plan", "-i", str(hosts), "-e", "raft_system=etcd", *variables])
+        run(["drill", "crash", "--plan", "-i", str(hosts), *etcd, *variables])
     assert line in capsys.readouterr().out

@@ -80,7 +80,7 @@ class Scene:
     def sampling(self) -> Iterator[None]:
         yield
 
-    def begin(self, rates: Rates) -> str | None:
+    def begin(self, rates: Rates, _verification: object) -> str | None:
         self.did.append(f"write {rates.total:g}")
         self.traffic = object()
         return self._refused

@@ -182,8 +182,8 @@ def try_writes(system: Described, accesses: Mapping[str, Access], key: str) -> I
         return
     yield from _try_reading(system, accesses, part, written[0])
     if part.read_many and isinstance(writes, DescribedWrites):
-        leader = accesses[_leader_first(system, accesses)[0]]
-        yield _try_reading_many(writes, leader, part.read_many.value, written[0])
+        access = accesses[_leader_first(system, accesses)[0]]
+        yield _try_reading_many(writes, access, part.read_many.value, written[0])
     yield from _try_removing(system, accesses, part, written)
 
 
