@@ -1,7 +1,7 @@
 # A unit of systemd that others wrote: $unit.
 unit_says() {
   main=0 began=0 main_ended=0 code=0 status=0 active= job= last=0
-  while IFS== read -r key said; do
+  while IFS='=' read -r key said; do
     case $key in
       MainPID) main=$said ;;
       ExecMainPID) last=$said ;;
