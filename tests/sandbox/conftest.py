@@ -64,7 +64,7 @@ def fresh() -> Iterator[str]:
     sandbox.down(name)
     yield name
     sandbox.down(name)
-    assert leftovers(name) == []
+    assert residue(name) == []
 
 
 @pytest.fixture
@@ -77,10 +77,10 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.fixture
 def remains() -> Callable[[str], list[str]]:
-    return leftovers
+    return residue
 
 
-def leftovers(name: str) -> list[str]:
+def residue(name: str) -> list[str]:
     """Return everything that belongs to a sandbox, found without the code under test."""
     folder = f"/run/raftfleet/sandbox/{name}"
     return [
@@ -127,7 +127,7 @@ def _routes(name: str) -> Iterator[str]:
 def _cgroups(name: str) -> Iterator[str]:
     for folder, subfolders, _ in os.walk("/sys/fs/cgroup"):
         ours = (name, f"{_prefix(name)}-")
-        yield from (f"{folder}/{sub}" for sub in subfolders if any(one in sub for one in ours))
+        yield from (f"{folder}/{sub}" for sub in subfolders if any(mark in sub for mark in ours))
 
 
 def _loop_devices(name: str) -> Iterator[str]:

@@ -1,7 +1,7 @@
-"""An ordinary user that exists only for the commands a test runs as that user.
+"""An unprivileged user that exists only for the commands that a test runs as that user.
 
-Tests run as root. The account, its ranges of subordinate ids and whatever a test hides are mounts
-in a private mount namespace over files of the machine, which never change.
+Tests run as root. The account, its subordinate ID ranges and any files that a test overrides are
+bind mounts in a private mount namespace, so the machine's own files never change.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ RAFTFLEET = (sys.executable, "-m", "raftfleet")
 
 @dataclass(frozen=True)
 class OrdinaryUser:
-    """A user with a home and a runtime folder below ``folder``, which everybody may enter."""
+    """An unprivileged user whose home and runtime directories are under ``folder``."""
 
     folder: Path
     uid: int
@@ -53,7 +53,7 @@ class OrdinaryUser:
         return self
 
     def argv(self, *command: str, **environment: str) -> list[str]:
-        """Return the words to write before a command so that it runs as this user."""
+        """Return the command prefix that runs a command as this user."""
         accounts = Path("/etc/passwd").read_text(encoding="utf-8")
         account = f"{self.name}:x:{self.uid}:{self.uid}::{self.home}:/bin/sh\n"
         ids = f"{self.name}:{self.uid * 100_000}:65536\n"
@@ -94,10 +94,10 @@ class OrdinaryUser:
 
 
 def _opened() -> list[str]:
-    """Return shell lines that let every user read the interpreter and the checkout.
+    """Return shell lines that make the interpreter and the checkout readable by every user.
 
-    They may lie in a home that is closed to others (root's); in the private mount namespace a
-    folder with nothing else in it takes its place.
+    They may be inside root's private home directory. In the private mount namespace, that directory
+    is replaced by one that contains nothing else.
     """
     needed = sorted({Path(sys.prefix), Path(sys.base_prefix), ROOT})
     closed: dict[Path, list[Path]] = {}

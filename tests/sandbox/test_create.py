@@ -49,7 +49,7 @@ def test_a_sandbox_that_is_up_is_found_again(trio: Sandbox) -> None:
     assert all(host.alive for host in trio.hosts)
 
 
-def test_a_sandbox_that_is_not_there_is_refused_with_the_nearest_name(trio: Sandbox) -> None:
+def test_an_unknown_sandbox_is_refused_with_a_suggestion(trio: Sandbox) -> None:
     typo = trio.name.replace("trio", "tiro")
     assert not sandbox.exists(typo)
     with pytest.raises(SandboxError, match=f"there is no sandbox {typo};") as caught:
@@ -57,7 +57,7 @@ def test_a_sandbox_that_is_not_there_is_refused_with_the_nearest_name(trio: Sand
     assert caught.value.hint == f"did you mean {trio.name}?"
 
 
-def test_two_sandboxes_side_by_side_do_not_touch_each_other(fresh: str, shell: Shell) -> None:
+def test_two_sandboxes_are_isolated_from_each_other(fresh: str, shell: Shell) -> None:
     other = f"{fresh}-b"
     with sandbox.running(fresh, 2, disk_mb=16) as first:
         with sandbox.running(other, 2, disk_mb=16) as second:
@@ -76,7 +76,7 @@ def test_two_sandboxes_side_by_side_do_not_touch_each_other(fresh: str, shell: S
     assert sandbox.down(other).folders == ()
 
 
-def test_many_made_at_once_get_different_subnets(fresh: str) -> None:
+def test_concurrently_created_sandboxes_get_different_subnets(fresh: str) -> None:
     names = [f"{fresh}-{letter}" for letter in "abcd"]
     made: list[Sandbox] = []
     makers = [
@@ -88,13 +88,13 @@ def test_many_made_at_once_get_different_subnets(fresh: str) -> None:
             maker.start()
         for maker in makers:
             maker.join(60)
-        assert len({one.subnet for one in made}) == 4
+        assert len({created.subnet for created in made}) == 4
     finally:
         for name in names:
             sandbox.down(name)
 
 
-def test_of_two_makers_of_one_name_one_wins_and_the_other_is_told(fresh: str) -> None:
+def test_only_one_of_two_concurrent_ups_with_the_same_name_succeeds(fresh: str) -> None:
     results: list[Sandbox | SandboxError] = []
 
     def make() -> None:
@@ -117,7 +117,7 @@ def test_of_two_makers_of_one_name_one_wins_and_the_other_is_told(fresh: str) ->
 
 
 @pytest.mark.parametrize("mask", [0o000, 0o077])
-def test_the_makers_umask_does_not_matter(fresh: str, shell: Shell, mask: int) -> None:
+def test_the_creators_umask_does_not_matter(fresh: str, shell: Shell, mask: int) -> None:
     was = os.umask(mask)
     try:
         with sandbox.running(fresh, 1, disk_mb=8) as made:
@@ -131,10 +131,8 @@ def test_the_makers_umask_does_not_matter(fresh: str, shell: Shell, mask: int) -
         os.umask(was)
 
 
-def test_hosts_are_spared_what_the_maker_ignores_knows_and_is_killed_by(
-    fresh: str, shell: Shell
-) -> None:
-    """Shells make background commands ignore signals; a terminal hangs up; makers hold secrets."""
+def test_hosts_inherit_no_signal_dispositions_secrets_or_terminal(fresh: str, shell: Shell) -> None:
+    """Hosts must not inherit ignored signals, a terminal hangup or the creator's secrets."""
     text = (
         "import os, signal, sys; from raftfleet import sandbox; "
         "signal.signal(signal.SIGINT, signal.SIG_IGN); "
@@ -164,7 +162,7 @@ def test_hosts_are_spared_what_the_maker_ignores_knows_and_is_killed_by(
         assert os.getsid(host.keeper.pid) != maker.pid
 
 
-def test_the_end_of_the_keeper_is_the_end_of_the_host(fresh: str) -> None:
+def test_a_host_dies_with_its_keeper(fresh: str) -> None:
     made = sandbox.up(fresh, 2, disk_mb=8)
     keeper = made.hosts[1].keeper
     assert keeper is not None
@@ -177,10 +175,10 @@ def test_the_end_of_the_keeper_is_the_end_of_the_host(fresh: str) -> None:
     assert made.hosts[0].alive
 
 
-def test_a_host_that_cannot_be_built_is_reported_in_its_own_words_and_leaves_nothing(
+def test_a_failed_host_setup_reports_its_output_and_leaves_nothing(
     fresh: str, monkeypatch: pytest.MonkeyPatch, remains: Callable[[str], list[str]]
 ) -> None:
-    """Planted: a first process that fails after everything else has been made."""
+    """The init process is made to fail after all other resources have been created."""
     plain = start_hosts.StartingHost.go
 
     def go(self: start_hosts.StartingHost) -> None:
@@ -194,7 +192,7 @@ def test_a_host_that_cannot_be_built_is_reported_in_its_own_words_and_leaves_not
     assert remains(fresh) == []
 
 
-def test_a_host_that_never_says_its_pid_is_reported(
+def test_a_host_that_never_prints_its_pid_is_reported(
     fresh: str, monkeypatch: pytest.MonkeyPatch, remains: Callable[[str], list[str]]
 ) -> None:
     monkeypatch.setattr(start_hosts, "_NAMESPACES", ("--no-such-namespace",))
@@ -203,7 +201,7 @@ def test_a_host_that_never_says_its_pid_is_reported(
     assert remains(fresh) == []
 
 
-def test_an_sshd_that_will_not_run_is_quoted(
+def test_an_sshd_startup_error_is_reported(
     fresh: str, monkeypatch: pytest.MonkeyPatch, remains: Callable[[str], list[str]]
 ) -> None:
     monkeypatch.setattr("raftfleet.sandbox.host_files._SSHD_CONFIG", "NoSuchOption yes\n")
@@ -240,7 +238,7 @@ def test_a_firewall_between_hosts_is_noticed_and_named(
         assert ours.readlink() == before
 
 
-def test_up_replaces_what_a_dead_maker_left(fresh: str) -> None:
+def test_up_replaces_the_residue_of_an_interrupted_up(fresh: str) -> None:
     made = sandbox.up(fresh, 2, disk_mb=8)
     state.write(msgspec.structs.replace(made, phase=Phase.MAKING))
     with pytest.raises(SandboxError, match=r"is not up \(state: making\)"):
@@ -251,7 +249,7 @@ def test_up_replaces_what_a_dead_maker_left(fresh: str) -> None:
     assert sandbox.load(fresh) == again
 
 
-def test_up_replaces_a_sandbox_of_before_the_reboot(fresh: str) -> None:
+def test_up_replaces_a_sandbox_from_before_a_reboot(fresh: str) -> None:
     made = sandbox.up(fresh, 1, disk_mb=8)
     sandbox.down(fresh)
     gone = msgspec.structs.replace(made, boot_id="before")
@@ -272,7 +270,7 @@ def test_up_replaces_what_is_left_after_its_folder_was_deleted(fresh: str, links
     assert again.hosts[0].alive
 
 
-def test_a_record_that_cannot_be_read_is_nothing_to_build_over(fresh: str) -> None:
+def test_up_refuses_to_overwrite_an_unreadable_state_file(fresh: str) -> None:
     made = sandbox.up(fresh, 1, disk_mb=8)
     (made.directory / "state.json").write_text("{")
     with pytest.raises(SandboxError, match=r"state file of sandbox .* cannot be read") as caught:

@@ -1,4 +1,4 @@
-"""A host as seen from inside: build.sh, serve.sh and the files of seed.py."""
+"""Tests of a sandbox host from the inside: namespaces, clocks, privileges, network and files."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def test_a_host_with_another_key_than_known_is_refused(trio: Sandbox, tmp_path: 
     assert "HOST IDENTIFICATION HAS CHANGED" in done.stderr
 
 
-def test_only_the_sandboxs_key_opens_the_door(trio: Sandbox, tmp_path: Path) -> None:
+def test_only_the_sandbox_key_can_log_in(trio: Sandbox, tmp_path: Path) -> None:
     stranger = tmp_path / "key"
     keygen = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", str(stranger)]
     subprocess.run(keygen, check=True)
@@ -104,9 +104,7 @@ def test_a_host_answers_under_its_ipv6_address_too(trio: Sandbox) -> None:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_a_hosts_clocks_are_off_by_what_the_record_says(
-    trio: Sandbox, on: OnHost, name: str
-) -> None:
+def test_clock_offsets_match_the_state_file(trio: Sandbox, on: OnHost, name: str) -> None:
     host = trio.host(name)
     sent = time.monotonic(), time.clock_gettime(time.CLOCK_BOOTTIME), time.time()
     theirs = [float(text) for text in on(name, f"{PYTHON} {shlex.quote(CLOCKS)}").split()]
@@ -124,7 +122,7 @@ def test_proc_uptime_shows_the_hosts_boot_clock(trio: Sandbox, on: OnHost) -> No
 
 
 def test_a_hosts_processes_carry_the_hosts_start_times(trio: Sandbox, on: OnHost) -> None:
-    """The fold tells incarnations apart by (pid, start time): both must be read on one clock."""
+    """A process is identified by PID and start time, so start times must use the host's clock."""
     ticks = os.sysconf("SC_CLK_TCK")
     inside = int(on("n1", "sed 's/.*) //' /proc/self/stat").split()[19]) / ticks
     uptime = float(on("n1", "cat /proc/uptime").split()[0])
@@ -148,9 +146,7 @@ def status_of_all(trio: Sandbox, name: str, field: str) -> dict[str, int]:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_no_process_of_a_host_has_or_can_get_a_right_over_the_machine(
-    trio: Sandbox, name: str
-) -> None:
+def test_no_host_process_has_or_can_regain_dangerous_capabilities(trio: Sandbox, name: str) -> None:
     for field in ("CapInh", "CapPrm", "CapEff", "CapBnd", "CapAmb"):
         held = status_of_all(trio, name, field)
         assert len(held) >= 2
@@ -163,21 +159,21 @@ def test_a_host_may_not_set_the_clock_and_the_clock_stays(trio: Sandbox, on: OnH
     # Check this first: if the host had this right, the attempt would set the clock of this machine.
     assert not any(m & CAP_SYS_TIME for m in status_of_all(trio, "n1", "CapEff").values())
     step = time.time() - time.monotonic()
-    said = on("n1", 'date -s "@$(( $(date +%s) + 3600 ))"; echo "status $?"', check=False)
-    assert "Operation not permitted" in said
-    assert "status 1" in said
+    output = on("n1", 'date -s "@$(( $(date +%s) + 3600 ))"; echo "status $?"', check=False)
+    assert "Operation not permitted" in output
+    assert "status 1" in output
     assert abs(time.time() - time.monotonic() - step) < 60
 
 
-def test_a_host_may_neither_make_devices_nor_turn_the_kernels_switches(on: OnHost) -> None:
-    said = on("n1", "mknod /tmp/disk b 8 0", check=False)
-    assert "Operation not permitted" in said
+def test_a_host_cannot_create_devices_or_change_global_sysctls(on: OnHost) -> None:
+    output = on("n1", "mknod /tmp/disk b 8 0", check=False)
+    assert "Operation not permitted" in output
     for switch in ("vm/swappiness", "kernel/pid_max", "fs/file-max"):
-        said = on("n1", f"cat /proc/sys/{switch} >/proc/sys/{switch}", check=False)
-        assert "Read-only file system" in said
+        output = on("n1", f"cat /proc/sys/{switch} >/proc/sys/{switch}", check=False)
+        assert "Read-only file system" in output
 
 
-def test_a_host_may_turn_the_switches_of_its_own_network(on: OnHost) -> None:
+def test_a_host_can_change_its_own_network_sysctls(on: OnHost) -> None:
     switch = "/proc/sys/net/ipv4/ip_local_port_range"
     ours = Path(switch).read_text(encoding="ascii")
     was = on("n1", f"cat {switch}")
@@ -224,7 +220,7 @@ def test_hosts_know_each_other_by_name(trio: Sandbox, on: OnHost) -> None:
     assert on("n1", "getent hosts n3").split() == [trio.host("n3").address, "n3"]
 
 
-def test_an_unknown_name_is_answered_at_once(on: OnHost) -> None:
+def test_resolving_an_unknown_name_fails_immediately(on: OnHost) -> None:
     assert on("n1", "timeout 5 getent hosts nowhere.example; echo $?") == "2"
 
 
@@ -267,14 +263,12 @@ def test_the_login_shell_is_clean_and_finds_python(on: OnHost) -> None:
     assert "PYENV" not in on("n1", "env")
 
 
-def test_what_is_the_machines_and_no_operating_systems_is_not_there(
-    on: OnHost, tmp_path: Path
-) -> None:
+def test_machine_files_outside_the_operating_system_are_hidden(on: OnHost, tmp_path: Path) -> None:
     (tmp_path / "secret").write_text("ours")
     assert on("n1", f"ls -d {tmp_path} {Path(__file__).parent}; true").count("No such file") == 2
     empty = ("boot", "home", "media", "mnt", "opt", "srv", "tmp")
-    own = {"dev", "proc", "root", "run", "sys", *empty}
-    assert set(on("n1", "ls -A /").split()) <= SYSTEM | own
+    host_only = {"dev", "proc", "root", "run", "sys", *empty}
+    assert set(on("n1", "ls -A /").split()) <= SYSTEM | host_only
     assert (
         on("n1", f"ls -A {' '.join(f'/{name}' for name in empty)} | grep -v :", check=False) == ""
     )
@@ -302,10 +296,10 @@ def test_the_machine_sees_no_mount_of_a_host(trio: Sandbox) -> None:
     assert str(trio.directory) not in Path("/proc/self/mountinfo").read_text(encoding="utf-8")
 
 
-def test_a_hosts_disk_is_as_small_as_asked_and_full_is_full(trio: Sandbox, on: OnHost) -> None:
-    said = on("n1", "dd if=/dev/zero of=/srv/big bs=1M count=64", check=False)
+def test_a_hosts_disk_has_the_requested_size_and_can_fill_up(trio: Sandbox, on: OnHost) -> None:
+    output = on("n1", "dd if=/dev/zero of=/srv/big bs=1M count=64", check=False)
     try:
-        assert "No space left on device" in said
+        assert "No space left on device" in output
         size = int(on("n1", "stat -c %s /srv/big"))
         assert trio.disk_mb - 2 << 20 < size <= trio.disk_mb << 20
         assert on("n1", "df --output=size,avail -m / | tail -1").split() == ["32", "0"]
@@ -321,7 +315,7 @@ def test_a_hosts_disk_is_as_small_as_asked_and_full_is_full(trio: Sandbox, on: O
 
 
 @pytest.mark.parametrize("folder", ["/opt", "/var/lib"])
-def test_data_lies_on_disks_of_its_own(trio: Sandbox, on: OnHost, folder: str) -> None:
+def test_data_directories_are_on_separate_disks(trio: Sandbox, on: OnHost, folder: str) -> None:
     assert trio.can_lose_power
     kind, size = on("n1", f"df --output=fstype,size -m {folder} | tail -1").split()
     assert kind == "ext4"
@@ -330,7 +324,7 @@ def test_data_lies_on_disks_of_its_own(trio: Sandbox, on: OnHost, folder: str) -
     assert device not in on("n2", "ls /dev/loop*")
 
 
-def test_hosts_know_what_is_installed_on_the_machine(on: OnHost) -> None:
+def test_hosts_see_the_machines_package_database(on: OnHost) -> None:
     assert on("n1", "dpkg-query -W | wc -l") == on("n2", "dpkg-query -W | wc -l") != "0"
 
 

@@ -47,7 +47,7 @@ def test_interfaces_of_different_sandboxes_have_different_names() -> None:
     assert len({link_prefix(name) for name in names}) == len(names)
 
 
-def test_no_two_clocks_of_a_sandbox_read_alike() -> None:
+def test_all_clocks_of_a_sandbox_have_different_offsets() -> None:
     made = designed(hosts=MAX_HOSTS)
     offsets = [0]
     for host in made.hosts:
@@ -84,7 +84,7 @@ def test_the_inventory_is_what_ansible_reads() -> None:
     }
 
 
-def test_one_word_for_ssh_is_shell_text_and_several_are_one_program() -> None:
+def test_a_single_ssh_argument_is_shell_text_and_several_are_quoted() -> None:
     made = designed()
     assert made.ssh_argv("n2")[-1] == "root@10.77.9.12"
     assert made.ssh_argv("n2", ["echo $HOME"])[-2:] == ["root@10.77.9.12", "echo $HOME"]
@@ -106,13 +106,13 @@ def test_a_host_that_was_never_started_is_not_alive_and_has_no_pid() -> None:
 
 
 @pytest.mark.parametrize("name", ["", "-x", "A", "a/b", "..", "a b", "a" * 41, "a\n", ".new-a"])
-def test_names_that_are_no_names_are_refused(name: str) -> None:
+def test_invalid_names_are_refused(name: str) -> None:
     with pytest.raises(SandboxError, match="not a valid sandbox name"):
         check_request(name, 3, 64)
 
 
 @pytest.mark.parametrize(("hosts", "disk_mb"), [(0, 64), (-1, 64), (MAX_HOSTS + 1, 64), (3, 3)])
-def test_sizes_that_cannot_be_made_are_refused(hosts: int, disk_mb: int) -> None:
+def test_invalid_sizes_are_refused(hosts: int, disk_mb: int) -> None:
     with pytest.raises(SandboxError, match=r"invalid (number of hosts|disk size)"):
         check_request("sbx-a", hosts, disk_mb)
 

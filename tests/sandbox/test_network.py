@@ -35,7 +35,7 @@ def test_a_sandbox_made_again_gets_its_old_subnet() -> None:
 
 
 @pytest.mark.usefixtures("routes")
-def test_every_subnet_is_given_out_once_and_then_no_more() -> None:
+def test_each_subnet_is_allocated_at_most_once() -> None:
     taken: set[str] = set()
     for _ in range(256):
         subnet = network.free_subnet("sbx-a", taken, lock_fd=-1)
@@ -56,7 +56,7 @@ def test_subnets_that_the_machine_has_routes_to_are_left_alone(
     assert network.free_subnet("sbx-a", set(), lock_fd=-1) == str(favourite)
 
 
-def test_a_network_that_owns_all_our_addresses_is_named(
+def test_a_route_that_covers_the_whole_range_is_reported(
     routes: list[ipaddress.IPv4Network],
 ) -> None:
     routes.append(network.ADDRESS_RANGE)

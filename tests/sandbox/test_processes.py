@@ -22,7 +22,7 @@ from raftfleet.sandbox.processes import (
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-NOBODY = 4_190_000
+UNUSED_PID = 4_190_000
 
 
 @pytest.fixture
@@ -50,7 +50,7 @@ def test_a_process_is_known_by_pid_and_start(sleeper: subprocess.Popen[bytes]) -
     assert parent(sleeper.pid) == os.getpid()
 
 
-def test_a_program_name_with_blanks_and_parentheses_confuses_nobody(
+def test_a_process_name_with_spaces_and_parentheses_is_parsed(
     tmp_path: os.PathLike[str],
 ) -> None:
     odd = os.path.join(tmp_path, "a) Z 1 (b")  # noqa: PTH118 - the name is the point
@@ -63,10 +63,10 @@ def test_a_program_name_with_blanks_and_parentheses_confuses_nobody(
             process.kill()
 
 
-def test_nobody_is_no_process() -> None:
-    assert identify(NOBODY) is None
-    assert parent(NOBODY) == 0
-    assert end([Process(NOBODY, 1)]) == []
+def test_an_unused_pid_is_not_a_process() -> None:
+    assert identify(UNUSED_PID) is None
+    assert parent(UNUSED_PID) == 0
+    assert end([Process(UNUSED_PID, 1)]) == []
 
 
 def test_a_zombie_is_no_process(sleeper: subprocess.Popen[bytes]) -> None:
@@ -93,15 +93,15 @@ def test_a_recycled_pid_is_not_killed(sleeper: subprocess.Popen[bytes]) -> None:
     assert is_alive(process)
 
 
-def test_descriptors_are_given_back(sleeper: subprocess.Popen[bytes]) -> None:
+def test_file_descriptors_are_closed(sleeper: subprocess.Popen[bytes]) -> None:
     before = len(os.listdir("/proc/self/fd"))  # noqa: PTH208
     process = known(sleeper.pid)
-    end([Process(process.pid, 1), Process(NOBODY, 1), process])
+    end([Process(process.pid, 1), Process(UNUSED_PID, 1), process])
     assert len(os.listdir("/proc/self/fd")) == before  # noqa: PTH208
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root's processes can be a sandbox's")
-def test_strays_are_found_by_their_tag_and_no_other() -> None:
+def test_processes_are_found_only_by_their_sandbox_tag() -> None:
     mine, other, longer = (
         sleeping({TAG: tag}) for tag in ("sbx-stray/n2", "sbx-other/n1", "sbx-stray-2/n1")
     )

@@ -30,8 +30,16 @@ pytestmark = pytest.mark.hosts
 
 ROOT = Path(__file__).parents[2]
 UP_STEPS = [
-    *("files", "namespaces", "keys", "bridge", "identities", "cables", "go", "sshd"),
-    *("neighbours", "record"),
+    "files",
+    "namespaces",
+    "keys",
+    "bridge",
+    "identities",
+    "cables",
+    "go",
+    "sshd",
+    "neighbours",
+    "record",
 ]
 DOWN_STEPS = ["processes", "mounts", "interfaces", "routes", "cgroups", "folder"]
 RANDOM_KILLS = 25
@@ -68,26 +76,26 @@ def kill_at(act: str, name: str, step: str) -> None:
     """Run ``up`` or ``down`` and kill it at the beginning of a step."""
     with start(act, name, step) as process:
         assert process.stdout is not None
-        said = [line.strip() for line in iter(process.stdout.readline, "here\n") if line]
+        reported = [line.strip() for line in iter(process.stdout.readline, "here\n") if line]
         process.kill()
-    assert said[-1] == step
+    assert reported[-1] == step
 
 
 def kill_after(act: str, name: str, step: str, seconds: float) -> str:
-    """Run ``up`` or ``down``, kill it some time after it began a step, return its last one."""
+    """Run ``up`` or ``down``, kill it shortly after a step starts, and return its last step."""
     with start(act, name) as process:
         assert process.stdout is not None
-        said = [line.strip() for line in iter(process.stdout.readline, f"{step}\n") if line]
+        reported = [line.strip() for line in iter(process.stdout.readline, f"{step}\n") if line]
         time.sleep(seconds)
         process.kill()
-        return [*said, step, *process.stdout.read().split()][-1]
+        return [*reported, step, *process.stdout.read().split()][-1]
 
 
 def moments(steps: list[str], count: int, seed: int) -> Iterator[tuple[str, float]]:
-    """Yield random moments, spread evenly over the steps: (step, seconds after its beginning).
+    """Yield random kill times as (step, delay after its start), spread evenly over the steps.
 
-    Most steps last some milliseconds and waiting for sshd a tenth of a second, or a multiple on a
-    busy machine; counting from the step keeps the spread whatever the load.
+    Most steps take milliseconds, and waiting for sshd takes 0.1 s or more. Measuring from the start
+    of a step keeps the distribution even under load.
     """
     dice = random.Random(seed)
     for nth in range(count):
@@ -95,7 +103,7 @@ def moments(steps: list[str], count: int, seed: int) -> Iterator[tuple[str, floa
         yield step, dice.random() * (0.15 if step == "sshd" else 0.012)
 
 
-def test_the_steps_at_which_we_kill_are_all_there_are(fresh: str) -> None:
+def test_the_tested_kill_points_cover_all_steps(fresh: str) -> None:
     steps: list[str] = []
     sandbox.up(fresh, 1, disk_mb=8, progress=steps.append)
     assert steps == UP_STEPS
@@ -105,7 +113,7 @@ def test_the_steps_at_which_we_kill_are_all_there_are(fresh: str) -> None:
 
 
 @pytest.mark.parametrize("step", UP_STEPS)
-def test_after_a_maker_killed_at_any_step_down_leaves_nothing(
+def test_down_cleans_up_after_up_is_killed_at_any_step(
     fresh: str, remains: Remains, step: str
 ) -> None:
     kill_at("up", fresh, step)
@@ -115,16 +123,14 @@ def test_after_a_maker_killed_at_any_step_down_leaves_nothing(
     assert not sandbox.down(fresh)
 
 
-def test_hosts_are_on_record_before_they_are_built(fresh: str) -> None:
+def test_hosts_are_recorded_before_they_are_set_up(fresh: str) -> None:
     kill_at("up", fresh, "go")
     record = state.read(fresh)
     assert record is not None
     assert all(host.init and host.keeper for host in record.hosts)
 
 
-def test_after_a_maker_killed_at_random_moments_down_leaves_nothing(
-    fresh: str, remains: Remains
-) -> None:
+def test_down_cleans_up_after_up_is_killed_at_random_times(fresh: str, remains: Remains) -> None:
     seen = set()
     for step, seconds in moments(UP_STEPS, RANDOM_KILLS, seed=77):
         seen.add(kill_after("up", fresh, step, seconds))
@@ -134,7 +140,7 @@ def test_after_a_maker_killed_at_random_moments_down_leaves_nothing(
     assert len(seen) > 3, "the kills hit too few different steps to prove anything"
 
 
-def test_after_a_maker_killed_at_random_moments_up_starts_afresh(fresh: str) -> None:
+def test_up_succeeds_after_up_is_killed_at_random_times(fresh: str) -> None:
     for step, seconds in moments(["namespaces", "bridge", "cables", "go", "sshd"], 10, seed=78):
         if kill_after("up", fresh, step, seconds) == "done":
             sandbox.down(fresh)
@@ -224,7 +230,7 @@ def bystander() -> subprocess.Popen[bytes]:
     return subprocess.Popen(["sleep", "600"])
 
 
-def test_down_kills_no_stranger_that_got_a_recorded_pid(fresh: str) -> None:
+def test_down_does_not_kill_a_process_that_reused_a_recorded_pid(fresh: str) -> None:
     made = sandbox.up(fresh, 1, disk_mb=8)
     with bystander() as stranger:
         try:
@@ -238,7 +244,7 @@ def test_down_kills_no_stranger_that_got_a_recorded_pid(fresh: str) -> None:
     assert not made.hosts[0].alive
 
 
-def test_down_kills_no_stranger_of_another_boot(fresh: str) -> None:
+def test_down_does_not_kill_pids_recorded_before_a_reboot(fresh: str) -> None:
     made = sandbox.up(fresh, 1, disk_mb=8)
     with bystander() as stranger:
         try:
@@ -262,7 +268,9 @@ def test_a_foreign_mount_in_the_folder_is_unmounted_and_not_emptied(
     assert (tmp_path / "precious").read_text() == "still here"
 
 
-def test_what_cannot_be_removed_stands_in_nobody_elses_way(fresh: str, tmp_path: Path) -> None:
+def test_an_unremovable_directory_does_not_block_other_sandboxes(
+    fresh: str, tmp_path: Path
+) -> None:
     other = f"{fresh}-b"
     point = HOME / f".gone-{other}" / "mounted"
     (tmp_path / "precious").write_text("still here")
@@ -281,7 +289,7 @@ def test_what_cannot_be_removed_stands_in_nobody_elses_way(fresh: str, tmp_path:
     assert (tmp_path / "precious").read_text() == "still here"
 
 
-def test_down_waits_for_a_maker_at_work_and_gives_up_with_a_reason(
+def test_down_waits_for_a_running_up_and_then_times_out(
     fresh: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(remove, "_TIMEOUT", 0.1)
@@ -297,7 +305,7 @@ def test_down_waits_for_a_maker_at_work_and_gives_up_with_a_reason(
     assert sandbox.down(fresh).hosts == ("n1", "n2", "n3")
 
 
-def test_interfaces_of_others_are_left_alone(fresh: str) -> None:
+def test_unrelated_interfaces_are_left_alone(fresh: str) -> None:
     prefix = link_prefix(fresh)
     lookalike = f"{prefix}9"
     subprocess.run(["ip", "link", "add", lookalike, "type", "bridge"], check=True)

@@ -1,4 +1,4 @@
-"""Hosts of an ordinary user, made, used and removed by commands that run as this user."""
+"""Tests of rootless sandboxes, with commands that run as an unprivileged user."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def user(folder: Path) -> Iterator[OrdinaryUser]:
         pytest.skip(f"no user namespaces for ordinary users here: {tried.stderr.strip()}")
     yield us
     us.raftfleet("sandbox", "down", "--name", NAME)
-    assert leftovers(us) == []
+    assert residue(us) == []
 
 
 @pytest.fixture
@@ -60,10 +60,10 @@ def up(user: OrdinaryUser) -> Iterator[OrdinaryUser]:
     yield user
     done = user.raftfleet("sandbox", "down", "--name", NAME)
     assert done.returncode == 0, done.stderr
-    assert leftovers(user) == []
+    assert residue(user) == []
 
 
-def leftovers(user: OrdinaryUser) -> list[str]:
+def residue(user: OrdinaryUser) -> list[str]:
     """Return everything that belongs to a user's sandboxes, found without the code under test."""
     found = [str(path) for path in user.sandboxes.glob("*")]
     for entry in Path("/proc").glob("[0-9]*"):
@@ -78,7 +78,7 @@ def leftovers(user: OrdinaryUser) -> list[str]:
 
 
 def keeper() -> int:
-    """Return the pid of the first process inside, found by its tag, which it hands to its child."""
+    """Return the PID of the keeper. Its child inherits the same tag and is skipped."""
     pids = []
     for entry in Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
@@ -96,8 +96,8 @@ def ssh(user: OrdinaryUser, host: str, text: str) -> str:
 def test_an_ordinary_user_has_hosts_and_is_root_on_them(up: OrdinaryUser) -> None:
     for name in ("n1", "n2", "n3"):
         assert ssh(up, name, "uname -n; id -u; cat /etc/hostname").split() == [name, "0", name]
-    said = ssh(up, "n1", "bash -c 'head -n 1 </dev/tcp/n3/22'")
-    assert said.startswith("SSH-2.0-")
+    output = ssh(up, "n1", "bash -c 'head -n 1 </dev/tcp/n3/22'")
+    assert output.startswith("SSH-2.0-")
     record = json.loads((up.sandboxes / NAME / "state.json").read_text())
     for address in [host["address6"] for host in record["hosts"] if host["address6"]]:
         assert ssh(up, "n2", f"bash -c 'head -n 1 </dev/tcp/{address}/22'").startswith("SSH-2.0-")
@@ -111,9 +111,9 @@ def test_a_users_host_has_clocks_of_its_own_and_may_not_set_the_machines(up: Ord
 
 
 def test_a_users_host_can_change_its_own_files_and_none_of_the_machine(up: OrdinaryUser) -> None:
-    said = ssh(up, "n1", "touch /etc/x /opt/x /var/lib/x /root/x /usr/x; ls /etc/x /opt/x; df /")
-    assert "touch: cannot touch '/usr/x': Read-only file system" in said
-    assert "/etc/x\n/opt/x" in said
+    output = ssh(up, "n1", "touch /etc/x /opt/x /var/lib/x /root/x /usr/x; ls /etc/x /opt/x; df /")
+    assert "touch: cannot touch '/usr/x': Read-only file system" in output
+    assert "/etc/x\n/opt/x" in output
     assert not Path("/etc/x").exists()
     assert ssh(up, "n1", "ls -d /home/* /etc/ssh/*key") == (
         "/etc/ssh/ssh_host_ed25519_key\nls: cannot access '/home/*': No such file or directory"
@@ -124,7 +124,7 @@ def test_a_users_host_can_change_its_own_files_and_none_of_the_machine(up: Ordin
 def test_the_death_of_the_keeper_ends_everything(up: OrdinaryUser) -> None:
     os.kill(keeper(), signal.SIGKILL)
     until(
-        lambda: ", ".join(p for p in leftovers(up) if "process" in p) or None,
+        lambda: ", ".join(p for p in residue(up) if "process" in p) or None,
         seconds=10,
         what="end of all processes",
     )
@@ -142,23 +142,23 @@ def test_a_second_up_is_refused_and_harms_nothing(up: OrdinaryUser) -> None:
     assert ssh(up, "n3", "uname -n") == "n3"
 
 
-def test_a_users_sandbox_is_nobody_elses(up: OrdinaryUser, folder: Path) -> None:
+def test_other_users_cannot_access_a_rootless_sandbox(up: OrdinaryUser, folder: Path) -> None:
     other = OrdinaryUser(folder, 4002).make()
-    for runtime, said in (
+    for runtime, message in (
         (other.runtime, "there is no sandbox"),
         (up.runtime, "belong to another user"),
     ):
         for words in (("ssh", "--name", NAME, "n1", "true"), ("inventory", "--name", NAME)):
             done = other.raftfleet("sandbox", *words, XDG_RUNTIME_DIR=str(runtime))
             assert done.returncode == 5
-            assert said in done.stderr
+            assert message in done.stderr
     done = other.raftfleet("sandbox", "down", "--name", NAME)
     assert done.stdout == f"sandbox {NAME}: removed nothing\n"
     assert not sandbox.exists(NAME), "root's own are others"
     assert ssh(up, "n1", "uname -n") == "n1"
 
 
-def test_a_runtime_folder_that_others_may_enter_is_refused(user: OrdinaryUser) -> None:
+def test_a_runtime_directory_that_is_not_private_is_refused(user: OrdinaryUser) -> None:
     open_to_all = user.home / "open"
     open_to_all.mkdir(mode=0o755)
     os.chown(open_to_all, user.uid, user.uid)
@@ -176,7 +176,7 @@ def test_after_an_up_that_was_killed_down_leaves_nothing(user: OrdinaryUser, mom
     maker.kill()
     done = user.raftfleet("sandbox", "down", "--name", NAME)
     assert done.returncode == 0, done.stderr
-    assert leftovers(user) == []
+    assert residue(user) == []
 
 
 MISSING = {
@@ -204,7 +204,7 @@ MISSING = {
 
 
 @pytest.mark.parametrize("what", MISSING)
-def test_what_is_missing_is_named_with_the_command_that_grants_it(
+def test_an_unmet_requirement_is_reported_with_its_remedy(
     user: OrdinaryUser, folder: Path, what: str
 ) -> None:
     del user  # it skips where there is nothing to hide
@@ -216,10 +216,10 @@ def test_what_is_missing_is_named_with_the_command_that_grants_it(
     assert done.returncode == 5
     assert problem in done.stderr
     assert remedy in done.stderr
-    assert leftovers(poor) == []
+    assert residue(poor) == []
 
 
-def test_a_helper_that_fails_is_quoted_and_nothing_half_made_stays(
+def test_a_failing_id_mapping_helper_is_reported_and_leaves_nothing(
     user: OrdinaryUser, folder: Path
 ) -> None:
     del user
@@ -229,7 +229,7 @@ def test_a_helper_that_fails_is_quoted_and_nothing_half_made_stays(
     done = poor.raftfleet("sandbox", "up", "--name", NAME)
     assert done.returncode == 5
     assert f"cannot create a user namespace for sandbox {NAME}" in done.stderr
-    assert leftovers(poor) == []
+    assert residue(poor) == []
 
 
 def test_an_ordinary_user_drills_a_cluster(up: OrdinaryUser) -> None:
@@ -249,7 +249,7 @@ def test_an_ordinary_user_sees_the_whole_demo_pass(user: OrdinaryUser) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
     assert "verdict: PASS" in done.stdout
     assert "expected  yes: " in done.stdout, "no failover was timed"
-    assert leftovers(user) == []
+    assert residue(user) == []
 
 
 def test_commands_on_the_printed_inventory_join_by_themselves(up: OrdinaryUser) -> None:
@@ -270,7 +270,7 @@ def test_commands_on_the_printed_inventory_join_by_themselves(up: OrdinaryUser) 
     assert f"mixes hosts of rootless sandbox {NAME}" in done.stderr
 
 
-def test_root_is_told_whose_an_inventory_is() -> None:
+def test_root_gets_an_error_for_a_rootless_inventory() -> None:
     assert not owner.ROOTLESS
     with pytest.raises(SandboxError, match="belongs to an unprivileged user") as caught:
         sandbox.join([{"raftfleet_sandbox": "theirs"}])

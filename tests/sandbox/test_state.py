@@ -47,13 +47,13 @@ def test_a_record_reads_back_as_it_was_written() -> None:
     assert state.read("sbx-a") == later
 
 
-def test_folders_are_roots_alone(home: Path) -> None:
+def test_state_directories_are_private(home: Path) -> None:
     made = published("sbx-a")
     assert home.stat().st_mode & 0o777 == 0o700
     assert made.directory.stat().st_mode & 0o777 == 0o700
 
 
-def test_a_record_that_is_cut_short_is_none_at_all(home: Path) -> None:
+def test_a_truncated_state_file_reads_as_none(home: Path) -> None:
     published("sbx-a")
     whole = (home / "sbx-a/state.json").read_bytes()
     (home / "sbx-a/state.json").write_bytes(whole[: len(whole) // 2])
@@ -76,7 +76,7 @@ def test_names_and_subnets_are_listed() -> None:
     assert state.subnets() == {"10.77.1.0/24", "10.77.2.0/24"}
 
 
-def test_a_new_folder_is_locked_before_anybody_can_see_it(home: Path) -> None:
+def test_a_new_directory_is_locked_before_it_is_visible(home: Path) -> None:
     with state.registry_lock():
         lock = state.publish(designed("sbx-a"))
     assert sorted(entry.name for entry in home.iterdir()) == ["sbx-a"]
@@ -92,7 +92,7 @@ def locks(name: str) -> None:
 
 
 @pytest.mark.usefixtures("home")
-def test_a_helper_that_inherited_the_lock_keeps_it_after_our_death() -> None:
+def test_a_child_that_inherited_the_lock_keeps_it_after_the_parent_dies() -> None:
     published("sbx-a")
     with state.locked("sbx-a") as lock:
         assert lock is not None
@@ -106,7 +106,7 @@ def test_a_helper_that_inherited_the_lock_keeps_it_after_our_death() -> None:
 
 
 @pytest.mark.usefixtures("home")
-def test_whoever_waited_for_a_folder_that_went_away_is_told_so() -> None:
+def test_waiting_for_the_lock_of_a_removed_directory_yields_none() -> None:
     published("sbx-a")
     seen: list[int | None] = []
 
@@ -152,7 +152,7 @@ def test_erasing_takes_the_whole_folder_once(home: Path) -> None:
     assert list(home.iterdir()) == []
 
 
-def test_an_eraser_that_dies_over_a_folder_has_given_its_name_back(
+def test_an_interrupted_erase_has_already_freed_the_name(
     home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     published("sbx-a")
@@ -170,7 +170,7 @@ def test_an_eraser_that_dies_over_a_folder_has_given_its_name_back(
     assert list(home.iterdir()) == []
 
 
-def test_what_a_killed_process_was_making_or_erasing_is_swept(home: Path) -> None:
+def test_temporary_directories_of_killed_processes_are_swept(home: Path) -> None:
     published("sbx-kept")
     (home / ".new-sbx-a").mkdir()
     (home / ".gone-sbx-b/n1").mkdir(parents=True)
@@ -181,7 +181,7 @@ def test_what_a_killed_process_was_making_or_erasing_is_swept(home: Path) -> Non
 
 
 @pytest.mark.usefixtures("home")
-def test_the_register_is_for_one_at_a_time() -> None:
+def test_the_registry_lock_is_exclusive() -> None:
     with (
         state.registry_lock(),
         pytest.raises(SandboxError, match="held by another process"),

@@ -1,4 +1,4 @@
-"""Hosts whose first process is systemd."""
+"""Tests of sandbox hosts that run systemd as PID 1."""
 
 from __future__ import annotations
 
@@ -50,18 +50,18 @@ def pair() -> Iterator[Sandbox]:
 
 
 def machines_groups() -> set[str]:
-    """Return all control groups of the machine but those in sandboxes' own trees.
+    """Return the machine's cgroups, except those that belong to sandboxes.
 
-    Those of others may go meanwhile.
+    Cgroups of unrelated processes can disappear during the scan.
     """
     return {folder for folder, _, _ in os.walk("/sys/fs/cgroup") if "/rf-" not in folder}
 
 
 @pytest.mark.hosts
-def test_systemd_runs_and_nothing_of_the_machines_with_it(pair: Sandbox, shell: Shell) -> None:
+def test_systemd_runs_without_the_machines_units(pair: Sandbox, shell: Shell) -> None:
     on = shell(pair)
-    said = on("n1", "cat /proc/1/comm; systemctl is-system-running --wait; uname -n")
-    assert said.split() == ["systemd", "running", "n1"]
+    output = on("n1", "cat /proc/1/comm; systemctl is-system-running --wait; uname -n")
+    assert output.split() == ["systemd", "running", "n1"]
     units = on("n1", "systemctl list-units --plain --no-legend --type=service --state=active")
     services = {line.split()[0] for line in units.splitlines()}
     assert services <= {
@@ -99,7 +99,7 @@ def test_no_process_of_it_may_set_the_clock(pair: Sandbox, shell: Shell) -> None
 
 
 @pytest.mark.hosts
-def test_units_start_stop_and_leave_stamps(pair: Sandbox, shell: Shell) -> None:
+def test_units_start_and_stop_with_timestamps(pair: Sandbox, shell: Shell) -> None:
     on = shell(pair)
     on("n2", UNIT + "systemctl enable --now slow")
     assert on("n2", "systemctl is-active slow") == "active"
@@ -132,7 +132,7 @@ def test_what_is_enabled_starts_again_and_nothing_else_is_enabled(
 
 
 @pytest.mark.hosts
-def test_nothing_stays_not_even_a_control_group(
+def test_down_leaves_no_cgroup_behind(
     fresh: str, remains: Callable[[str], list[str]], shell: Shell
 ) -> None:
     before = machines_groups()
@@ -147,9 +147,7 @@ def test_nothing_stays_not_even_a_control_group(
 
 
 @pytest.mark.hosts
-def test_after_a_maker_that_was_killed_down_leaves_nothing(
-    fresh: str, remains: Callable[[str], list[str]]
-) -> None:
+def test_down_cleans_up_after_a_killed_up(fresh: str, remains: Callable[[str], list[str]]) -> None:
     done = subprocess.run(
         [sys.executable, "-c", DIES_AT_SSHD, fresh],
         cwd=ROOT,
@@ -162,7 +160,7 @@ def test_after_a_maker_that_was_killed_down_leaves_nothing(
     assert remains(fresh) == []
 
 
-def test_a_machine_without_systemd_or_its_groups_is_told_both(
+def test_missing_systemd_and_cgroups_are_both_reported(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     monkeypatch.setattr(owner, "ROOTLESS", False)
@@ -176,14 +174,16 @@ def test_a_machine_without_systemd_or_its_groups_is_told_both(
     assert "mount -t cgroup" in (caught.value.hint or "")
 
 
-def test_an_ordinary_user_is_told_why_not(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_systemd_hosts_are_refused_for_an_unprivileged_user(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(owner, "ROOTLESS", True)
     with pytest.raises(SandboxError, match="need root") as caught:
         create.up("sbx-nowhere", 1, init=Init.SYSTEMD)
     assert "sudo" in (caught.value.hint or "")
 
 
-def test_what_pulls_the_machines_units_in_is_hidden() -> None:
+def test_the_machines_unit_dependencies_are_hidden() -> None:
     hidden = systemd.hidden()
     assert all(not name.startswith("/") for name in hidden)
     for folder in Path("/lib/systemd/system").glob("*.wants"):

@@ -22,7 +22,7 @@ def lock_fd() -> Iterator[int]:
 
 
 @pytest.mark.parametrize("act", [create.up, remove.down, lookup.load, lookup.exists])
-def test_a_root_without_the_rights_of_root_is_told_which_at_every_door(
+def test_every_operation_reports_missing_capabilities(
     act: Callable[[str], object], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(tools, "_effective", lambda: ~(1 << 21))
@@ -48,13 +48,13 @@ def test_one_error_names_all_that_is_missing_and_the_apt_line(
     assert "apt-get install openssh-server iproute2 util-linux" in (caught.value.hint or "")
 
 
-def test_a_usr_of_its_own_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_separate_usr_file_system_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os.path, "ismount", lambda path: path == "/usr")
     with pytest.raises(SandboxError, match="/usr is a separate file system"):
         tools.require_machine()
 
 
-def test_programs_run_side_by_side_and_answer_in_order(lock_fd: int) -> None:
+def test_commands_run_in_parallel_and_return_output_in_order(lock_fd: int) -> None:
     commands = [["sh", "-c", "cat; echo 1"], ["sh", "-c", "cat; echo 2"]]
     assert tools.call_all(commands, lock_fd=lock_fd, stdin="in ") == ["in 1\n", "in 2\n"]
 

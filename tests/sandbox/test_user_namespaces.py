@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 @pytest.fixture
 def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A fake machine that allows everything: subuid, subgid, kernel settings, namespaces."""
+    """Fake subuid, subgid, sysctl and namespace files that permit rootless sandboxes."""
     (tmp_path / "ns").mkdir()
     (tmp_path / "ns/user").touch()
     for kind in ("uid", "gid"):
@@ -50,7 +50,7 @@ def refused() -> SandboxError:
         ("user.max_net_namespaces", 0, 15000),
     ],
 )
-def test_a_switch_that_forbids_is_named_with_its_line(
+def test_a_blocking_sysctl_is_reported_with_the_command_to_change_it(
     machine: Path, name: str, bad: int, good: int
 ) -> None:
     switch(machine, name, bad)
@@ -61,15 +61,13 @@ def test_a_switch_that_forbids_is_named_with_its_line(
     user_namespaces.require_user_namespaces()
 
 
-def test_a_kernel_without_user_namespaces_is_said_to_be_one(machine: Path) -> None:
+def test_missing_user_namespace_support_is_reported(machine: Path) -> None:
     (machine / "ns/user").unlink()
     assert "does not support user namespaces" in refused().message
 
 
 @pytest.mark.parametrize("text", ["", "alice:100000:1000\n", "alice:x:65536\n", "alice\n"])
-def test_a_range_that_is_missing_or_too_short_is_to_be_added_above_all_others(
-    machine: Path, text: str
-) -> None:
+def test_the_suggested_subid_range_lies_above_all_existing_ranges(machine: Path, text: str) -> None:
     (machine / "subgid").write_text(f"bob:165536:65536\n{text}")
     error = refused()
     assert "/etc/subgid grants user alice fewer than 65536 subordinate IDs" in error.message
@@ -84,7 +82,7 @@ def test_a_range_may_be_given_by_number(machine: Path, monkeypatch: pytest.Monke
     assert "/etc/subuid grants user alice fewer than 65536 subordinate IDs" in refused().message
 
 
-def test_all_that_is_missing_is_named_at_once(
+def test_all_unmet_requirements_are_reported_together(
     machine: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("shutil.which", lambda name, path: None)  # noqa: ARG005

@@ -13,7 +13,7 @@ def test_a_condition_that_holds_already_costs_no_time() -> None:
     assert clock.monotonic() == 5.0
 
 
-def test_it_looks_again_until_the_condition_holds() -> None:
+def test_it_polls_until_the_condition_holds() -> None:
     clock = FakeClock()
     answers = ["no", "not yet", None]
     until(lambda: answers.pop(0), seconds=1, what="yes", clock=clock)
@@ -21,7 +21,7 @@ def test_it_looks_again_until_the_condition_holds() -> None:
     assert clock.monotonic() == pytest.approx(1000.0 + 2 * POLL_INTERVAL)
 
 
-def test_a_deadline_that_passes_says_what_was_seen_last() -> None:
+def test_a_timeout_reports_the_last_observed_state() -> None:
     clock = FakeClock(start=0.0)
     with pytest.raises(SandboxError) as caught:
         until(lambda: "a red lamp", seconds=3, what="green lamp", hint="wait", clock=clock)

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 @pytest.fixture
 def make_cluster(tmp_path: Path) -> Iterator[Callable[..., Cluster]]:
-    """Return a maker of clusters that are killed when the test ends."""
+    """Return a factory for clusters that are killed when the test ends."""
     made: list[Cluster] = []
 
     def make(

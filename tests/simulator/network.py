@@ -1,9 +1,9 @@
-"""A group of Raft cores on a fake clock, a fake network and fake disks.
+"""A deterministic simulation of a Raft group with a fake clock, network and disks.
 
-It can produce all failures that happen between real nodes, in an order that a seed decides:
-messages are late, lost, doubled or overtaken; nodes are cut off, paused, killed in the middle of
-writing, started again. The state of a node is the list of commands in its log; snapshots of it are
-built, sent and installed. After every step the guarantees of Raft are checked.
+A seed determines the order of all failures. Messages can be delayed, lost, duplicated or reordered.
+Nodes can be partitioned, paused, killed during a write and restarted. A node's state is the list of
+commands in its log, and snapshots of it are built, sent and installed. Raft's safety properties are
+checked after every step.
 """
 
 from __future__ import annotations
@@ -35,11 +35,11 @@ __all__ = ["Disk", "Member", "SafetyError", "World"]
 
 
 class SafetyError(Exception):
-    """A guarantee of Raft was broken."""
+    """A Raft safety property was violated."""
 
 
 class Disk:
-    """Keeps records; after a crash, only a random first part of the unflushed ones is there."""
+    """A fake disk. A crash keeps only a random prefix of the unflushed records."""
 
     def __init__(self) -> None:
         self.records: list[str] = []
@@ -86,7 +86,7 @@ class Disk:
 
 
 class Member:
-    """One node: its disk, and its core while it is up."""
+    """A simulated node: its disk and, while it is running, its Raft core."""
 
     def __init__(self, node: int) -> None:
         self.node = node
@@ -105,7 +105,7 @@ class Member:
 
 
 class World:
-    """Members, the time, and the messages between them."""
+    """The simulation: its nodes, its clock and the messages in flight."""
 
     def __init__(
         self,
@@ -138,7 +138,7 @@ class World:
     # -- building --------------------------------------------------------------------------
 
     def bootstrap(self) -> None:
-        """Give every member the same first entry, as if they had joined, and let one lead."""
+        """Give every node the same initial membership entry, and make one of them leader."""
         nodes = {node: f"n{node}:1228" for node in self.members}
         membership = Membership.of((tuple(self.members),), nodes)
         first = Entry(LogId(0, 0, 0), "membership", membership)
@@ -184,26 +184,26 @@ class World:
         self._later(self.random.uniform(0, self.preset.tick), tick)
 
     def stop(self, node: int) -> None:
-        """Kill a node: what it had not flushed is lost."""
+        """Kill a node, losing unflushed writes."""
         member = self.members[node]
         member.disk.crash(self.random)
         member.core = None
         member.life += 1
 
     def pause(self, node: int) -> None:
-        """Pause a node: messages to it wait."""
+        """Pause a node. Messages to it are queued."""
         self.members[node].paused = []
 
     def resume(self, node: int) -> None:
-        """Continue a node: it checks its clock, then the waiting messages."""
+        """Resume a node. It checks its timers before it handles the queued messages."""
         member = self.members[node]
         waiting, member.paused = member.paused or [], None
         for action in waiting:
             action()
 
     def isolate(self, node: int) -> None:
-        """Cut a node off from all others, both ways."""
-        self.cut |= {frozenset({node, other}) for other in self.members if other != node}
+        """Partition a node from all others in both directions."""
+        self.cut |= {frozenset({node, second}) for second in self.members if second != node}
 
     def heal(self) -> None:
         """Connect all nodes again."""
@@ -212,7 +212,7 @@ class World:
     # -- running ---------------------------------------------------------------------------
 
     def run(self, seconds: float, until: Callable[[], bool] = lambda: False) -> None:
-        """Let time pass, at most until a condition is true."""
+        """Advance the clock, stopping early if a condition becomes true."""
         end = self.now + seconds
         while self._agenda and self._agenda[0][0] <= end and not until():
             self.step()
@@ -225,14 +225,14 @@ class World:
         action()
 
     def propose(self, node: int, value: int) -> LogId:
-        """Write through a node that leads."""
+        """Propose a command on a leader."""
         member = self.members[node]
         position = member.running.propose(COMMAND, value)
         self._end_step(member)
         return position
 
     def leader(self) -> int | None:
-        """Return who leads in the greatest term, among the members that are up."""
+        """Return the running leader with the highest term."""
         leading = [
             (m.core.vote.term, m.node)
             for m in self.members.values()
@@ -275,9 +275,9 @@ class World:
             member.disk.flush()
 
     def _ask_vote(self, member: Member, peer: int, request: VoteRequest) -> None:
-        def arrive(other: Core) -> str:
+        def arrive(second: Core) -> str:
             decoded = VoteRequest.decode(json.loads(json.dumps(request.encode())))
-            return json.dumps(other.vote_requested(decoded, self.now).encode())
+            return json.dumps(second.vote_requested(decoded, self.now).encode())
 
         def answered(core: Core, answer: str) -> None:
             reply = VoteReply.decode(json.loads(answer))
@@ -299,11 +299,11 @@ class World:
             self.streamed.append((self.now, member.node, peer))
             contents = member.disk.snapshots[request.snapshot.name]
 
-        def arrive(other: Core) -> str:
+        def arrive(second: Core) -> str:
             if isinstance(request, SnapshotRequest):
-                return self._install(other, request, contents)
+                return self._install(second, request, contents)
             decoded = AppendRequest.decode(json.loads(json.dumps(request.encode())))
-            return json.dumps(other.entries_arrived(decoded, self.now).encode())
+            return json.dumps(second.entries_arrived(decoded, self.now).encode())
 
         def answered(core: Core, answer: str) -> None:
             member.waiting.discard(peer)
@@ -338,18 +338,18 @@ class World:
         answered: Callable[[Core, str], None],
         abort: Callable[[], None],
     ) -> None:
-        """Carry a request there and its answer back, as well as this network does."""
-        life, other = member.life, self.members[peer]
+        """Deliver a request and its reply, subject to the simulated network faults."""
+        life, second = member.life, self.members[peer]
 
         def there() -> None:
-            if other.core is None or frozenset({member.node, peer}) in self.cut:
+            if second.core is None or frozenset({member.node, peer}) in self.cut:
                 return
-            if other.paused is not None:
-                other.paused.append(there)
+            if second.paused is not None:
+                second.paused.append(there)
                 return
-            answer = arrive(other.core)
-            self._end_step(other)
-            if other.core is not None:
+            answer = arrive(second.core)
+            self._end_step(second)
+            if second.core is not None:
                 self._carry(lambda: back(answer))
 
         def back(answer: str) -> None:
@@ -394,24 +394,24 @@ class World:
         for index, entry in self.committed.items():
             # An entry of an old term may be committed in a much later one. A leader of a term
             # between the two, if it comes back, need not have it.
-            lacks = not core.log.holds(entry.id) or index >= core.log.next
-            if self.committed_in[index] < core.vote.term and lacks:
+            missing = not core.log.holds(entry.id) or index >= core.log.next
+            if self.committed_in[index] < core.vote.term and missing:
                 raise SafetyError(f"{entry.id} is committed, and new leader {core.node} lacks it")
 
     def check_logs_match(self) -> None:
-        """Two logs that agree on one position agree on everything before it that both hold."""
+        """Check Raft's Log Matching property: logs that share an entry share all earlier entries."""
         logs = [m.disk.load().log for m in self.members.values()]
-        for one, other in itertools.combinations(logs, 2):
-            both = range(max(one.first, other.first), min(one.next, other.next))
-            pairs = [(i, one.at(i), other.at(i)) for i in both]
+        for first, second in itertools.combinations(logs, 2):
+            both = range(max(first.first, second.first), min(first.next, second.next))
+            pairs = [(i, first.at(i), second.at(i)) for i in both]
             shared = [i for i, a, b in pairs if a and b and a.id == b.id]
             if any(a != b for i, a, b in pairs if shared and i <= shared[-1]):
                 raise SafetyError(f"logs agree at {shared[-1]} but not before")
 
     def check_states_match(self) -> None:
-        """Two members have applied the same commands, except that one may have applied more."""
+        """Check State Machine Safety: one node's applied commands are a prefix of the other's."""
         states = [m.state for m in self.members.values()]
-        for one, other in itertools.combinations(states, 2):
-            length = min(len(one), len(other))
-            if one[:length] != other[:length]:
+        for first, second in itertools.combinations(states, 2):
+            length = min(len(first), len(second))
+            if first[:length] != second[:length]:
                 raise SafetyError("two members have applied different commands")

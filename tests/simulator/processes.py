@@ -114,7 +114,7 @@ prefix = "meta"
 
 
 def eventually(what: str, condition: Callable[[], object], deadline: float = DEADLINE) -> Any:
-    """Return the first true value of a condition; fail with what was seen last."""
+    """Poll until a condition returns a true value, and return it. Fail with the last value."""
     end = time.monotonic() + deadline
     seen: object = None
     while time.monotonic() < end:
@@ -130,10 +130,10 @@ def eventually(what: str, condition: Callable[[], object], deadline: float = DEA
 
 
 def free_ports(count: int) -> int:
-    """Return the first of so many free ports in a row, below the ephemeral range.
+    """Return the first port of a block of free consecutive ports below the ephemeral range.
 
-    Each of pytest's workers has a range of its own. Whoever looks holds the ports for a moment, in
-    which a node of another worker may want them, and end.
+    Each pytest worker has its own range. Probing binds a port briefly, which could otherwise make
+    another worker's node fail to start.
     """
     worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
     first = 20000 + worker % 4 * 3000
@@ -164,7 +164,7 @@ class Answer(NamedTuple):
 
 
 class Broker:
-    """One node: its directory, its ports, its process."""
+    """One simulator process with its directory and ports."""
 
     def __init__(
         self,
@@ -229,7 +229,7 @@ class Broker:
         self.send(signal.SIGCONT)
 
     def exited(self) -> int:
-        """Wait for the end and return the status, -N for a signal."""
+        """Wait for the process to exit and return its status, which is -N for signal N."""
         assert self.process is not None
         for connection in self._connections.values():
             connection.close()
@@ -237,12 +237,12 @@ class Broker:
         return self.process.wait(DEADLINE)
 
     def stop(self, number: signal.Signals = signal.SIGINT) -> int:
-        """Send a signal and wait for the end."""
+        """Send a signal and wait for the process to exit."""
         self.send(number)
         return self.exited()
 
     def listens(self, port: str = "nats_wss") -> bool:
-        """Whether something accepts connections on a port; the last one to open by default."""
+        """Return whether a port accepts connections. The default is the last port to open."""
         if self.process and self.process.poll() is not None:
             raise AssertionError(f"n{self.node} exited with {self.process.poll()}:\n{self.tail()}")
         with socket.socket() as probe:
@@ -263,7 +263,7 @@ class Broker:
         return "\n".join(self.output().splitlines()[-15:])
 
     def says(self, text: str) -> bool:
-        """Whether its output contains a text."""
+        """Return whether the process's output contains a text."""
         return text in self.output()
 
     def request(
@@ -310,13 +310,13 @@ class Broker:
             return dict(response.getheaders()), list(_messages(response.read()))
 
     def status(self) -> dict[str, Any]:
-        """Return its own view of every group."""
+        """Return the node's local status of every Raft group."""
         content = self.grpc("ClusterStatus")[1][0]
         status: dict[str, Any] = json.loads(content[content.index(b"{") :])
         return status
 
     def tenants(self) -> set[str]:
-        """Return the names of the tenants in its own store."""
+        """Return the names of the tenants in the node's local data."""
         names = set()
         for message in self.grpc("ListTenant")[1]:
             record = message[2 if message[1] < 0x80 else 3 :]
@@ -335,11 +335,11 @@ def _messages(body: bytes) -> Iterable[bytes]:
 
 
 class Cluster:
-    """The nodes of one cluster.
+    """A cluster of simulator processes.
 
-    ``lease`` is the leader lease: long enough that no elections happen on a slow machine, unless a
-    test is about them. ``silence`` is after how many milliseconds a broker that sends no heartbeats
-    is taken off the register. ``environment`` is added to that of every process.
+    ``lease`` is the leader lease. Its default is long enough to prevent unwanted elections on a
+    slow machine. ``silence`` is the broker heartbeat timeout in milliseconds. ``environment`` is
+    added to the environment of every process.
     """
 
     def __init__(
@@ -368,9 +368,9 @@ class Cluster:
         return self.brokers[node]
 
     def boot(self, **of_first: str) -> None:
-        """Start the nodes one after the other, each when the one before is complete.
+        """Start the nodes one at a time, waiting for each to finish starting.
 
-        ``of_first`` is added to the environment of the first, which leads.
+        ``of_first`` is added to the environment of the first node, which becomes leader.
         """
         for node, broker in self.brokers.items():
             broker.start(**(of_first if node == 1 else {}))
@@ -381,17 +381,17 @@ class Cluster:
         self.booted = {node: broker.status() for node, broker in self.brokers.items()}
 
     def sees(self, broker: Broker, voters: object) -> bool:
-        """Whether a node sees these voter sets."""
+        """Return whether a node reports these voter sets."""
         return self.voters(broker) == voters
 
     def voters(self, broker: Broker) -> list[list[list[int]]]:
-        """Return the voter sets that a node sees in each group."""
+        """Return the voter sets that a node reports for each Raft group."""
         broker.listens("grpc")
         groups = broker.status().values()
         return [group["membership_config"]["membership"]["configs"] for group in groups]
 
     def view(self, *nodes: int) -> set[str]:
-        """Return the different views that nodes have of who leads, in which term, how far."""
+        """Return the distinct views that the nodes have of leader, term and log progress."""
         views = set()
         for node in nodes or self.brokers:
             groups = self[node].status()
@@ -403,11 +403,11 @@ class Cluster:
         return views
 
     def settle(self, *nodes: int) -> None:
-        """Wait until nodes agree on the leaders and on how far the logs are applied."""
+        """Wait until the nodes agree on the leaders and the applied indexes."""
         eventually("the nodes agree", lambda: len(self.view(*nodes)) == 1)
 
     def close(self) -> None:
-        """Kill what still runs."""
+        """Kill all processes that are still running."""
         for broker in self.brokers.values():
             if broker.process and broker.process.poll() is None:
                 broker.process.kill()

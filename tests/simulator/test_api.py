@@ -58,7 +58,7 @@ ALIKE = ["info-n1", "login-n1", "config-get-n1", "list-page2-n1", "list-sort-n1"
 
 
 def shape(value: Any) -> Any:
-    """Return the structure of a JSON value: its keys and the kinds of what they hold."""
+    """Return the structure of a JSON value: its keys and the types of their values."""
     if isinstance(value, dict):
         return {key: shape(item) for key, item in value.items()}
     if isinstance(value, list):
@@ -67,7 +67,7 @@ def shape(value: Any) -> Any:
 
 
 def steady(headers: list[tuple[str, str]]) -> list[tuple[str, str]]:
-    """Return headers without the values that differ from answer to answer."""
+    """Return headers without the values that vary between responses."""
     return [(n, "" if n in ("content-length", "date") else v) for n, v in headers]
 
 
@@ -132,13 +132,13 @@ def test_info_lists_its_keys_in_the_recorded_order(filled: Cluster) -> None:
     assert list(ours["meta"]["data_0"]) == list(theirs["meta"]["data_0"])
 
 
-def test_info_is_answered_by_the_first_of_meta_addrs_whoever_is_asked(filled: Cluster) -> None:
+def test_info_always_comes_from_the_first_of_meta_addrs(filled: Cluster) -> None:
     for broker in filled.brokers.values():
         meta = broker.request("GET", "/api/info").data["meta"]
         assert {group["id"] for group in meta.values()} == {1}
 
 
-def test_a_list_has_ten_unless_told_and_counts_what_matches(filled: Cluster) -> None:
+def test_lists_default_to_ten_items_and_count_all_matches(filled: Cluster) -> None:
     def listed(query: str) -> tuple[list[str], int]:
         data = filled[3].request("GET", f"/api/cluster/tenant/list{query}").data
         return [tenant["tenant_name"] for tenant in data["data"]], data["total_count"]
@@ -277,7 +277,7 @@ def test_cluster_status_comes_in_the_recorded_frames(filled: Cluster) -> None:
     assert body.endswith(b"\x80" + len(trailer).to_bytes(4, "big") + trailer)
 
 
-def test_grpc_web_text_is_answered_in_base64_to_who_accepts_that(filled: Cluster) -> None:
+def test_grpc_web_text_is_base64_if_the_client_accepts_it(filled: Cluster) -> None:
     text = "application/grpc-web-text"
     status, headers, body = post(filled[1], b"AAAAAAA=", text)
     assert (status, headers["content-type"]) == (200, "application/grpc-web+proto")
@@ -287,7 +287,7 @@ def test_grpc_web_text_is_answered_in_base64_to_who_accepts_that(filled: Cluster
     assert re.fullmatch(rb"[A-Za-z0-9+/=]+", body)
 
 
-def test_what_is_no_grpc_web_is_refused_as_recorded(filled: Cluster) -> None:
+def test_other_requests_are_refused_as_recorded(filled: Cluster) -> None:
     status, headers, body = post(filled[1], b"", "application/grpc-web+proto")
     assert (status, body) == (200, b"")
     assert headers["grpc-status"] == "13"
@@ -327,12 +327,12 @@ def test_a_tenants_name_is_limited_in_characters_not_in_bytes(filled: Cluster) -
     filled[1].request("POST", f"{path}/delete", {"tenant_name": longest})
 
 
-def test_a_node_streams_the_tenants_of_its_own_store(filled: Cluster) -> None:
+def test_a_node_streams_the_tenants_in_its_local_data(filled: Cluster) -> None:
     stores = [broker.tenants() for broker in filled.brokers.values()]
     assert stores[0] == stores[1] == stores[2] >= {"default", "drill-2", "drill-12"}
 
 
-def test_a_kept_connection_is_answered_at_once(filled: Cluster) -> None:
+def test_a_keep_alive_connection_is_served_without_delay(filled: Cluster) -> None:
     connection = http.client.HTTPConnection("127.0.0.1", filled[1].ports["grpc"], timeout=30)
     taken = []
     for _ in range(100):

@@ -1,4 +1,4 @@
-"""The one file that is shipped to hosts."""
+"""Tests of the simulator's single-file executable and its timing presets."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def test_it_is_a_script_and_an_archive_without_times() -> None:
     assert "simulator/bundle.py" not in names
 
 
-def test_it_runs_from_its_sources_where_the_bytecode_is_anothers(tmp_path: Path) -> None:
+def test_it_runs_from_source_if_the_bytecode_version_differs(tmp_path: Path) -> None:
     path = tmp_path / "broker-server"
     with zipfile.ZipFile(io.BytesIO(bundle())) as old, zipfile.ZipFile(path, "w") as new:
         for name in old.namelist():
@@ -111,7 +111,7 @@ def test_the_environment_chooses_and_a_wrong_name_is_refused() -> None:
         chosen({"RAFTFLEET_SIMULATOR_PRESET": "slow"})
 
 
-def test_single_figures_can_be_set() -> None:
+def test_individual_preset_values_can_be_overridden() -> None:
     preset = chosen(
         {
             "RAFTFLEET_SIMULATOR_PRESET": "fast",

@@ -1,4 +1,4 @@
-"""When a node stands for election, whom it votes for, and when it leads."""
+"""Tests of election timeouts, voting and leadership in the simulator's Raft core."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ FAST = PRESETS["fast"]
 
 
 def cluster(seed: int = 0, preset: str = "fast") -> World:
-    """Three members, node 1 leading in term 1, settled."""
+    """Return a converged three-node cluster in which node 1 is leader in term 1."""
     world = World(seed=seed, preset=PRESETS[preset])
     world.bootstrap()
     world.run(2.0)
@@ -44,7 +44,7 @@ def lead_by(world: World, term: int) -> Callable[[], bool]:
     ("preset", "shortest", "longest"),
     [("seed", 3.75, 6.75), ("head", 29.25, 40.75), ("fast", 1.65, 2.55)],
 )
-def test_a_failover_takes_lease_and_draw_and_at_most_a_tick(
+def test_failover_takes_the_lease_plus_the_election_timeout_and_at_most_a_tick(
     preset: str, shortest: float, longest: float
 ) -> None:
     taken = []
@@ -72,7 +72,7 @@ def test_until_the_election_the_survivors_name_the_dead_leader() -> None:
         assert (core.role, core.leader, core.vote.term) == (FOLLOWER, 1, 1)
 
 
-def test_a_node_draws_its_timeout_once_in_its_life() -> None:
+def test_the_election_timeout_is_drawn_once_per_start() -> None:
     world = cluster()
     first = {node: member.running.election_timeout for node, member in world.members.items()}
     world.stop(1)
@@ -84,7 +84,7 @@ def test_a_node_draws_its_timeout_once_in_its_life() -> None:
     assert world.members[1].running.election_timeout != first[1]
 
 
-def test_who_has_seen_a_longer_log_waits_twice_the_longest_timeout_more() -> None:
+def test_a_node_that_saw_a_longer_log_delays_its_next_election() -> None:
     world = cluster()
     world.isolate(3)
     world.propose(1, 1)
@@ -103,7 +103,7 @@ def test_who_has_seen_a_longer_log_waits_twice_the_longest_timeout_more() -> Non
 # -- resuming --------------------------------------------------------------------------------
 
 
-def test_a_leader_that_comes_back_in_time_leads_on_in_the_same_term() -> None:
+def test_a_leader_that_restarts_in_time_keeps_its_term() -> None:
     world = cluster()
     before = world.members[1].running.log.last
     world.stop(1)
@@ -133,7 +133,7 @@ def test_a_candidate_that_starts_again_does_not_lead() -> None:
     assert (core.role, core.leader) == (CANDIDATE, None)
 
 
-def test_a_fresh_node_is_a_learner_that_never_stands() -> None:
+def test_a_new_node_is_a_learner_that_never_starts_an_election() -> None:
     core = Core(1, FAST, Saved(), Disk(), now=0.0, random=Random(1))
     core.tick(1e6)
     assert (core.role, core.vote.term, core.vote_requests) == (LEARNER, 0, [])
@@ -141,7 +141,7 @@ def test_a_fresh_node_is_a_learner_that_never_stands() -> None:
         core.require_leader()
 
 
-def test_a_follower_says_who_leads_and_where() -> None:
+def test_a_follower_redirects_to_the_leader() -> None:
     world = cluster()
     text = r'to: Some\(1\), Some\(Node \{ node_id: 1, rpc_addr: "n1:1228" \}\)'
     with pytest.raises(NotLeaderError, match=text):
@@ -151,7 +151,7 @@ def test_a_follower_says_who_leads_and_where() -> None:
 # -- no pre-vote -----------------------------------------------------------------------------
 
 
-def test_a_follower_that_was_cut_off_deposes_an_equal_leader_after_the_heal() -> None:
+def test_a_partitioned_follower_deposes_a_leader_with_an_equal_log_after_healing() -> None:
     world = cluster()
     world.isolate(3)
     world.run(8.0)
@@ -211,7 +211,7 @@ def test_a_vote_is_refused_while_a_leader_is_known_to_live() -> None:
     assert core.vote_requested(request, core.contact + FAST.lease + 0.01).granted
 
 
-def test_a_leader_without_a_quorum_stays_leader_and_only_its_age_shows_it() -> None:
+def test_a_leader_without_a_quorum_stays_leader_while_its_ack_age_grows() -> None:
     world = cluster()
     world.isolate(1)
     world.run(1.0)
@@ -230,9 +230,9 @@ def test_a_leader_without_a_quorum_stays_leader_and_only_its_age_shows_it() -> N
 
 
 def duel(order: Callable[[int], int]) -> list[int]:
-    """Let nodes 2 and 3 of three stand at once; ``order`` picks which message arrives next.
+    """Start concurrent elections on nodes 2 and 3, and return the leaders of term 2.
 
-    Returns who leads in term 2.
+    ``order`` selects which message is delivered next.
     """
     now = 100.0
     cores = {node: _silent_member(node) for node in (1, 2, 3)}
@@ -265,7 +265,7 @@ def duel(order: Callable[[int], int]) -> list[int]:
 
 
 def _silent_member(node: int) -> Core:
-    """Return a voter of three that has not heard of its leader for long."""
+    """Return a voter in a three-node cluster whose leader's lease has expired."""
     disk = Disk()
     nodes = {1: "n1:1", 2: "n2:1", 3: "n3:1"}
     disk.append(Entry(LogId(0, 0, 0), MEMBERSHIP, Membership.of(((1, 2, 3),), nodes)))
@@ -275,7 +275,7 @@ def _silent_member(node: int) -> Core:
 
 
 def every_order() -> list[list[int]]:
-    """Return who leads for every order in which the messages of a duel can arrive."""
+    """Return the leaders for every possible delivery order of two concurrent elections."""
     outcomes = []
     script: list[tuple[int, int]] = []
     while True:
@@ -297,14 +297,14 @@ def every_order() -> list[list[int]]:
         script[-1] = (taken + 1, choices)
 
 
-def test_two_that_stand_at_once_give_one_leader_whatever_arrives_first() -> None:
+def test_concurrent_candidates_elect_one_leader_in_any_message_order() -> None:
     outcomes = every_order()
     assert len(outcomes) == 2520
     assert {len(leaders) for leaders in outcomes} == {1}
     assert {leaders[0] for leaders in outcomes} == {2, 3}
 
 
-def test_a_term_in_which_votes_are_given_twice_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_double_voting_in_a_term_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Core, "_can_adopt", lambda core, vote: vote > core.vote)
     assert max(len(leaders) for leaders in every_order()) == 2
 
@@ -320,7 +320,7 @@ def test_a_joint_membership_needs_a_majority_of_both() -> None:
     assert not Membership((), ()).quorum({1})
 
 
-def test_a_leader_that_is_taken_out_leads_until_that_is_committed() -> None:
+def test_a_removed_leader_steps_down_once_the_change_is_committed() -> None:
     world = cluster()
     core = world.members[1].running
     nodes = {2: "n2:1228", 3: "n3:1228"}

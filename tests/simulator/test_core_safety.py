@@ -1,4 +1,4 @@
-"""Raft's guarantees hold under random schedules, and the tests notice a broken one."""
+"""Raft's safety properties hold under random schedules, and injected bugs are detected."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ With logs this short, a node that was down needs a snapshot."""
 
 
 def shake(seed: int, rounds: int = ROUNDS) -> World:
-    """Write, kill, cut off and heal at random for a while."""
+    """Randomly write, kill nodes, partition and heal for a while."""
     size = 3 if seed % 3 else 5
     world = World(size, preset=NERVOUS, seed=seed, delay=(0.001, 0.3), loss=0.1, torn=0.02)
     world.bootstrap()
@@ -70,7 +70,7 @@ def calm_down(world: World) -> None:
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_no_schedule_breaks_a_promise_and_every_one_ends_in_agreement(seed: int) -> None:
+def test_every_schedule_is_safe_and_converges(seed: int) -> None:
     world = shaken(seed)
     calm_down(world)
     leader = world.leader()
@@ -85,7 +85,7 @@ def test_no_schedule_breaks_a_promise_and_every_one_ends_in_agreement(seed: int)
     assert all(world.committed[e.id.index] == e for core in cores for e in core.log.entries)
 
 
-def test_the_schedules_are_rough_enough_to_mean_something() -> None:
+def test_the_schedules_exercise_enough_failures() -> None:
     worlds = [shaken(seed) for seed in SEEDS]
     assert sum(len(world.leaders) for world in worlds) > 5 * len(worlds)
     assert sum(len(world.committed) for world in worlds) > 5 * len(worlds)
@@ -93,7 +93,7 @@ def test_the_schedules_are_rough_enough_to_mean_something() -> None:
 
 
 def how_it_breaks() -> str:
-    """Return how the first schedule fails that does; fail if none does."""
+    """Return the first safety violation that any schedule finds. Fail if there is none."""
     for seed in range(3 * len(SEEDS)):
         try:
             shake(seed)
@@ -102,17 +102,17 @@ def how_it_breaks() -> str:
     pytest.fail("the planted defect went unseen")
 
 
-def test_a_vote_that_is_not_kept_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_unpersisted_vote_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Disk, "save_vote", lambda *_: None)
     assert how_it_breaks()
 
 
-def test_a_quorum_of_one_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_quorum_of_one_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Membership, "quorum", lambda _, granted: len(granted) > 0)
     assert how_it_breaks()
 
 
-def test_a_vote_for_a_shorter_log_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_vote_for_a_shorter_log_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     honest = Core._refusal
 
     def gullible(core: Core, request: object, now: float) -> str:
@@ -123,7 +123,7 @@ def test_a_vote_for_a_shorter_log_is_seen(monkeypatch: pytest.MonkeyPatch) -> No
     assert "committed" in how_it_breaks()
 
 
-def test_a_leader_that_commits_alone_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_commit_without_a_quorum_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     def hasty(leadership: Leadership) -> None:
         leadership._core.commit(leadership.matched)
 

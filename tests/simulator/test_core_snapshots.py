@@ -1,4 +1,4 @@
-"""Snapshots: when they are built, what is purged, who gets one, and the result."""
+"""Tests of snapshot creation, log compaction and snapshot installation in the Raft core."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def covered(world: World, node: int) -> int | None:
 
 def test_the_broker_builds_every_hundred_entries_and_keeps_a_thousand() -> None:
     eras = [PRESETS[name] for name in ("head", "seed", "fast")]
-    assert [(one.snapshot_every, one.log_kept) for one in eras] == [(100.0, 1000.0)] * 3
+    assert [(preset.snapshot_every, preset.log_kept) for preset in eras] == [(100.0, 1000.0)] * 3
 
 
 def test_a_snapshot_is_due_every_so_many_entries_and_a_tail_of_the_log_stays() -> None:
@@ -62,7 +62,7 @@ def test_a_snapshot_is_due_every_so_many_entries_and_a_tail_of_the_log_stays() -
         assert last.index - snapshot <= 10
 
 
-def test_who_was_away_for_long_gets_a_snapshot_and_then_entries() -> None:
+def test_a_follower_far_behind_gets_a_snapshot_and_then_entries() -> None:
     world = cluster()
     write(world, 5)
     world.stop(3)
@@ -81,7 +81,7 @@ def test_who_was_away_for_long_gets_a_snapshot_and_then_entries() -> None:
     assert member.running.role == FOLLOWER
 
 
-def test_who_was_away_shortly_gets_entries() -> None:
+def test_a_follower_slightly_behind_gets_entries() -> None:
     world = cluster()
     world.stop(3)
     write(world, 15)
@@ -102,7 +102,7 @@ def test_a_wiped_follower_gets_a_snapshot() -> None:
     assert world.members[3].state == world.members[2].state
 
 
-def test_a_restart_goes_on_from_the_snapshot_and_can_lead() -> None:
+def test_a_node_restarts_from_its_snapshot_and_can_become_leader() -> None:
     world = cluster()
     write(world, 60)
     world.stop(3)
@@ -137,7 +137,7 @@ def test_a_snapshot_that_brings_nothing_new_changes_nothing() -> None:
     assert (core.log.purged, core.log.last, core.snapshot) == before
 
 
-def test_a_snapshot_of_a_leader_that_is_over_is_refused() -> None:
+def test_a_snapshot_from_a_deposed_leader_is_refused() -> None:
     world = cluster()
     core = world.members[3].running
     vote = core.vote
@@ -149,7 +149,7 @@ def test_a_snapshot_of_a_leader_that_is_over_is_refused() -> None:
     assert core.committed < 500
 
 
-def test_entries_that_a_snapshot_covers_are_passed_over() -> None:
+def test_entries_covered_by_a_snapshot_are_skipped() -> None:
     world = cluster()
     write(world, 60)
     leader, core = world.members[1].running, world.members[3].running
@@ -166,7 +166,7 @@ def test_entries_that_a_snapshot_covers_are_passed_over() -> None:
     assert core.log.last == leader.log.last
 
 
-def test_what_a_snapshot_says_of_the_membership_holds() -> None:
+def test_the_membership_in_a_snapshot_takes_effect() -> None:
     world = cluster()
     core = world.members[3].running
     nodes = {1: "n1:1", 2: "n2:1", 3: "n3:1", 4: "n4:1"}
@@ -178,8 +178,8 @@ def test_what_a_snapshot_says_of_the_membership_holds() -> None:
     assert world.members[3].disk.load().log.membership == (LogId(1, 1, 880), wider)
 
 
-def test_a_leader_without_its_snapshot_would_be_seen(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A follower refuses entries that leave a gap, from a leader that skips what it has purged."""
+def test_a_leader_that_skips_purged_entries_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A follower rejects entries after a gap, sent by a buggy leader that skips purged entries."""
     honest = Leadership.request_for
 
     def careless(leadership: Leadership, peer: int) -> object:
@@ -198,7 +198,7 @@ def test_a_leader_without_its_snapshot_would_be_seen(monkeypatch: pytest.MonkeyP
     assert world.members[3].running.log.next < 20
 
 
-def test_a_pause_is_noticed_by_the_clock_before_the_post_is_read() -> None:
+def test_after_a_pause_timers_run_before_queued_messages() -> None:
     world = cluster()
     world.pause(3)
     world.run(5.0)

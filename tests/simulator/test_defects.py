@@ -1,6 +1,6 @@
-"""The simulator's defects that the real broker has, each switched on and off, on real processes.
+"""Tests of the simulator's defects, enabled and disabled, on real processes.
 
-`tests/e2e/test_planted_defects.py` shows the others at work.
+`tests/e2e/test_planted_defects.py` covers the remaining defects.
 """
 
 from __future__ import annotations
@@ -42,12 +42,12 @@ def metadata(broker: Broker) -> dict[str, Any]:
     return group
 
 
-def test_they_are_named_in_the_environment() -> None:
+def test_defects_are_enabled_in_the_environment() -> None:
     assert chosen_defects({}) == frozenset()
     assert chosen_defects({"RAFTFLEET_SIMULATOR_DEFECTS": ", ".join(DEFECTS)}) == set(DEFECTS)
 
 
-def test_an_unknown_one_is_refused_with_the_nearest_that_exists() -> None:
+def test_an_unknown_defect_is_refused_with_a_suggestion() -> None:
     with pytest.raises(SystemExit, match="no such defect: cash-gap"):
         chosen_defects({"RAFTFLEET_SIMULATOR_DEFECTS": "cash-gap"})
     with pytest.raises(SystemExit, match="known: cache-gap, early-acks, hasty-restart, "):
@@ -58,7 +58,7 @@ def test_an_unknown_one_is_refused_with_the_nearest_that_exists() -> None:
 
 
 @pytest.mark.parametrize("defects", ["", "snapshot-imports-nothing"])
-def test_a_wiped_node_is_filled_by_a_snapshot_or_only_believes_so(
+def test_a_snapshot_fills_a_wiped_node_unless_the_defect_is_enabled(
     make_cluster: Make, defects: str
 ) -> None:
     cluster = make_cluster(environment={**SHORT, "RAFTFLEET_SIMULATOR_DEFECTS": defects})
@@ -104,7 +104,7 @@ def test_a_wiped_node_is_filled_by_a_snapshot_or_only_believes_so(
 
 
 @pytest.mark.parametrize("defects", ["", "cache-gap"])
-def test_what_was_not_pushed_to_a_node_its_list_lacks_for_good_or_for_a_moment(
+def test_a_missed_cache_update_persists_only_with_cache_gap(
     make_cluster: Make, defects: str
 ) -> None:
     cluster = make_cluster(environment={"RAFTFLEET_SIMULATOR_DEFECTS": defects})
@@ -123,7 +123,7 @@ def test_what_was_not_pushed_to_a_node_its_list_lacks_for_good_or_for_a_moment(
 
 
 @pytest.mark.parametrize("defects", ["", "cache-gap"])
-def test_the_first_creates_on_a_leader_that_is_back_are_refused_or_not(
+def test_a_restarted_leader_refuses_creates_only_with_cache_gap(
     make_cluster: Make, defects: str
 ) -> None:
     cluster = make_cluster(environment={"RAFTFLEET_SIMULATOR_DEFECTS": defects})
@@ -145,7 +145,7 @@ def test_the_first_creates_on_a_leader_that_is_back_are_refused_or_not(
 
 
 @pytest.mark.parametrize("defects", ["", "skipped-log"])
-def test_a_node_that_is_started_twice_skips_its_log_or_not(
+def test_a_node_started_twice_skips_its_log_only_with_the_defect(
     make_cluster: Make, defects: str
 ) -> None:
     cluster = make_cluster(environment={"RAFTFLEET_SIMULATOR_DEFECTS": defects})
@@ -154,10 +154,10 @@ def test_a_node_that_is_started_twice_skips_its_log_or_not(
     cluster.settle()
     follower = cluster[3]
     (lock,) = follower.home.rglob("LOCK")
-    for started, lacks in ((0.0, False), (time.time() + 60, bool(defects))):
+    for started, missing in ((0.0, False), (time.time() + 60, bool(defects))):
         follower.stop(signal.SIGKILL)
         os.utime(lock, (started, started))  # long ago, or not, however slow this machine is
         follower.start()
         follower.wait_up()
         cluster.settle()
-        assert ("kept" not in follower.tenants()) == lacks
+        assert ("kept" not in follower.tenants()) == missing

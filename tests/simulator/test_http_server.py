@@ -1,4 +1,4 @@
-"""The HTTP server: which requests it accepts, and how it passes a connection on."""
+"""Tests of the simulator's HTTP server and of the RPC protocol between nodes."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ async def calls(method: str, body: object) -> object:
 
 
 async def talk(*pieces: bytes) -> bytes:
-    """Send pieces to a server on one connection and return everything it says."""
+    """Send chunks to a server over one connection and return everything it sends back."""
     loop = asyncio.get_running_loop()
     server = await loop.create_server(lambda: Connection(echo), "127.0.0.1", 0)
     async with server:
@@ -88,7 +88,7 @@ def test_a_request_may_come_in_pieces_and_in_chunks() -> None:
         b"GET / HTTP/1.1\r\n" + b"a" * 70000,
     ],
 )
-def test_what_is_no_request_ends_the_connection(text: bytes) -> None:
+def test_an_invalid_request_closes_the_connection(text: bytes) -> None:
     assert asyncio.run(talk(text)).startswith(b"HTTP/1.1 400 Bad Request\r\n")
 
 
@@ -99,7 +99,7 @@ Work = Callable[[PeerConnection], Awaitable[list[object]]]
 
 
 async def with_link(work: Work, preset: Preset = PRESETS["head"]) -> list[object]:
-    """Do something with a link to a server, and leave no connection behind."""
+    """Run a function with a connection to a server, and close all connections afterwards."""
     loop = asyncio.get_running_loop()
     accepted: list[Connection] = []
 
@@ -126,7 +126,7 @@ def test_many_calls_share_a_connection() -> None:
     assert asyncio.run(with_link(work)) == [["m", n] for n in range(50)]
 
 
-def test_a_refusal_says_why_and_a_late_answer_leaves_the_connection_alone() -> None:
+def test_refusals_and_timeouts_keep_the_connection_open() -> None:
     async def work(link: PeerConnection) -> list[object]:
         with pytest.raises(RefusedError) as refused:
             await link.call("refuse", "x", 10.0)
@@ -140,7 +140,7 @@ def test_a_refusal_says_why_and_a_late_answer_leaves_the_connection_alone() -> N
     assert (answer, same) == (["m", 1], True)
 
 
-def test_an_address_where_nobody_listens_is_unreachable_in_tonics_words() -> None:
+def test_a_refused_connection_is_reported_like_tonic() -> None:
     address = f"127.0.0.1:{free_ports(1)}"
     with pytest.raises(UnreachableError) as error:
         asyncio.run(PeerConnection(address, PRESETS["head"]).call("m", None, 10.0))
@@ -151,7 +151,7 @@ def test_an_address_where_nobody_listens_is_unreachable_in_tonics_words() -> Non
     )
 
 
-def test_a_broken_connection_fails_its_calls_and_is_made_anew() -> None:
+def test_a_broken_connection_fails_its_calls_and_is_reopened() -> None:
     async def work(link: PeerConnection) -> list[object]:
         await link.call("m", 0, 10.0)
         call = asyncio.ensure_future(link.call("sleep", None, 10.0))
@@ -166,7 +166,7 @@ def test_a_broken_connection_fails_its_calls_and_is_made_anew() -> None:
     assert asyncio.run(with_link(work)) == [["m", 2]]
 
 
-def test_a_call_that_is_given_up_is_ended_there_and_one_taken_back_in_time_never_begins() -> None:
+def test_a_cancelled_call_is_interrupted_or_never_started() -> None:
     begun: list[str] = []
     ended: list[str] = []
 
@@ -193,7 +193,7 @@ def test_a_call_that_is_given_up_is_ended_there_and_one_taken_back_in_time_never
 QUIET = PRESETS["head"]._replace(keep_alive=0.05, keep_alive_timeout=0.1)
 
 
-def test_a_silent_connection_that_still_answers_is_kept() -> None:
+def test_an_idle_connection_that_answers_keepalives_is_kept() -> None:
     async def work(link: PeerConnection) -> list[object]:
         await link.call("m", 0, 10.0)
         wire = link._wire
@@ -203,7 +203,7 @@ def test_a_silent_connection_that_still_answers_is_kept() -> None:
     assert asyncio.run(with_link(work, QUIET)) == [True, ["m", 1]]
 
 
-def test_a_connection_that_swallows_everything_is_given_up_and_made_anew() -> None:
+def test_an_unresponsive_connection_is_closed_and_reopened() -> None:
     async def work(link: PeerConnection) -> list[object]:
         await link.call("m", 0, 10.0)
         first = link._wire
@@ -216,7 +216,7 @@ def test_a_connection_that_swallows_everything_is_given_up_and_made_anew() -> No
     assert asyncio.run(with_link(work, QUIET)) == [["m", 2], False]
 
 
-def test_what_was_called_on_a_connection_that_is_given_up_never_begins_there() -> None:
+def test_calls_on_an_abandoned_connection_are_never_started() -> None:
     begun: list[str] = []
 
     async def work() -> None:
@@ -238,7 +238,7 @@ def test_what_was_called_on_a_connection_that_is_given_up_never_begins_there() -
     assert begun == []
 
 
-def test_calls_take_turns_on_the_connections_to_an_address() -> None:
+def test_calls_use_connections_round_robin() -> None:
     links = PeerConnections("127.0.0.1:1", PRESETS["head"], 3)
     asked: list[int] = []
 

@@ -1,4 +1,4 @@
-"""Log lines look like the real broker's, byte for byte, and go where the logger file says."""
+"""Log lines match the real broker's byte for byte, and follow the logger configuration."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""How a broker calls the meta service, fills its cache, and pushes changes to others."""
+"""Tests of the meta service client, the broker cache and broker heartbeats."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ class Lines:
 def caller_that(
     lines: Lines, answers: Callable[[str, str], object], called: list[str]
 ) -> MetaClient:
-    """Return a caller whose calls are answered by a function of address and method."""
+    """Return a client whose calls are handled by a function of address and method."""
     caller = MetaClient("", ADDRESSES, QUICK, lines.node_log)
 
     async def once(address: str, method: str, body: object, timeout: float) -> object:  # noqa: ASYNC109
@@ -76,7 +76,7 @@ def test_the_first_address_is_asked_first(lines: Lines) -> None:
     assert called == ["n1:1228"]
 
 
-def test_a_dead_address_costs_a_try_and_a_line(lines: Lines) -> None:
+def test_a_dead_address_uses_one_attempt_and_is_logged(lines: Lines) -> None:
     called: list[str] = []
     caller = caller_that(lines, lambda a, _: NOWHERE if a == "n1:1228" else a, called)
     assert asyncio.run(caller.call("ClusterStatus")) == "n2:1228"
@@ -105,10 +105,10 @@ def test_without_a_leader_the_refusal_is_what_the_client_gets(lines: Lines) -> N
     with pytest.raises(GrpcError, match="has to forward request to"):
         asyncio.run(caller.call("CreateTenant"))
     assert called == ["n1:1228", "n2:1228", "n1:1228", "n3:1228", "n1:1228"]
-    said = [re.sub(r" unreachable:.*", " unreachable", line) for line in lines.read()]
+    logged = [re.sub(r" unreachable:.*", " unreachable", line) for line in lines.read()]
     call = "grpc_clients::utils: retry_call PlacementService/CreateTenant attempt"
     update = "INFO grpc_clients::pool: Update Leader cache for method=PlacementService/CreateTenant"
-    assert said == [
+    assert logged == [
         f"WARN {call} 1: n1:1228 unreachable",
         f"INFO {call} 2: n2:1228 redirected to leader n1:1228",
         f"{update}, leader=n1:1228",
@@ -119,7 +119,7 @@ def test_without_a_leader_the_refusal_is_what_the_client_gets(lines: Lines) -> N
     ]
 
 
-def test_a_refusal_for_good_is_not_tried_again(lines: Lines) -> None:
+def test_a_permanent_refusal_is_not_retried(lines: Lines) -> None:
     called: list[str] = []
     caller = caller_that(lines, lambda *_: RefusedError("Tenant x already exists"), called)
     with pytest.raises(GrpcError, match="Tenant x already exists"):
@@ -137,7 +137,7 @@ def test_a_connection_that_breaks_during_a_call_is_not_tried_again(lines: Lines)
     assert "attempt 1: n1:1228 rejected the request (not retried)" in lines.read()[0]
 
 
-def test_silence_is_told_apart_from_refusal(lines: Lines) -> None:
+def test_a_timeout_is_distinguished_from_a_refusal(lines: Lines) -> None:
     caller = caller_that(lines, lambda *_: CallTimeoutError("late"), [])
     with pytest.raises(GrpcError, match="tcp connect error: n3:1228 timed out after 5s"):
         asyncio.run(caller.call("Set"))
@@ -170,16 +170,16 @@ def test_a_change_is_pushed_to_every_known_node(lines: Lines) -> None:
     assert sorted(push(lines, lambda *_: None)) == ADDRESSES
 
 
-def test_a_node_that_is_away_is_tried_nine_times_and_then_lacks_it(lines: Lines) -> None:
+def test_a_push_to_a_dead_node_is_dropped_after_nine_attempts(lines: Lines) -> None:
     called = push(lines, lambda a, _: NOWHERE if a == "n3:1228" else None)
     assert called.count("n3:1228") == 9
-    said = [line for line in lines.read() if "INFO" not in line]
-    assert [line.split(" ")[0] for line in said] == ["WARN"] * 9 + ["ERROR"]
+    logged = [line for line in lines.read() if "INFO" not in line]
+    assert [line.split(" ")[0] for line in logged] == ["WARN"] * 9 + ["ERROR"]
     text = "ERROR node_call::handler: Failed to update cache on broker n3:1228 after 3 attempts: "
-    assert said[-1].startswith(text)
+    assert logged[-1].startswith(text)
 
 
-def test_a_copy_takes_in_pushes() -> None:
+def test_the_cache_applies_pushed_changes() -> None:
     cache = Cache()
     changes = [["tenant", "t", {"tenant_name": "t"}], ["node", 2, {"node_id": 2}]]
     cache.update([*changes, ["topic", "a", {"topic": "a"}]])
@@ -188,7 +188,7 @@ def test_a_copy_takes_in_pushes() -> None:
     assert (list(cache.tenants), list(cache.nodes)) == ([], [2])
 
 
-def test_changes_that_wait_go_together_and_in_order(lines: Lines) -> None:
+def test_queued_changes_are_batched_in_order(lines: Lines) -> None:
     sent: list[Any] = []
 
     async def work() -> None:
@@ -243,13 +243,13 @@ def test_before_it_is_started_a_pusher_refuses_or_keeps_what_it_gets(
 # -- who is alive ----------------------------------------------------------------------------
 
 
-def test_a_broker_nobody_registered_is_refused(lines: Lines) -> None:
+def test_a_heartbeat_from_an_unregistered_broker_is_refused(lines: Lines) -> None:
     with pytest.raises(RefusedError, match="Node 4 does not exist"):
         HeartbeatTracker(Store(), 1.0, 0.1, lines.node_log).record_heartbeat({"node_id": 4})
 
 
 @pytest.mark.parametrize("leads", [True, False])
-def test_only_the_leader_takes_silent_brokers_off(lines: Lines, leads: bool) -> None:
+def test_only_the_leader_unregisters_silent_brokers(lines: Lines, leads: bool) -> None:
     store = Store()
     removed: list[Any] = []
 
@@ -271,7 +271,7 @@ def test_only_the_leader_takes_silent_brokers_off(lines: Lines, leads: bool) -> 
 
 
 @pytest.mark.parametrize("ahead", [3600, -3600])
-def test_a_leader_whose_clock_jumps_takes_all_brokers_off(
+def test_a_clock_jump_on_the_leader_unregisters_all_brokers(
     lines: Lines, monkeypatch: pytest.MonkeyPatch, ahead: int
 ) -> None:
     now = [1e9]
@@ -305,7 +305,7 @@ def test_a_leader_whose_clock_jumps_takes_all_brokers_off(
 def beat(
     lines: Lines, answers: Callable[[str, str], object], until: Callable[[list[str]], bool]
 ) -> tuple[list[str], int]:
-    """Send heartbeats until something is true; return whom they went to and the registrations."""
+    """Send heartbeats until a condition holds. Return their targets and the registrations."""
     called: list[str] = []
     registrations = 0
 
@@ -343,12 +343,12 @@ def slow(answer: object) -> object:
     return asyncio.sleep(60) if answer == "silence" else answer
 
 
-def test_a_meta_node_that_swallows_heartbeats_keeps_them_from_those_behind_it(lines: Lines) -> None:
+def test_an_unresponsive_meta_node_starves_later_nodes_of_heartbeats(lines: Lines) -> None:
     answers = {"n1:1228": "silence"}
     called, _ = beat(lines, lambda a, _: answers.get(a), lambda called: len(called) >= 3)
     assert set(called) == {"n1:1228"}
-    said = "ERROR broker_core::heartbeat: Heartbeat timeout (0.1s) for node 2 (n2:1228), Meta"
-    assert lines.read()[0].startswith(said)
+    expected = "ERROR broker_core::heartbeat: Heartbeat timeout (0.1s) for node 2 (n2:1228), Meta"
+    assert lines.read()[0].startswith(expected)
 
 
 @pytest.mark.parametrize(("forgotten_by", "registers"), [(3, True), (2, False)])

@@ -1,4 +1,4 @@
-"""What a leader sends to others."""
+"""Tests of the leader's replication tasks."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from raftfleet.simulator.replication import Replication
 
 
 def test_nothing_is_sent_once_the_disk_has_failed() -> None:
-    """Or a follower would hold an entry that its leader, back in the same term, knows nothing of."""
+    """Otherwise a follower could hold an entry that its restarted leader has lost in that term."""
     sent: list[str] = []
 
     async def call(method: str, *_: Any) -> Any:
@@ -31,7 +31,9 @@ def test_nothing_is_sent_once_the_disk_has_failed() -> None:
             append_answered=lambda *_, **__: None,
         )
         replication = Replication(
-            *(core, "metadata", SimpleNamespace()),
+            core,
+            "metadata",
+            SimpleNamespace(),
             SimpleNamespace(rpc=defaultdict(lambda: SimpleNamespace(timed=nullcontext))),
             connections_to=lambda *_: SimpleNamespace(call=call),
             after_step=lambda: replication.stop(),  # noqa: PLW0108 - it is not made yet

@@ -49,7 +49,7 @@ def load_text(folder: Path, text: str) -> Settings:
         ("data_raft_group_num = 2", ("metadata_0", "offset_0", "data_0", "data_1")),
     ],
 )
-def test_a_node_has_as_many_groups_as_it_is_told(
+def test_the_number_of_raft_groups_is_configurable(
     numbers: str, groups: tuple[str, ...], tmp_path: Path
 ) -> None:
     assert load_text(tmp_path, f"[meta_runtime]\n{numbers}\n").groups == groups
@@ -105,7 +105,7 @@ def test_the_defaults_are_the_recorded_ones() -> None:
         ("log = 3", "invalid type for key `log`"),
     ],
 )
-def test_what_cannot_be_used_is_refused(tmp_path: Path, text: str, message: str) -> None:
+def test_an_invalid_configuration_is_refused(tmp_path: Path, text: str, message: str) -> None:
     with pytest.raises(SettingsError, match=message):
         load_text(tmp_path, text)
 
@@ -116,7 +116,7 @@ def test_a_missing_logger_file_is_named() -> None:
 
 
 @pytest.mark.parametrize("text", [SAMPLE, LOGGER, "", "a.'b c'.d = '\\n'\n[e.f]\ng = []\nh={}"])
-def test_the_plain_reader_agrees_with_the_standard_library(text: str) -> None:
+def test_the_fallback_parser_agrees_with_tomllib(text: str) -> None:
     assert toml.parse_fallback(text) == tomllib.loads(text)
 
 
@@ -124,7 +124,7 @@ def test_the_plain_reader_agrees_with_the_standard_library(text: str) -> None:
     "text",
     ["a = ", "a = 1 b = 2", "[a", "a = [1, 2", 'a = "x', "= 1", "a = 1\na = 2", "a = {b = 1", "a"],
 )
-def test_the_plain_reader_refuses_what_the_standard_library_refuses(text: str) -> None:
+def test_the_fallback_parser_rejects_what_tomllib_rejects(text: str) -> None:
     with pytest.raises(toml.TomlError, match=r"at line \d+, column \d+"):
         toml.parse_fallback(text)
     with pytest.raises(toml.TomlError, match=r"at line \d+, column \d+"):

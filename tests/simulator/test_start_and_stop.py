@@ -1,4 +1,4 @@
-"""Real processes: how nodes start, lead, fail, restart and stop."""
+"""Tests of startup, failover, restart and shutdown with real simulator processes."""
 
 from __future__ import annotations
 
@@ -168,7 +168,9 @@ def test_a_stopped_leader_is_replaced_in_the_predicted_time(make_cluster: Make) 
     assert cluster.voters(leader) == [[[1, 2, 3]]] * 3
 
 
-def test_a_killed_leader_back_in_time_leads_on_and_has_lost_nothing(make_cluster: Make) -> None:
+def test_a_killed_leader_that_restarts_in_time_stays_leader_without_data_loss(
+    make_cluster: Make,
+) -> None:
     cluster = make_cluster()
     cluster.boot()
     leader = cluster[1]
@@ -193,7 +195,7 @@ def test_a_killed_leader_back_in_time_leads_on_and_has_lost_nothing(make_cluster
     )
 
 
-def test_a_follower_that_goes_and_comes_changes_nothing(make_cluster: Make) -> None:
+def test_restarting_a_follower_changes_nothing(make_cluster: Make) -> None:
     frequent = {"RAFTFLEET_SIMULATOR_BROKER_HEARTBEAT": "0.5"}
     cluster = make_cluster(silence=2500, environment=frequent)
     cluster.boot()
@@ -319,7 +321,7 @@ def spoil(broker: Broker, old: str, new: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "status", "said"),
+    ("old", "new", "status", "message"),
     [
         ("broker_id = 1", "broker_id = 7", 1, "broker_id 7 not found in meta_addrs"),
         ('["./data/engine"]', "[]", 1, "Failed to initialize inner topics: "),
@@ -327,18 +329,18 @@ def spoil(broker: Broker, old: str, new: str) -> None:
         ("logger.toml", "no.toml", 101, 'Logging configuration file "./config/no.toml" does not'),
     ],
 )
-def test_a_start_that_cannot_work_ends_as_the_real_one(
-    make_cluster: Make, old: str, new: str, status: int, said: str
+def test_startup_failures_match_the_real_broker(
+    make_cluster: Make, old: str, new: str, status: int, message: str
 ) -> None:
     broker = make_cluster(1)[1]
     spoil(broker, old, new)
     broker.start()
     assert broker.exited() == status
-    assert broker.says(said)
+    assert broker.says(message)
 
 
 @pytest.mark.parametrize(
-    ("port", "said"),
+    ("port", "message"),
     [
         (
             "http",
@@ -347,14 +349,14 @@ def test_a_start_that_cannot_work_ends_as_the_real_one(
         ("kafka", "Kafka broker server failed to start on port {}: Address already in use"),
     ],
 )
-def test_a_port_that_is_taken_ends_the_start(make_cluster: Make, port: str, said: str) -> None:
+def test_a_port_that_is_taken_ends_the_start(make_cluster: Make, port: str, message: str) -> None:
     broker = make_cluster(1)[1]
     with socket.socket() as taken:
         taken.bind(("0.0.0.0", broker.ports[port]))
         taken.listen()
         broker.start()
         assert broker.exited() == 1
-    assert broker.says(said.format(broker.ports[port]))
+    assert broker.says(message.format(broker.ports[port]))
     assert broker.says("Meta Service cluster is ready") == (port == "kafka")
 
 
@@ -373,7 +375,7 @@ def test_a_second_process_on_the_same_data_dies(make_cluster: Make) -> None:
 
 
 @pytest.mark.parametrize(
-    ("arguments", "status", "said"),
+    ("arguments", "status", "message"),
     [
         (["-V"], 0, "cmd 0.3.3"),
         (["--help"], 0, "Usage: broker-server [OPTIONS]"),
@@ -382,12 +384,12 @@ def test_a_second_process_on_the_same_data_dies(make_cluster: Make) -> None:
     ],
 )
 def test_the_command_line_is_the_real_one(
-    capsys: pytest.CaptureFixture[str], arguments: list[str], status: int, said: str
+    capsys: pytest.CaptureFixture[str], arguments: list[str], status: int, message: str
 ) -> None:
     with pytest.raises(SystemExit) as left:
         main(arguments)
     assert left.value.code == status
-    assert said in "".join(capsys.readouterr())
+    assert message in "".join(capsys.readouterr())
 
 
 def test_a_missing_configuration_file_is_a_panic(make_cluster: Make) -> None:

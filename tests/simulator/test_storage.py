@@ -1,4 +1,4 @@
-"""The storage of a group survives if writing stops at any byte."""
+"""The write-ahead log recovers after being truncated at any byte."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def write(path: Path) -> None:
     wal.close()
 
 
-def test_what_was_written_is_there_again(tmp_path: Path) -> None:
+def test_written_records_are_recovered(tmp_path: Path) -> None:
     path = tmp_path / "group.wal"
     assert WalFile(path).saved.fresh
     write(path)
@@ -58,7 +58,7 @@ def test_what_was_written_is_there_again(tmp_path: Path) -> None:
     assert saved.log.membership == (LogId(0, 0, 0), MEMBERS)
 
 
-def test_a_file_cut_off_anywhere_opens_with_what_is_whole_and_goes_on(
+def test_a_file_truncated_anywhere_recovers_its_complete_records(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for slow in ("os.fsync", "os.fdatasync"):
@@ -106,9 +106,7 @@ def test_nothing_is_on_disk_before_the_flush(tmp_path: Path) -> None:
     assert WalFile(path).saved.vote == Vote(3, committed=False, node=2)
 
 
-def test_only_what_matters_is_forced_to_the_disk(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_only_durable_records_are_synced(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     forced: list[int] = []
     monkeypatch.setattr("os.fdatasync", forced.append)
     wal = WalFile(tmp_path / "group.wal")
@@ -122,7 +120,7 @@ def test_only_what_matters_is_forced_to_the_disk(
     assert len(forced) == 1
 
 
-def test_a_log_forgets_the_memberships_it_cuts() -> None:
+def test_truncation_removes_memberships() -> None:
     log = Log([Entry(LogId(0, 0, 0), MEMBERSHIP, MEMBERS), entry(1)])
     joint = Membership.of(((1, 2, 3), (1, 2)), MEMBERS.addresses)
     log.append(Entry(LogId(1, 1, 2), MEMBERSHIP, joint))
@@ -140,9 +138,9 @@ def filled(path: Path, end: int) -> WalFile:
     wal = WalFile(path)
     log = wal.saved.log
     first = Entry(LogId(0, 0, 0), MEMBERSHIP, MEMBERS)
-    for one in [first, *(entry(index, data=index) for index in range(1, end))]:
-        log.append(one)
-        wal.append(one)
+    for log_entry in [first, *(entry(index, data=index) for index in range(1, end))]:
+        log.append(log_entry)
+        wal.append(log_entry)
     return wal
 
 
@@ -162,7 +160,7 @@ def test_a_purged_log_remembers_its_end_and_its_membership() -> None:
         log.purge(11)
 
 
-def test_a_purge_keeps_the_memberships_that_are_yet_to_be_cut() -> None:
+def test_a_purge_keeps_memberships_that_could_still_be_truncated() -> None:
     joint = Membership.of(((1, 2, 3), (1, 2)), MEMBERS.addresses)
     log = Log([Entry(LogId(0, 0, 0), MEMBERSHIP, MEMBERS), *(entry(n) for n in range(1, 5))])
     log.append(Entry(LogId(1, 1, 5), MEMBERSHIP, joint))
@@ -182,7 +180,7 @@ def test_a_snapshot_keeps_what_follows_it_if_it_fits(fits: bool, held: list[int]
     assert log.membership == (LogId(0, 0, 0), MEMBERS)
 
 
-def test_snapshots_and_purges_are_there_again(tmp_path: Path) -> None:
+def test_snapshots_and_purges_are_recovered(tmp_path: Path) -> None:
     path = tmp_path / "group.wal"
     wal = filled(path, 10)
     wal.save_snapshot(SNAPSHOT)
@@ -194,7 +192,7 @@ def test_snapshots_and_purges_are_there_again(tmp_path: Path) -> None:
     assert [e.data for e in saved.log.entries] == [5, 6, 7, 8, 9]
 
 
-def test_a_snapshot_that_was_installed_is_there_again(tmp_path: Path) -> None:
+def test_an_installed_snapshot_is_recovered(tmp_path: Path) -> None:
     path = tmp_path / "group.wal"
     wal = filled(path, 3)
     wal.install(SNAPSHOT)
@@ -205,7 +203,7 @@ def test_a_snapshot_that_was_installed_is_there_again(tmp_path: Path) -> None:
     assert saved.log.membership == (LogId(0, 0, 0), MEMBERS)
 
 
-def test_a_file_of_purged_entries_is_tidied_and_says_the_same(tmp_path: Path) -> None:
+def test_rewriting_a_purged_file_preserves_its_state(tmp_path: Path) -> None:
     path = tmp_path / "group.wal"
     wal = filled(path, 200)
     wal.save_vote(Vote(1, committed=True, node=1))

@@ -1,4 +1,4 @@
-"""The store, and how its records look on the wire: byte for byte the recorded ones."""
+"""Tests of the replicated data, and of its wire encoding against recordings of the broker."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def test_applying_the_same_commands_gives_the_same_store() -> None:
 
 
 def test_what_is_dumped_is_restored_group_by_group() -> None:
-    store, told = Store(), []
+    store, changes = Store(), []
     store.apply({"do": "create_tenant", "tenant": {"tenant_name": "t"}})
     store.apply({"do": "set", "key": "k", "value": "1"})
     store.apply({"do": "register_node", "node": {"node_id": 2}})
@@ -66,18 +66,18 @@ def test_what_is_dumped_is_restored_group_by_group() -> None:
     store.apply({"do": "create_shard", "topic": "a"})
     other = Store()
     other.apply({"do": "create_tenant", "tenant": {"tenant_name": "old"}})
-    other.on_change = lambda *change: told.append(change)
+    other.on_change = lambda *change: changes.append(change)
     dumped = {
         g: json.loads(json.dumps(store.dump(g))) for g in ("metadata_0", "data_0", "offset_0")
     }
     assert [other.restore(contents) for contents in dumped.values()] == [4, 1, 0]
     assert vars(other) | {"on_change": None} == vars(store)
-    assert told == [("tenant", "t", {"tenant_name": "t"}), ("node", 2, {"node_id": 2})]
+    assert changes == [("tenant", "t", {"tenant_name": "t"}), ("node", 2, {"node_id": 2})]
 
 
-def test_whoever_wants_to_know_is_told_of_tenants_and_nodes() -> None:
-    store, told = Store(), []
-    store.on_change = lambda what, key, value: told.append((what, key, bool(value)))
+def test_tenant_and_node_changes_are_reported_to_the_callback() -> None:
+    store, changes = Store(), []
+    store.on_change = lambda what, key, value: changes.append((what, key, bool(value)))
     for command in (
         {"do": "create_tenant", "tenant": {"tenant_name": "t"}},
         {"do": "create_tenant", "tenant": {"tenant_name": "t"}},
@@ -87,6 +87,6 @@ def test_whoever_wants_to_know_is_told_of_tenants_and_nodes() -> None:
         {"do": "remove_node", "node_id": 2},
     ):
         store.apply(command)
-    tenants, nodes = told[:3], told[3:]
+    tenants, nodes = changes[:3], changes[3:]
     assert tenants == [("tenant", "t", True), ("tenant", "t", True), ("tenant", "t", False)]
     assert nodes == [("node", 2, True), ("node", 2, False)]

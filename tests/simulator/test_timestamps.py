@@ -21,7 +21,7 @@ def afresh() -> Iterator[None]:
     timestamps._file.cache_clear()
 
 
-def test_lines_say_when_what_and_how_far_and_only_news(
+def test_only_changes_are_recorded_with_their_time_and_value(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     path = tmp_path / "stamps"
@@ -33,8 +33,8 @@ def test_lines_say_when_what_and_how_far_and_only_news(
     group.stopped()
     lines = [line.split() for line in path.read_text().splitlines()]
     assert {group for _, _, group, _ in lines} == {"data_0"}
-    told = [f"{what} {number}" for _, what, _, number in lines]
-    assert told == ["applied 3", "leads 4", "applied 5", "leads 4", "stopped 5"]
+    events = [f"{what} {number}" for _, what, _, number in lines]
+    assert events == ["applied 3", "leads 4", "applied 5", "leads 4", "stopped 5"]
     times = [int(line[0]) for line in lines]
     assert times == sorted(times)
     assert before <= times[0] <= times[-1] <= time.time_ns()

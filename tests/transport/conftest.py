@@ -1,4 +1,4 @@
-"""Hosts for the tests of transports."""
+"""Fixtures for the transport tests."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def sshd(tmp_path: Path) -> Iterator[Sshd]:
 
 @pytest.fixture
 def ssh(sshd: Sshd) -> Iterator[MakeTransport]:
-    """Make transports to the server; they are closed, and must leave no thread."""
+    """Yield a factory for SSH transports, then close them and check for leaked threads."""
     made: list[Transport] = []
     before = set(threading.enumerate())
 

@@ -1,4 +1,4 @@
-"""For each kind of transport, a host on which the same situations can be produced."""
+"""Test hosts for each transport, with a common interface for provoking failures."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def echo_server() -> Iterator[int]:
 
 
 class Lab(abc.ABC):
-    """What the tests of the contract need from every kind of host."""
+    """The operations that the transport contract tests need from a test host."""
 
     transport: Transport
     folder: PurePosixPath
@@ -62,11 +62,11 @@ class Lab(abc.ABC):
     def dies(self, name: str) -> Command: ...
     @abc.abstractmethod
     def hangs(self, out: bytes = b"", *, stubborn: bool = True) -> Command:
-        """Print, then hang for ever with a grandchild, which ignores TERM if it is stubborn."""
+        """Return a command that prints, then hangs with a grandchild that can ignore SIGTERM."""
 
     @abc.abstractmethod
     def survivors(self) -> int:
-        """How many processes of `hangs` still live."""
+        """Return how many processes started by `hangs` are still running."""
 
     @abc.abstractmethod
     def echoes(self) -> Command: ...
@@ -76,7 +76,7 @@ class Lab(abc.ABC):
     def shows_folder(self, folder: PurePosixPath) -> Command: ...
     @abc.abstractmethod
     def floods(self) -> Command:
-        """Write 5 MB to each stream at once."""
+        """Return a command that writes 5 MB to stdout and stderr concurrently."""
 
     @abc.abstractmethod
     def write(self, path: PurePosixPath, data: bytes) -> None: ...
@@ -88,7 +88,7 @@ class Lab(abc.ABC):
     def files(self) -> set[PurePosixPath]: ...
     @abc.abstractmethod
     def stamp(self, path: PurePosixPath) -> object:
-        """Something that changes when the file is replaced or written."""
+        """Return a value that changes whenever the file is written or replaced."""
 
     @abc.abstractmethod
     def freeze(self) -> None: ...
@@ -116,10 +116,10 @@ class RealLab(Lab):
         return Command(f"kill -s {name} $$; sleep 60")
 
     def hangs(self, out: bytes = b"", *, stubborn: bool = True) -> Command:
-        said = shlex.quote(out.decode())
+        quoted = shlex.quote(out.decode())
         ignoring = "trap '' TERM" if stubborn else ":"
         child = shlex.quote(f": {self._tag}; {ignoring}; while :; do sleep 60; done")
-        return Command(f": {self._tag}; printf %s {said}; sh -c {child} & sleep 600; wait")
+        return Command(f": {self._tag}; printf %s {quoted}; sh -c {child} & sleep 600; wait")
 
     def survivors(self) -> int:
         return len(self._hanging())
@@ -133,7 +133,7 @@ class RealLab(Lab):
         return found
 
     def clean(self) -> None:
-        """End what a frozen or lost host could not be asked to end."""
+        """Kill the processes that a frozen or lost connection left running."""
         for pid in self._hanging():
             with suppress(ProcessLookupError):
                 os.killpg(os.getpgid(pid), signal.SIGKILL)
@@ -184,7 +184,7 @@ class SshLab(RealLab):
 
 
 class LocalLab(RealLab):
-    """This machine cannot freeze, but its tools can hang."""
+    """The local machine as a test host. It cannot freeze, so its tools are made to hang."""
 
     def __init__(
         self, transport: Transport, folder: Path, tools: Path, monkeypatch: pytest.MonkeyPatch
@@ -208,7 +208,7 @@ class LocalLab(RealLab):
 
 
 class FakeLab(Lab):
-    """The fake, with the answers that a real host would give."""
+    """A fake transport, programmed with the responses of a real host."""
 
     def __init__(self) -> None:
         self.fake = FakeTransport("h1")
@@ -279,7 +279,7 @@ class FakeLab(Lab):
 
 
 def assert_ended_since(before: set[threading.Thread], timeout: float = 5) -> None:
-    """No thread is left that was not there before, but one that is about to end."""
+    """Assert that no new thread is still running, after giving each time to exit."""
     begun = set(threading.enumerate()) - before
     for thread in begun:
         thread.join(timeout)
@@ -287,7 +287,7 @@ def assert_ended_since(before: set[threading.Thread], timeout: float = 5) -> Non
 
 
 def concurrently(count: int, work: object) -> list[object]:
-    """Call something from several threads that start together."""
+    """Call a function from several threads that start simultaneously."""
     results: list[object] = [None] * count
     barrier = threading.Barrier(count)
 

@@ -27,15 +27,15 @@ class Flow:
     last: float = field(default_factory=time.monotonic)
     forgotten: bool = False
 
-    def other(self, one: socket.socket) -> socket.socket:
-        return self.server if one is self.client else self.client
+    def other(self, sock: socket.socket) -> socket.socket:
+        return self.server if sock is self.client else self.client
 
 
 class Proxy:
-    """Passes connections on to an address; a flow idle for ``forgets`` seconds is forgotten.
+    """A TCP proxy that forgets a flow after ``forgets`` idle seconds, like a NAT router.
 
-    Packets of a forgotten flow are accepted and dropped, so both ends believe that it still exists.
-    ``watch`` is called with each flow after it passed something on.
+    Data of a forgotten flow is silently discarded, so both ends consider it still open. ``watch``
+    is called with a flow each time it has relayed data.
     """
 
     def __init__(self, address: str, port: int, *, forgets: float = float("inf")) -> None:
@@ -86,22 +86,22 @@ class Proxy:
             return
         flow = Flow(client, server)
         self.flows.append(flow)
-        for one in (client, server):
-            one.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            self._selector.register(one, selectors.EVENT_READ, flow)
+        for sock in (client, server):
+            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            self._selector.register(sock, selectors.EVENT_READ, flow)
 
-    def _pass(self, flow: Flow, one: object) -> None:
-        assert isinstance(one, socket.socket)
+    def _pass(self, flow: Flow, sock: object) -> None:
+        assert isinstance(sock, socket.socket)
         now = time.monotonic()
         flow.forgotten |= now - flow.last > self._forgets
         try:
-            data = one.recv(65536)
+            data = sock.recv(65536)
             if flow.forgotten:
                 if not data:
-                    self._selector.unregister(one)
+                    self._selector.unregister(sock)
                 return
             if data:
-                flow.other(one).sendall(data)
+                flow.other(sock).sendall(data)
         except OSError:
             data = b""
         if not data:
@@ -114,12 +114,12 @@ class Proxy:
     def _drop(self, flow: Flow, *, rudely: bool = False) -> None:
         if flow in self.flows:
             self.flows.remove(flow)
-        for one in (flow.client, flow.server):
+        for sock in (flow.client, flow.server):
             with contextlib.suppress(KeyError, ValueError):
-                self._selector.unregister(one)
+                self._selector.unregister(sock)
             if rudely:
-                one.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-            one.close()
+                sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            sock.close()
 
     def reset(self) -> None:
         """Cut every flow with a TCP reset on both sides."""
@@ -128,11 +128,11 @@ class Proxy:
                 self._drop(flow, rudely=True)
 
     def hold(self) -> None:
-        """Pass nothing on until `release`."""
+        """Stop relaying data until `release` is called."""
         self._open.clear()
 
     def release(self) -> None:
-        """Go on after `hold`."""
+        """Resume relaying after `hold`."""
         self._open.set()
 
     def forget(self) -> None:

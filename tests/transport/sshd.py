@@ -53,7 +53,7 @@ def processes() -> Iterator[tuple[int, int, str]]:
 
 
 class Sshd:
-    """The server, its key and the user's key in one folder."""
+    """An sshd process with its host key and the user's key in one directory."""
 
     def __init__(
         self,
@@ -128,7 +128,7 @@ class Sshd:
         self._process = None
 
     def _servers(self, *, listener: bool) -> list[int]:
-        """The processes that serve connections, and the one that listens."""
+        """Return the PIDs of the session processes and, optionally, the listener."""
         assert self._process is not None
         found = [self._process.pid]
         everything = list(processes())
@@ -153,7 +153,7 @@ class Sshd:
         self._signal(signal.SIGCONT, listener=True)
 
     def cut(self) -> None:
-        """Kill what serves the connections, not what listens, nor what has become a command."""
+        """Kill the session processes, but not the listener or running commands."""
         for pid in self._servers(listener=False):
             with contextlib.suppress(OSError):
                 os.kill(pid, signal.SIGSTOP)  # a new session's process becomes its shell any moment

@@ -44,7 +44,7 @@ def agent(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Agent]:
 
 
 def attempts(server: Sshd) -> list[str]:
-    """What the server says about each key it was shown."""
+    """Return the server's log entry for each key that was offered."""
     log = (server.folder / "sshd.log").read_text()
     words = ("Failed publickey", "Accepted publickey")
     return [line for line in log.splitlines() if line.startswith(words)]
@@ -85,7 +85,7 @@ def test_the_agent_opens_a_key_file_with_a_passphrase(
     assert len(attempts(sshd)) == 1
 
 
-def test_the_public_half_chooses_a_key_of_the_agent(
+def test_a_public_key_file_selects_a_key_from_the_agent(
     sshd: Sshd, ssh: MakeTransport, agent: Agent
 ) -> None:
     agent.add(new_key(sshd.folder / "other"))
@@ -96,7 +96,7 @@ def test_the_public_half_chooses_a_key_of_the_agent(
     assert len(attempts(sshd)) == 2
 
 
-def test_a_passphrase_nobody_knows_is_asked_for_with_the_command(
+def test_an_encrypted_key_without_an_agent_suggests_ssh_add(
     sshd: Sshd, ssh: MakeTransport, agent: Agent
 ) -> None:
     key = lock(new_key(sshd.folder / "locked"))
@@ -119,9 +119,7 @@ def test_keys_that_were_named_come_before_those_of_the_agent(
     assert len(attempts(sshd)) == 1
 
 
-def test_more_keys_than_the_server_takes_are_said_to_be(
-    sshd: Sshd, ssh: MakeTransport, agent: Agent
-) -> None:
+def test_exceeding_max_auth_tries_is_reported(sshd: Sshd, ssh: MakeTransport, agent: Agent) -> None:
     for number in range(8):
         agent.add(new_key(sshd.folder / f"other{number}"))
     agent.add(sshd.key_file)
@@ -157,7 +155,7 @@ def test_another_agent_may_be_named(
         let_in(ssh(key_file=None, agent="/nowhere"))
 
 
-def test_an_agent_that_does_not_sign_is_said_not_to(
+def test_an_agent_that_refuses_to_sign_is_reported(
     sshd: Sshd, ssh: MakeTransport, agent: Agent
 ) -> None:
     # The agent would have to ask a person before every signature, and cannot.
@@ -166,7 +164,7 @@ def test_an_agent_that_does_not_sign_is_said_not_to(
         let_in(ssh(key_file=sshd.key_file.with_suffix(".pub")))
 
 
-def test_an_agent_that_hangs_costs_only_the_deadline(ssh: MakeTransport, tmp_path: Path) -> None:
+def test_a_hanging_agent_times_out(ssh: MakeTransport, tmp_path: Path) -> None:
     with socket.socket(socket.AF_UNIX) as mute:
         mute.bind(str(tmp_path / "mute"))
         mute.listen()
@@ -185,7 +183,7 @@ def test_the_usual_key_files_are_tried(sshd: Sshd, ssh: MakeTransport, home: Pat
 
 @pytest.fixture
 def certified(tmp_path: Path) -> Iterator[tuple[Sshd, Path]]:
-    """A server that knows no key but an authority's, and that authority."""
+    """Return a server that trusts only a user CA, and that CA."""
     if reason := missing():
         pytest.skip(reason)
     (tmp_path / "certified").mkdir()
@@ -197,7 +195,7 @@ def certified(tmp_path: Path) -> Iterator[tuple[Sshd, Path]]:
 
 
 @pytest.mark.parametrize("kind", ["ed25519", "rsa", "ecdsa"])
-def test_a_certificate_beside_its_key_lets_us_in(
+def test_a_certificate_next_to_its_key_is_used(
     certified: tuple[Sshd, Path], ssh: MakeTransport, kind: str
 ) -> None:
     server, authority = certified
@@ -239,7 +237,7 @@ def test_an_agent_may_hold_the_certificate(
     assert "CERT" in attempts(server)[-1]
 
 
-def test_a_certificate_for_somebody_else_is_refused_by_name(
+def test_a_rejected_certificate_is_named_in_the_error(
     certified: tuple[Sshd, Path], ssh: MakeTransport
 ) -> None:
     server, authority = certified
@@ -252,7 +250,7 @@ def test_a_certificate_for_somebody_else_is_refused_by_name(
 # Key files
 
 
-def test_the_public_half_is_found_without_the_passphrase(tmp_path: Path) -> None:
+def test_the_public_key_is_read_without_the_passphrase(tmp_path: Path) -> None:
     for kind in ("ed25519", "rsa", "ecdsa"):
         key = lock(new_key(tmp_path / kind, kind))
         public = read_public_key(key.with_suffix(".pub"))

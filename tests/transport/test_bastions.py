@@ -1,4 +1,4 @@
-"""A chain of real hosts, each of which lets in only the one before it."""
+"""Tests with a chain of real jump hosts, each reachable only from the previous host."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def hosts() -> Iterator[Sandbox]:
 
 
 def inside(host: SandboxHost, *argv: str, text: str = "") -> None:
-    """Run a program of the machine in a host's network."""
+    """Run a local binary in a host's network namespace."""
     net = f"--net=/proc/{host.init_pid}/ns/net"
     subprocess.run(["nsenter", net, "--", *argv], input=text, text=True, check=True)
 
@@ -90,8 +90,10 @@ def reach(config: Path, tmp_path: Path) -> Iterator[Callable[..., Transport]]:
     made: list[Transport] = []
 
     def reach(host: str, args: str = "", **variables: object) -> Transport:
-        said = {"ansible_ssh_common_args": f"-F {config} {args}", **variables}
-        options = options_from_variables(host, said, project_known_hosts=tmp_path / "known_hosts")
+        host_variables = {"ansible_ssh_common_args": f"-F {config} {args}", **variables}
+        options = options_from_variables(
+            host, host_variables, project_known_hosts=tmp_path / "known_hosts"
+        )
         made.append(make_transport(host, options))
         return made[-1]
 
@@ -109,7 +111,7 @@ def name_of(transport: Transport) -> str:
     return outcome.stdout.decode().strip()
 
 
-def test_the_far_hosts_do_not_answer_us(hosts: Sandbox) -> None:
+def test_hosts_behind_the_bastion_are_not_directly_reachable(hosts: Sandbox) -> None:
     for host in hosts.hosts[1:]:
         with pytest.raises(ConnectionRefusedError):
             socket.create_connection((host.address, 22), timeout=5)
@@ -121,15 +123,17 @@ def test_aliases_lead_through_the_chain(reach: Callable[..., Transport], tmp_pat
     assert not (tmp_path / "known_hosts").exists()
 
 
-def test_the_machines_on_the_way_are_known_by_name(config: Path, tmp_path: Path) -> None:
+def test_jump_hosts_are_listed_by_name(config: Path, tmp_path: Path) -> None:
     deadline = Deadline.after(TIMEOUT, SystemClock())
     for host, args, way in (
         ("n3", "", ("n1", "n2")),
         ("n1", "", ()),
         ("n3", "-J n2", ("n1", "n2")),
     ):
-        said = {"ansible_ssh_common_args": f"-F {config} {args}"}
-        options = options_from_variables(host, said, project_known_hosts=tmp_path / "known_hosts")
+        host_variables = {"ansible_ssh_common_args": f"-F {config} {args}"}
+        options = options_from_variables(
+            host, host_variables, project_known_hosts=tmp_path / "known_hosts"
+        )
         assert isinstance(options, SshOptions)
         assert hops(host, options, deadline) == way
 
@@ -147,7 +151,7 @@ def test_jumps_on_the_command_line_lead_through_the_chain(
     assert name_of(reach("n3", f"-o 'ProxyCommand={command}'")) == "n3"
 
 
-def test_a_chain_that_breaks_in_the_middle_is_noticed_and_mended(
+def test_a_broken_jump_connection_is_detected_and_reopened(
     reach: Callable[..., Transport], hosts: Sandbox
 ) -> None:
     transport = reach("n3")
@@ -173,7 +177,7 @@ def test_a_chain_that_breaks_in_the_middle_is_noticed_and_mended(
     assert name_of(transport) == "n3"
 
 
-def test_a_host_that_is_gone_does_not_cost_the_others_their_bastion(
+def test_an_unreachable_host_does_not_break_the_shared_bastion_connection(
     reach: Callable[..., Transport], hosts: Sandbox, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A bastion that waits for an unreachable host sends nothing, but is not dead."""
@@ -183,18 +187,16 @@ def test_a_host_that_is_gone_does_not_cost_the_others_their_bastion(
     assert name_of(there) == "n3"
     inside(
         hosts.host("n3"),
-        *[
-            "nft",
-            "add",
-            "rule",
-            "inet",
-            "raftfleet_test_ssh",
-            "input",
-            "tcp",
-            "dport",
-            "2299",
-            "drop",
-        ],
+        "nft",
+        "add",
+        "rule",
+        "inet",
+        "raftfleet_test_ssh",
+        "input",
+        "tcp",
+        "dport",
+        "2299",
+        "drop",
     )
     assert isinstance(there, SshTransport)
     before = there._link
@@ -206,7 +208,7 @@ def test_a_host_that_is_gone_does_not_cost_the_others_their_bastion(
 
 
 def inside_pid(host: SandboxHost, line: str) -> None:
-    """Run a line among a host's own processes."""
+    """Run a shell line in a host's PID namespace."""
     pid = str(host.init_pid)
     subprocess.run(["nsenter", "-t", pid, "-m", "-p", "sh", "-c", line], check=True)
 

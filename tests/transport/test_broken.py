@@ -44,7 +44,7 @@ def forgetful(sshd: Sshd) -> Iterator[Proxy]:
 
 
 def counting(folder: Path, then: str) -> str:
-    """A command that leaves a line each time it is begun."""
+    """Return a command that appends a line to a file each time it runs."""
     return f"echo x >>{folder}/begun; {then}"
 
 
@@ -63,7 +63,7 @@ def alive(pid: int) -> bool:
 
 
 def idle(seconds: float) -> None:
-    """Let a connection be idle: the router counts real time."""
+    """Leave a connection idle. The proxy measures real time, so this has to sleep."""
     time.sleep(seconds)
 
 
@@ -75,7 +75,7 @@ def test_keepalives_hold_an_idle_connection_open(ssh: MakeTransport, forgetful: 
     assert forgetful.accepted == 1
 
 
-def test_a_connection_forgotten_while_idle_is_made_anew_for_the_next_command(
+def test_a_connection_dropped_while_idle_is_reopened_for_the_next_command(
     ssh: MakeTransport, forgetful: Proxy, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("raftfleet.transport.ssh_connection.SILENCE", 1.0)
@@ -103,7 +103,7 @@ def test_a_connection_that_dies_under_a_command_is_noticed_by_keepalives(
     assert transport.run(TRUE, timeout=TIMEOUT).ok
 
 
-def test_a_host_that_only_takes_long_is_not_given_up(
+def test_a_slow_host_is_not_disconnected(
     ssh: MakeTransport, router: Proxy, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("raftfleet.transport.ssh_connection.SILENCE", 0.5)
@@ -149,10 +149,10 @@ CUTS = [
 ]
 
 
-def test_a_connection_cut_anywhere_does_nothing_twice(
+def test_a_command_runs_at_most_once_wherever_the_connection_breaks(
     ssh: MakeTransport, router: Proxy, folder: Path
 ) -> None:
-    """Cut after every so many bytes: while logging in, asking, sending input, and at the end."""
+    """Break the connection at many byte offsets: during login, request, input and exit."""
     transport = ssh(port=router.port)
     (folder / "begun").touch()
     cuts = 0
@@ -196,7 +196,7 @@ def test_a_deadline_ends_a_resumed_command_too(
     assert not alive(pid)
 
 
-def test_a_command_that_dies_with_its_connection_is_lost_and_said_to_be(
+def test_a_command_that_dies_with_its_connection_is_reported_as_lost(
     ssh: MakeTransport, router: Proxy, folder: Path
 ) -> None:
     # Like a host whose logind ends all processes of a user who logs out.
@@ -210,7 +210,7 @@ def test_a_command_that_dies_with_its_connection_is_lost_and_said_to_be(
     assert begun(folder) == 1
 
 
-def test_a_record_that_went_with_a_restart_is_not_taken_for_a_command_never_begun(
+def test_a_command_is_not_repeated_after_a_host_restart_removed_its_record(
     ssh: MakeTransport, router: Proxy, folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # To the host it looks as if its first process were younger than our first attempt.
@@ -245,7 +245,7 @@ def test_a_host_that_stays_away_is_lost_and_names_both_reasons(
     assert pid.exists()
 
 
-def test_records_go_with_the_next_command(ssh: MakeTransport) -> None:
+def test_the_next_command_removes_the_previous_record(ssh: MakeTransport) -> None:
     transport = ssh()
     where = "for d in /run/raftfleet/commands /var/lib/raftfleet/commands $HOME/.raftfleet/commands"
     count = f"{where}; do ls $d 2>/dev/null; done"
@@ -270,7 +270,7 @@ def test_several_threads_have_records_of_their_own(ssh: MakeTransport) -> None:
 
 
 @pytest.mark.parametrize("how", ["reset", "forget"])
-def test_a_file_is_gone_on_with_after_every_cut(
+def test_a_transfer_resumes_after_every_disconnect(
     ssh: MakeTransport, router: Proxy, folder: Path, how: str
 ) -> None:
     transport = ssh(port=router.port, keepalive=0.2)
@@ -292,7 +292,7 @@ def test_a_file_is_gone_on_with_after_every_cut(
     assert [path.name for path in folder.iterdir()] == ["file"]
 
 
-def test_two_names_of_one_machine_whose_connections_break_do_not_mix_their_parts(
+def test_resumed_uploads_via_two_names_of_one_machine_stay_separate(
     ssh: MakeTransport, router: Proxy, folder: Path
 ) -> None:
     data = os.urandom(8_000_000)
@@ -315,7 +315,7 @@ def test_two_names_of_one_machine_whose_connections_break_do_not_mix_their_parts
     assert [path.name for path in folder.iterdir()] == ["file"]
 
 
-def test_a_part_that_nobody_comes_back_for_is_removed_by_the_host(
+def test_the_host_removes_an_abandoned_partial_file(
     ssh: MakeTransport, router: Proxy, folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("raftfleet.transport.shell.PART_TIMEOUT", 1)
@@ -339,7 +339,7 @@ def test_a_part_that_nobody_comes_back_for_is_removed_by_the_host(
 
 
 @pytest.mark.parametrize("what", ["command", "put"])
-def test_what_is_closed_from_here_is_not_taken_up_again(
+def test_a_deliberately_closed_transport_does_not_resume(
     ssh: MakeTransport, router: Proxy, folder: Path, what: str
 ) -> None:
     transport = ssh(port=router.port)
@@ -369,7 +369,7 @@ def test_what_is_closed_from_here_is_not_taken_up_again(
     assert router.accepted == 1
 
 
-def test_a_tunnel_may_take_as_long_as_it_likes(
+def test_a_slow_tunnel_gets_its_full_deadline(
     ssh: MakeTransport, router: Proxy, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # The host itself must connect, and where packets are dropped that takes long.

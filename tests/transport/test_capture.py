@@ -1,4 +1,4 @@
-"""Output is kept the same however it is cut into pieces on its way."""
+"""Captured output does not depend on how it is split into chunks."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def test_head_and_tail_are_kept_up_to_the_cap(pieces: list[bytes], cap: int) -> 
 
 
 @given(pieces=PIECES)
-def test_lines_are_the_same_in_any_pieces(pieces: list[bytes]) -> None:
+def test_lines_do_not_depend_on_chunk_boundaries(pieces: list[bytes]) -> None:
     lines, whole = Lines(), b"".join(pieces)
     for piece in pieces:
         lines.feed(piece)
@@ -51,7 +51,7 @@ def test_a_line_without_an_end_comes_in_pieces() -> None:
     assert not lines.any()
 
 
-def test_lines_nobody_reads_do_not_fill_the_memory() -> None:
+def test_unread_lines_use_bounded_memory() -> None:
     lines = Lines(cap=100)
     for number in range(100):
         lines.feed(b"line %04d\n" % number)
@@ -67,28 +67,28 @@ def test_lines_nobody_reads_do_not_fill_the_memory() -> None:
 def test_only_what_follows_the_mark_is_output(
     preamble: bytes, output: bytes, cuts: list[int]
 ) -> None:
-    said = preamble + b"rf-t 4711\n" + output
+    received = preamble + b"rf-t 4711\n" + output
     capture = Capture()
     framed = StartMarkerFilter(b"rf-t ", capture)
-    edges = [0, *sorted(cuts), len(said)]
+    edges = [0, *sorted(cuts), len(received)]
     for begin, end in itertools.pairwise(edges):
-        framed.feed(said[begin:end])
+        framed.feed(received[begin:end])
     assert framed.group == 4711
     assert capture.value() == output
     assert bytes(framed.preamble) == preamble
 
 
-@pytest.mark.parametrize("said", [b"", b"nothing of ours", b"rf-t 47"])
-def test_without_the_mark_nothing_is_output(said: bytes) -> None:
+@pytest.mark.parametrize("received", [b"", b"nothing of ours", b"rf-t 47"])
+def test_without_the_mark_nothing_is_output(received: bytes) -> None:
     capture = Capture()
     framed = StartMarkerFilter(b"rf-t ", capture)
-    framed.feed(said)
+    framed.feed(received)
     assert framed.group is None
     assert capture.value() == b""
-    assert bytes(framed.preamble) == said
+    assert bytes(framed.preamble) == received
 
 
-def test_endless_noise_is_not_kept_and_does_not_hide_the_mark() -> None:
+def test_a_long_preamble_is_truncated_and_does_not_hide_the_marker() -> None:
     capture = Capture()
     framed = StartMarkerFilter(b"rf-t ", capture)
     for _ in range(100):

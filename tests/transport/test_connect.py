@@ -45,7 +45,7 @@ def test_an_unknown_host_key_is_remembered_once(sshd: Sshd, ssh: MakeTransport) 
     assert sshd.known_hosts.read_text() == f"[127.0.0.1]:{sshd.port} {kind} {key}\n"
 
 
-def test_hosts_that_meet_for_the_first_time_at_once_write_one_line(
+def test_concurrent_first_connections_record_the_host_key_once(
     sshd: Sshd, ssh: MakeTransport
 ) -> None:
     transports = [ssh(f"h{number}") for number in range(12)]
@@ -72,7 +72,7 @@ def test_strict_accepts_a_known_host_key(sshd: Sshd, ssh: MakeTransport) -> None
 
 
 @pytest.mark.parametrize("strict", [False, True])
-def test_a_changed_host_key_is_refused_with_the_line_and_the_cure(
+def test_a_changed_host_key_is_refused_with_its_location_and_remedy(
     sshd: Sshd, ssh: MakeTransport, tmp_path: Path, strict: bool
 ) -> None:
     other = new_key(tmp_path / "other_key").with_suffix(".pub").read_text()
@@ -156,7 +156,7 @@ def test_a_wrong_key_is_named_with_what_was_tried(
 
 
 @pytest.mark.parametrize("kind", ["rsa", "ecdsa"])
-def test_other_kinds_of_keys_are_let_in(sshd: Sshd, ssh: MakeTransport, kind: str) -> None:
+def test_other_key_types_can_log_in(sshd: Sshd, ssh: MakeTransport, kind: str) -> None:
     key = new_key(sshd.folder / kind, kind)
     (sshd.folder / "authorized_keys").write_bytes(key.with_suffix(".pub").read_bytes())
     assert ssh(key_file=key).run(TRUE, timeout=TIMEOUT).ok
@@ -185,7 +185,7 @@ def test_without_a_key_file_the_agent_is_asked(
 
 
 class _Gatekeeper(paramiko.ServerInterface):
-    """A server that gets stuck, or drops the connection, while somebody logs in."""
+    """An SSH server that hangs or disconnects during authentication."""
 
     def __init__(self, transport: paramiko.Transport, *, drops: bool) -> None:
         self._transport = transport
@@ -206,7 +206,7 @@ class _Gatekeeper(paramiko.ServerInterface):
 
 
 @pytest.mark.parametrize("drops", [True, False])
-def test_trouble_while_logging_in_is_no_refusal(
+def test_a_network_failure_during_login_is_not_an_authentication_error(
     sshd: Sshd, ssh: MakeTransport, drops: bool
 ) -> None:
     keepers: list[_Gatekeeper] = []
@@ -248,16 +248,14 @@ def test_a_refused_connection_names_host_and_address(ssh: MakeTransport) -> None
     assert info.value.hint
 
 
-def test_a_name_nobody_knows_is_said_to_be_one(ssh: MakeTransport) -> None:
+def test_an_unresolvable_name_is_reported(ssh: MakeTransport) -> None:
     with pytest.raises(
         UnreachableError, match=r"cannot resolve the host name no-such-host\.invalid"
     ):
         ssh(address="no-such-host.invalid").run(TRUE, timeout=TIMEOUT)
 
 
-def test_a_server_that_says_nothing_costs_only_the_deadline(
-    ssh: MakeTransport, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_silent_server_times_out(ssh: MakeTransport, monkeypatch: pytest.MonkeyPatch) -> None:
     def as_on_a_busy_machine(*words: object) -> object:
         time.sleep(0.05)
         return connect(*words)
@@ -295,7 +293,9 @@ def test_the_connect_timeout_of_the_options_bounds_every_call(ssh: MakeTransport
         assert time.monotonic() - began < 10
 
 
-def test_more_connect_at_once_than_sshd_takes(sshd: Sshd, ssh: MakeTransport) -> None:
+def test_more_concurrent_connections_than_max_startups_succeed(
+    sshd: Sshd, ssh: MakeTransport
+) -> None:
     # sshd drops some of more than ten that have not logged in (MaxStartups 10:30:100).
     transports = [ssh(f"h{number}") for number in range(40)]
     results = concurrently(40, lambda number: transports[number].run(TRUE, timeout=120).ok)
@@ -303,7 +303,7 @@ def test_more_connect_at_once_than_sshd_takes(sshd: Sshd, ssh: MakeTransport) ->
     assert sshd.known_hosts.exists()
 
 
-def test_no_more_than_eight_knock_at_one_door_at_once(ssh: MakeTransport) -> None:
+def test_at_most_eight_connections_to_one_address_start_concurrently(ssh: MakeTransport) -> None:
     with socket.create_server(("127.0.0.1", 0), backlog=64) as mute:
         mute.settimeout(0.1)
         options = {"port": mute.getsockname()[1]}
@@ -366,7 +366,7 @@ def carry(source: socket.socket, target: socket.socket) -> None:
         pass
 
 
-def test_the_connection_uses_what_processors_do_fast(ssh: MakeTransport) -> None:
+def test_the_connection_prefers_aes_gcm(ssh: MakeTransport) -> None:
     transport = ssh()
     transport.connect(timeout=TIMEOUT)
     assert isinstance(transport, SshTransport)

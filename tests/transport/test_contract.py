@@ -75,7 +75,7 @@ def lab(
 
 
 def in_time(call: Callable[[], object]) -> object:
-    """Call from another thread, which must come back soon after its own deadline."""
+    """Run a call in another thread and require that it returns soon after its deadline."""
     results: list[object] = []
 
     def work() -> None:
@@ -151,7 +151,7 @@ def test_the_environment_takes_any_character(lab: Lab) -> None:
 
 
 @pytest.mark.parametrize("name", ["A B", "", "1A", "A=B", "A;id"])
-def test_a_name_that_no_shell_knows_is_refused(lab: Lab, name: str) -> None:
+def test_an_invalid_environment_variable_name_is_refused(lab: Lab, name: str) -> None:
     with pytest.raises(UsageError, match="not a valid environment variable name"):
         lab.transport.run(Command("true", env={name: "x"}), timeout=TIMEOUT)
 
@@ -170,7 +170,7 @@ def test_a_missing_folder_fails_the_command_and_says_so(lab: Lab) -> None:
     assert outcome.err == f"cannot enter {nowhere}: no such directory, or not allowed\n"
 
 
-def test_output_beyond_the_cap_is_dropped_and_said_to_be(lab: Lab) -> None:
+def test_output_beyond_the_size_limit_is_dropped_and_flagged(lab: Lab) -> None:
     outcome = lab.transport.run(lab.floods(), timeout=60)
     assert outcome.ok
     assert outcome.truncated
@@ -195,7 +195,7 @@ def test_channels_still_work_after_many_timeouts(lab: Lab) -> None:
     assert lab.transport.run(lab.says(b"fine"), timeout=TIMEOUT).stdout == b"fine"
 
 
-def test_a_frozen_host_keeps_nobody_waiting_in_run(lab: Lab) -> None:
+def test_run_times_out_on_a_frozen_host(lab: Lab) -> None:
     lab.transport.connect(timeout=TIMEOUT)
     echo = lab.echoes()
     lab.freeze()
@@ -206,7 +206,7 @@ def test_a_frozen_host_keeps_nobody_waiting_in_run(lab: Lab) -> None:
     assert lab.transport.run(lab.says(b"back"), timeout=TIMEOUT).stdout == b"back"
 
 
-def test_a_host_that_freezes_under_a_command_keeps_nobody_waiting(lab: Lab) -> None:
+def test_run_times_out_if_the_host_freezes_during_the_command(lab: Lab) -> None:
     if isinstance(lab, LocalLab):
         pytest.skip("what already runs here cannot freeze; stopped tools are tested")
     lab.transport.connect(timeout=TIMEOUT)
@@ -218,7 +218,7 @@ def test_a_host_that_freezes_under_a_command_keeps_nobody_waiting(lab: Lab) -> N
     assert lab.transport.run(lab.says(b"back"), timeout=TIMEOUT).stdout == b"back"
 
 
-def test_a_frozen_host_keeps_nobody_waiting_in_connect(lab: Lab) -> None:
+def test_connect_times_out_on_a_frozen_host(lab: Lab) -> None:
     lab.freeze()
     result = in_time(lambda: lab.transport.connect(timeout=SHORT))
     assert isinstance(result, UnreachableError) or isinstance(lab, LocalLab)
@@ -226,7 +226,7 @@ def test_a_frozen_host_keeps_nobody_waiting_in_connect(lab: Lab) -> None:
     lab.transport.connect(timeout=TIMEOUT)
 
 
-def test_a_frozen_host_keeps_nobody_waiting_in_open(lab: Lab) -> None:
+def test_open_times_out_on_a_frozen_host(lab: Lab) -> None:
     lab.transport.connect(timeout=TIMEOUT)
     echo = lab.echoes()
     lab.freeze()
@@ -241,7 +241,7 @@ def test_a_frozen_host_keeps_nobody_waiting_in_open(lab: Lab) -> None:
     assert lab.transport.run(lab.says(b"back"), timeout=TIMEOUT).stdout == b"back"
 
 
-def test_a_frozen_host_keeps_nobody_waiting_in_lines_outcome_and_close(lab: Lab) -> None:
+def test_stream_calls_time_out_on_a_frozen_host(lab: Lab) -> None:
     stream = lab.transport.open(lab.hangs(b"one\n"), timeout=TIMEOUT)
     assert next(iter(stream.lines(timeout=TIMEOUT))) == b"one"
     lab.freeze()
@@ -253,7 +253,7 @@ def test_a_frozen_host_keeps_nobody_waiting_in_lines_outcome_and_close(lab: Lab)
 
 
 @pytest.mark.parametrize("there", [False, True])
-def test_a_frozen_host_keeps_nobody_waiting_in_put(lab: Lab, there: bool) -> None:
+def test_put_times_out_on_a_frozen_host(lab: Lab, there: bool) -> None:
     lab.transport.connect(timeout=TIMEOUT)
     data, target = bytes(10_000_000), lab.folder / "file"
     if there:
@@ -269,7 +269,7 @@ def test_a_frozen_host_keeps_nobody_waiting_in_put(lab: Lab, there: bool) -> Non
     assert lab.read(target) == data
 
 
-def test_a_frozen_host_keeps_nobody_waiting_in_get(lab: Lab, tmp_path: Path) -> None:
+def test_get_times_out_on_a_frozen_host(lab: Lab, tmp_path: Path) -> None:
     lab.transport.connect(timeout=TIMEOUT)
     source, target = lab.folder / "file", tmp_path / "fetched"
     lab.write(source, b"content")
@@ -281,7 +281,7 @@ def test_a_frozen_host_keeps_nobody_waiting_in_get(lab: Lab, tmp_path: Path) -> 
     assert lab.transport.get(source, target, timeout=TIMEOUT).size == 7
 
 
-def test_a_frozen_host_keeps_nobody_waiting_in_forward(lab: Lab) -> None:
+def test_forward_times_out_on_a_frozen_host(lab: Lab) -> None:
     lab.transport.connect(timeout=TIMEOUT)
     with echo_server() as port:
         lab.freeze()
@@ -302,7 +302,7 @@ def test_a_frozen_host_keeps_nobody_waiting_in_forward(lab: Lab) -> None:
         lab.thaw()
 
 
-def test_a_frozen_host_keeps_nobody_waiting_in_close(lab: Lab) -> None:
+def test_close_returns_on_a_frozen_host(lab: Lab) -> None:
     lab.transport.open(lab.hangs(), timeout=TIMEOUT)
     lab.freeze()
     in_time(lab.transport.close)
@@ -331,13 +331,13 @@ def test_lines_stop_when_the_command_ends(lab: Lab) -> None:
     assert (outcome.status, outcome.stdout, outcome.stderr) == (3, b"", b"err")
 
 
-def test_what_nobody_read_is_in_the_outcome(lab: Lab) -> None:
+def test_unread_output_is_in_the_outcome(lab: Lab) -> None:
     with lab.transport.open(lab.says(b"one\ntwo\n"), timeout=TIMEOUT) as stream:
         assert next(iter(stream.lines(timeout=TIMEOUT))) == b"one"
         assert stream.outcome(timeout=TIMEOUT).stdout == b"two\n"
 
 
-def test_a_command_that_keeps_its_input_answers_whenever_it_is_sent_some(lab: Lab) -> None:
+def test_a_command_with_open_stdin_responds_to_each_input(lab: Lab) -> None:
     command = replace(lab.echoes(), keeps_input=True)
     with lab.transport.open(command, timeout=TIMEOUT) as stream:
         for text in (b"one", b"two"):
@@ -348,7 +348,7 @@ def test_a_command_that_keeps_its_input_answers_whenever_it_is_sent_some(lab: La
         stream.send(b"three\n", timeout=SHORT)
 
 
-def test_closing_a_stream_sets_its_reader_free(lab: Lab) -> None:
+def test_closing_a_stream_unblocks_its_reader(lab: Lab) -> None:
     if isinstance(lab, FakeLab):
         pytest.skip("time stands still for the fake")
     stream = lab.transport.open(lab.hangs(b"one\n"), timeout=TIMEOUT)
@@ -362,7 +362,7 @@ def test_closing_a_stream_sets_its_reader_free(lab: Lab) -> None:
     assert lab.survivors() == 0
 
 
-def test_closing_the_transport_ends_what_streams(lab: Lab) -> None:
+def test_closing_the_transport_ends_its_streams(lab: Lab) -> None:
     lab.transport.open(lab.hangs(b"one\n"), timeout=TIMEOUT)
     lab.transport.close()
     assert lab.survivors() == 0
@@ -423,7 +423,7 @@ def test_an_empty_file_can_be_put_and_fetched(lab: Lab, tmp_path: Path) -> None:
     assert (tmp_path / "empty").read_bytes() == b""
 
 
-def test_progress_rises_to_the_whole(lab: Lab) -> None:
+def test_progress_reaches_the_total_size(lab: Lab) -> None:
     reported: list[tuple[int, int]] = []
     data = bytes(1_000_000)
     for _ in range(2):  # sent, then found to be there
@@ -495,7 +495,7 @@ def test_a_connection_lost_under_a_command_is_no_exit_status(lab: Lab) -> None:
     assert lab.transport.run(lab.says(b"back"), timeout=TIMEOUT).stdout == b"back"
 
 
-def test_a_connection_lost_between_commands_is_made_anew(lab: Lab) -> None:
+def test_a_connection_lost_between_commands_is_reopened(lab: Lab) -> None:
     if not isinstance(lab, SshLab):
         pytest.skip("there is no connection to lose")
     for _ in range(3):
@@ -514,7 +514,7 @@ def test_a_connection_lost_under_a_stream_ends_it(lab: Lab) -> None:
     assert lab.transport.run(lab.says(b"back"), timeout=TIMEOUT).stdout == b"back"
 
 
-def test_a_put_cut_half_way_is_gone_on_with(lab: Lab) -> None:
+def test_an_interrupted_put_resumes(lab: Lab) -> None:
     if not isinstance(lab, SshLab):
         pytest.skip("there is no connection to lose")
     target = lab.folder / "file"
@@ -561,7 +561,7 @@ def test_a_put_that_is_always_cut_leaves_nothing_and_can_be_repeated(
     assert lab.read(target) == data
 
 
-def test_a_get_cut_half_way_begins_anew(lab: Lab, tmp_path: Path) -> None:
+def test_an_interrupted_get_restarts(lab: Lab, tmp_path: Path) -> None:
     if not isinstance(lab, SshLab):
         pytest.skip("there is no connection to lose")
     source, target = lab.folder / "log", tmp_path / "log"
@@ -581,6 +581,6 @@ def test_a_transport_that_was_closed_can_be_used_again(lab: Lab) -> None:
     assert lab.transport.run(lab.says(b"again"), timeout=TIMEOUT).stdout == b"again"
 
 
-def test_the_fake_says_what_nobody_programmed() -> None:
+def test_the_fake_fails_on_an_unprogrammed_command() -> None:
     with pytest.raises(AssertionError, match="reboot"):
         FakeTransport("h1").run(Command("reboot"), timeout=1)

@@ -33,7 +33,7 @@ def test_it_is_a_transport(fake: FakeTransport) -> None:
     assert stream.outcome(timeout=1).ok
 
 
-def test_a_line_nobody_programmed_is_a_mistake_of_the_test(fake: FakeTransport) -> None:
+def test_an_unprogrammed_command_fails_the_test(fake: FakeTransport) -> None:
     fake.on("systemctl *")
     with pytest.raises(AssertionError, match="h1: no answer was set"):
         fake.run(Command("reboot"), timeout=1)
@@ -51,7 +51,7 @@ def status(outcome: Outcome) -> int | None:
     return outcome.status if isinstance(outcome, Exited) else None
 
 
-def test_answers_are_given_in_turn_and_the_last_for_ever(fake: FakeTransport) -> None:
+def test_responses_are_returned_in_order_and_the_last_repeats(fake: FakeTransport) -> None:
     fake.on("x", Exited(status=1), lambda command, _: Exited(status=len(command.line)))
     fake.on("y")
     assert [status(fake.run(Command("x"), timeout=1)) for _ in range(2)] == [1, 1]
@@ -93,7 +93,7 @@ def test_a_frozen_host_uses_up_every_deadline(fake: FakeTransport, tmp_path: Pat
     assert fake.files == {}
 
 
-def test_a_lost_connection_costs_one_call(fake: FakeTransport) -> None:
+def test_a_lost_connection_fails_only_one_call(fake: FakeTransport) -> None:
     fake.on("x")
     fake.lose("cut")
     outcome = fake.run(Command("x"), timeout=1)
@@ -116,7 +116,7 @@ def test_a_host_that_refuses_does_so_until_told_otherwise(fake: FakeTransport) -
     assert fake.run(Command("x"), timeout=1).ok
 
 
-def test_a_full_disk_takes_nothing(fake: FakeTransport) -> None:
+def test_put_fails_on_a_full_disk(fake: FakeTransport) -> None:
     fake.files[PurePosixPath("/a")] = FakeFile(bytes(60))
     fake.capacity = 100
     with pytest.raises(TaskError, match=r"h1: cannot send /b: No space left"):

@@ -1,4 +1,4 @@
-"""Many hosts at once."""
+"""Tests of parallel operations on many hosts."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ TIMEOUT = 30.0
 
 
 class Fakes(Fleet):
-    """A fleet of fakes, which it hands out."""
+    """A fleet of fake transports that tests can access."""
 
     def __init__(self, *names: str, forks: int = 20) -> None:
         self.fakes = {name: FakeTransport(name) for name in names}
@@ -40,7 +40,7 @@ def test_a_transport_is_made_once_and_kept() -> None:
         assert fleet.of("a") is not fleet.of("b")
 
 
-def test_a_host_nobody_knows_is_refused() -> None:
+def test_an_unknown_host_is_refused() -> None:
     with Fakes("a") as fleet, pytest.raises(UsageError, match="c is not a host"):
         fleet.of("c")
 
@@ -63,12 +63,12 @@ def test_results_come_as_they_finish_by_inventory_name() -> None:
 def test_an_exception_is_the_result_of_its_host_alone() -> None:
     with Fakes("a", "b", "c") as fleet:
         fleet.fakes["b"].refuse(UnreachableError("b: gone"))
-        results = dict(fleet.each("abc", lambda one: one.connect(timeout=1)))
+        results = dict(fleet.each("abc", lambda host: host.connect(timeout=1)))
     assert str(results.pop("b")) == "b: gone"
     assert results == {"a": None, "c": None}
 
 
-def test_no_more_hosts_than_forks_are_worked_on_at_once() -> None:
+def test_forks_limits_the_number_of_concurrent_hosts() -> None:
     lock, running, most = threading.Lock(), 0, 0
     barrier = threading.Barrier(3)
 
@@ -88,7 +88,7 @@ def test_no_more_hosts_than_forks_are_worked_on_at_once() -> None:
     assert most == 3
 
 
-def test_leaving_early_calls_off_what_has_not_begun() -> None:
+def test_abandoning_the_iterator_cancels_queued_calls() -> None:
     begun: list[str] = []
     first_is_done = threading.Event()
 
@@ -115,12 +115,14 @@ def test_forks_must_be_at_least_one(forks: int) -> None:
 def test_closing_closes_all_and_leaves_no_thread() -> None:
     before = set(threading.enumerate())
     with Fakes("a", "b") as fleet:
-        dict(fleet.each("ab", lambda one: one.connect(timeout=1)))
+        dict(fleet.each("ab", lambda host: host.connect(timeout=1)))
     assert [fake.calls[-1].name for fake in fleet.fakes.values()] == ["close", "close"]
     assert not set(threading.enumerate()) - before
 
 
-def test_one_file_goes_to_several_hosts_at_once_with_progress(sshd: Sshd, tmp_path: Path) -> None:
+def test_one_file_is_uploaded_to_several_hosts_in_parallel_with_progress(
+    sshd: Sshd, tmp_path: Path
+) -> None:
     source = tmp_path / "binary"
     source.write_bytes(os.urandom(3_000_000))
     names = [f"h{number}" for number in range(5)]
@@ -128,7 +130,7 @@ def test_one_file_goes_to_several_hosts_at_once_with_progress(sshd: Sshd, tmp_pa
     with Fleet(dict.fromkeys(names, sshd.options())) as fleet:
         assert not any(
             isinstance(result, Exception)
-            for _, result in fleet.each(names, lambda one: one.connect(timeout=60))
+            for _, result in fleet.each(names, lambda host: host.connect(timeout=60))
         )
         for again in (False, True):
             results = dict(
@@ -159,14 +161,14 @@ def test_a_host_that_cannot_take_a_file_does_not_stop_the_others() -> None:
 def test_calls_under_way_and_queued_when_the_fleet_closes_are_cut_short(sshd: Sshd) -> None:
     fleet = Fleet(dict.fromkeys("abc", sshd.options()), forks=1)
     fleet.of("a").connect(timeout=TIMEOUT)
-    results = fleet.each("abc", lambda one: one.run(Command("sleep 600"), timeout=600))
+    results = fleet.each("abc", lambda host: host.run(Command("sleep 600"), timeout=600))
     fleet.close()
     kinds = {host: type(result).__name__ for host, result in results}
     assert kinds.pop("a") in {"Signalled", "Lost", "CancelledError", "UnreachableError"}
     assert kinds == {"b": "CancelledError", "c": "CancelledError"}
 
 
-def test_fabric_and_paramiko_are_imported_only_by_who_connects() -> None:
+def test_fabric_and_paramiko_are_imported_lazily() -> None:
     code = (
         "import sys, raftfleet.transport as t\n"
         "heavy = {'fabric', 'paramiko', 'invoke'}\n"

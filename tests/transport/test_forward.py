@@ -1,4 +1,4 @@
-"""Ports of the host, carried through the connection."""
+"""Tests of local port forwarding over SSH."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ TIMEOUT = 30.0
 TRUE = Command("true")
 
 
-def test_what_the_client_of_a_forwarded_port_cuts_is_cut_at_the_far_end(
+def test_closing_the_client_closes_the_remote_connection(
     ssh: MakeTransport,
 ) -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
@@ -33,7 +33,7 @@ def test_what_the_client_of_a_forwarded_port_cuts_is_cut_at_the_far_end(
             assert far.recv(1) == b""
 
 
-def test_half_a_forwarded_connection_can_be_closed(ssh: MakeTransport) -> None:
+def test_a_forwarded_connection_supports_half_close(ssh: MakeTransport) -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
         server.settimeout(TIMEOUT)
         endpoint = ssh().forward(*server.getsockname(), timeout=TIMEOUT)

@@ -1,4 +1,4 @@
-"""Certificates of hosts, and what known_hosts may say besides keys."""
+"""Tests of host certificates and the @cert-authority and @revoked markers."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ TRUE = Command("true")
 
 
 class Vouched:
-    """A server whose host key an authority may vouch for."""
+    """An SSH server whose host key can be signed by a CA."""
 
     def __init__(self, folder: Path, server: Sshd) -> None:
         self.server = server
@@ -31,7 +31,7 @@ class Vouched:
         self.known_hosts = folder / "known_hosts"
 
     def certify(self, *words: str, authority: Path | None = None) -> None:
-        """Sign the host key, and let the server show the certificate."""
+        """Sign the host key and make the server present the certificate."""
         subprocess.run(
             [
                 "ssh-keygen",
@@ -82,7 +82,7 @@ def enter(ssh: MakeTransport, vouched: Vouched) -> Callable[..., bool]:
 
 
 @pytest.mark.parametrize("name", ["127.0.0.1", "127.*", "[127.0.0.1]:*", "!10.*,*"])
-def test_an_authority_vouches_for_a_host(
+def test_a_certificate_from_a_trusted_ca_is_accepted(
     vouched: Vouched, enter: Callable[..., bool], name: str
 ) -> None:
     vouched.certify("-n", "127.0.0.1,h1.example")
@@ -92,9 +92,7 @@ def test_an_authority_vouches_for_a_host(
     assert vouched.known_hosts.read_text() == before
 
 
-def test_an_authority_for_other_hosts_does_not(
-    vouched: Vouched, enter: Callable[..., bool]
-) -> None:
+def test_a_ca_for_other_hosts_is_not_trusted(vouched: Vouched, enter: Callable[..., bool]) -> None:
     vouched.certify("-n", "127.0.0.1")
     vouched.knows("@cert-authority", "*.example,!127.0.0.1", vouched.authority)
     with pytest.raises(HostKeyError, match=r"h1 presented a host key that is not in"):
@@ -108,7 +106,7 @@ def test_an_authority_for_other_hosts_does_not(
         (["-n", "127.0.0.1", "-V", "20200101:20200102"], "it expired"),
     ],
 )
-def test_a_certificate_that_proves_nothing_says_why(
+def test_an_invalid_certificate_is_rejected_with_the_reason(
     vouched: Vouched, enter: Callable[..., bool], words: list[str], why: str
 ) -> None:
     vouched.certify(*words)
@@ -126,7 +124,7 @@ def test_a_certificate_of_another_authority_is_refused(
         enter()
 
 
-def test_a_remembered_key_counts_whatever_its_certificate_says(
+def test_a_known_key_is_accepted_regardless_of_its_certificate(
     vouched: Vouched, enter: Callable[..., bool]
 ) -> None:
     vouched.certify("-n", "127.0.0.1", authority=vouched.other)
@@ -145,7 +143,7 @@ def test_a_revoked_key_is_refused(vouched: Vouched, enter: Callable[..., bool]) 
         enter()
 
 
-def test_a_revoked_authority_vouches_for_nobody(
+def test_a_certificate_from_a_revoked_ca_is_refused(
     vouched: Vouched, enter: Callable[..., bool]
 ) -> None:
     vouched.certify("-n", "127.0.0.1")
@@ -155,25 +153,25 @@ def test_a_revoked_authority_vouches_for_nobody(
         enter()
 
 
-def test_other_files_are_looked_at_and_left_alone(
+def test_additional_known_hosts_files_are_read_but_not_written(
     vouched: Vouched, ssh: MakeTransport, tmp_path: Path
 ) -> None:
     server = vouched.server
     vouched.knows("", f"[127.0.0.1]:{server.port}", server.host_key)
-    trusted, own = vouched.known_hosts, tmp_path / "own"
-    here = {"port": server.port, "key_file": server.key_file, "known_hosts": own}
+    trusted, project_file = vouched.known_hosts, tmp_path / "own"
+    here = {"port": server.port, "key_file": server.key_file, "known_hosts": project_file}
     assert ssh(**here, trusted=(trusted,), strict=True).run(TRUE, timeout=TIMEOUT).ok
-    assert not own.exists()
+    assert not project_file.exists()
     trusted.write_text("")
     vouched.knows("", f"[127.0.0.1]:{server.port}", vouched.other)
     before = trusted.read_text()
     with pytest.raises(HostKeyError, match=f"host key that differs .* {trusted}, line 1"):
         ssh(**here, trusted=(trusted,)).connect(timeout=TIMEOUT)
     assert trusted.read_text() == before
-    assert not own.exists()
+    assert not project_file.exists()
 
 
-def test_a_key_filed_without_the_port_counts_when_it_is_right(
+def test_a_matching_entry_without_the_port_is_accepted(
     vouched: Vouched, enter: Callable[..., bool]
 ) -> None:
     vouched.knows("", "127.0.0.1", vouched.server.host_key)

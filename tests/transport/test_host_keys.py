@@ -1,4 +1,4 @@
-"""The file of remembered host keys: never half written, never written over."""
+"""Tests of the known_hosts file, which is updated atomically and never loses entries."""
 
 from __future__ import annotations
 
@@ -39,7 +39,9 @@ def line(name: str, key: paramiko.PKey) -> str:
     ("address", "port", "name"),
     [("h", 22, "h"), ("h", 2222, "[h]:2222"), ("::1", 22, "::1"), ("::1", 23, "[::1]:23")],
 )
-def test_a_key_is_filed_as_openssh_files_it(address: str, port: int, name: str) -> None:
+def test_host_names_use_the_known_hosts_format_of_openssh(
+    address: str, port: int, name: str
+) -> None:
     assert known_as(address, port) == name
 
 
@@ -48,7 +50,7 @@ def test_the_first_key_makes_file_and_folder(path: Path, keys: list[paramiko.PKe
     assert path.read_text() == line("h", keys[0])
 
 
-def test_what_others_wrote_is_kept(path: Path, keys: list[paramiko.PKey]) -> None:
+def test_existing_lines_are_preserved(path: Path, keys: list[paramiko.PKey]) -> None:
     path.parent.mkdir()
     before = "# ours\n\nnonsense\n@revoked * ssh-ed25519 AAAA\nx ssh-none AAAA\n" + line(
         "other", keys[1]
@@ -60,7 +62,9 @@ def test_what_others_wrote_is_kept(path: Path, keys: list[paramiko.PKey]) -> Non
     assert [known.line for known in KnownHosts(path).look_up("other")] == [6]
 
 
-def test_a_link_stays_a_link(path: Path, tmp_path: Path, keys: list[paramiko.PKey]) -> None:
+def test_a_symlinked_file_stays_a_symlink(
+    path: Path, tmp_path: Path, keys: list[paramiko.PKey]
+) -> None:
     path.parent.mkdir()
     path.symlink_to(tmp_path / "elsewhere")
     KnownHosts(path).remember("h", keys[0])
@@ -75,7 +79,7 @@ def test_a_line_may_name_several_hosts(path: Path, keys: list[paramiko.PKey]) ->
     assert KnownHosts(path).look_up("b") == []
 
 
-def test_a_key_remembered_meanwhile_is_compared(path: Path, keys: list[paramiko.PKey]) -> None:
+def test_a_concurrently_recorded_key_is_verified(path: Path, keys: list[paramiko.PKey]) -> None:
     policy = HostKeyPolicy("n1", "h", KnownHosts(path), strict=False)
     KnownHosts(path).remember("h", keys[0])
     policy.missing_host_key(None, "h", keys[0])
@@ -93,7 +97,7 @@ def write_many(path: Path, key_file: Path, first: int) -> None:
         KnownHosts(path).remember("shared", key)
 
 
-def test_processes_that_write_at_once_lose_nothing(path: Path, tmp_path: Path) -> None:
+def test_concurrent_writers_lose_no_entries(path: Path, tmp_path: Path) -> None:
     key_file = new_key(tmp_path / "key")
     spawn = multiprocessing.get_context("spawn")
     writers = [
@@ -106,7 +110,7 @@ def test_processes_that_write_at_once_lose_nothing(path: Path, tmp_path: Path) -
         assert writer.exitcode == 0
     names = [entry.split()[0] for entry in path.read_text().splitlines()]
     assert sorted(names) == sorted([*(f"h{number}" for number in range(60)), "shared"])
-    assert {one.name for one in path.parent.iterdir()} == {"known_hosts", "known_hosts.lock"}
+    assert {file.name for file in path.parent.iterdir()} == {"known_hosts", "known_hosts.lock"}
 
 
 def test_a_file_that_cannot_be_written_is_named(tmp_path: Path, keys: list[paramiko.PKey]) -> None:
@@ -128,7 +132,7 @@ def test_without_a_file_nothing_is_remembered(keys: list[paramiko.PKey]) -> None
 
 
 @pytest.mark.parametrize("way", [way for way in SAVED if "UTF" not in way])
-def test_a_file_means_the_same_however_it_was_saved(
+def test_encoding_and_line_endings_do_not_matter(
     path: Path, keys: list[paramiko.PKey], way: str
 ) -> None:
     path.parent.mkdir()

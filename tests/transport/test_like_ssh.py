@@ -1,7 +1,7 @@
-"""raftfleet trusts and refuses the same servers as ssh: both connect to the same server.
+"""raftfleet accepts and rejects the same host keys as OpenSSH's ssh.
 
-Each situation is a real sshd, a known_hosts and a few lines of ssh_config. What ssh refuses is
-refused, and what it takes is taken; where we differ on purpose, the situation says why.
+Each case has a real sshd, a known_hosts file and an ssh_config, and both clients connect to it.
+Where raftfleet differs on purpose, the case states the reason.
 """
 
 from __future__ import annotations
@@ -28,10 +28,11 @@ TIMEOUT = 60.0
 
 @dataclass(frozen=True)
 class Situation:
-    """What known_hosts holds, which key or certificate the host shows, and the expected result.
+    """A test case: known_hosts contents, the host's key or certificate, and the expected result.
 
-    In all texts {host} is the server as known_hosts names it, {hashed} the same hashed, {key} its
-    key, {ca} the key of the authority, {other} the key of nobody here, {folder} the test's folder.
+    In all texts, {host} is the server's name in known_hosts, {hashed} is that name hashed, {key} is
+    its key, {ca} is the CA's key, {other} is an unrelated key, and {folder} is the test's
+    directory.
     """
 
     name: str
@@ -177,7 +178,7 @@ def keys(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory, keys: Path) -> Iterator[Server]:
-    """Start servers by what they show; situations that need the same one share it."""
+    """Start one server per host key and certificate, shared between the cases that use it."""
     if reason := missing():
         pytest.skip(reason)
     running: dict[tuple[str, str, str | None], Sshd] = {}
@@ -201,16 +202,16 @@ def server(tmp_path_factory: pytest.TempPathFactory, keys: Path) -> Iterator[Ser
         return running[shows]
 
     yield server
-    for one in running.values():
-        one.stop()
+    for sshd in running.values():
+        sshd.stop()
 
 
 def taken_by_ssh(config: Path, port: int) -> bool:
     command = ["ssh", "-F", config, "-o", "BatchMode=yes", "-p", str(port), "127.0.0.1", "true"]
     done = subprocess.run(command, capture_output=True, check=False, timeout=TIMEOUT)
-    said = done.stderr.decode()
+    stderr = done.stderr.decode()
     # Otherwise it would have been refused for another reason than its host key.
-    assert done.returncode == 0 or re.search("(?i)host key", said), said
+    assert done.returncode == 0 or re.search("(?i)host key", stderr), stderr
     return done.returncode == 0
 
 
@@ -232,7 +233,7 @@ def refused_by_us(config: Path, port: int) -> str | None:
 
 
 @pytest.mark.parametrize("situation", [*KEYS, *REVOKED, *CERTIFICATES])
-def test_what_ssh_refuses_is_refused_and_what_it_takes_is_taken(
+def test_host_key_verification_matches_openssh(
     situation: Situation, server: Server, keys: Path, tmp_path: Path
 ) -> None:
     there = server(situation.host_key, situation.authority, situation.signed)
@@ -249,7 +250,9 @@ def test_what_ssh_refuses_is_refused_and_what_it_takes_is_taken(
         (tmp_path / "hashed").write_text(f"{host} {words['other']}\n")
         keygen("-H", "-f", tmp_path / "hashed")
         words["hashed"] = (tmp_path / "hashed").read_text().split()[0]
-    known_hosts, config, revoked = (tmp_path / one for one in ("known_hosts", "config", "revoked"))
+    known_hosts, config, revoked = (
+        tmp_path / name for name in ("known_hosts", "config", "revoked")
+    )
     config.write_text(
         f"UserKnownHostsFile {known_hosts}\nGlobalKnownHostsFile none\n"
         f"IdentityFile {there.key_file}\nIdentitiesOnly yes\n"

@@ -32,7 +32,7 @@ def children() -> set[int]:
     return {pid for pid, parent, _ in processes() if parent == os.getpid()}
 
 
-def test_nothing_stays_open(local: Transport, tmp_path: Path) -> None:
+def test_no_file_descriptors_are_leaked(local: Transport, tmp_path: Path) -> None:
     local.run(Command("true"), timeout=TIMEOUT)
     # What earlier tests left in this process may end meanwhile.
     before, threads, born = descriptors(), set(threading.enumerate()), children()
@@ -88,7 +88,7 @@ def fake_sudo(folder: Path, monkeypatch: pytest.MonkeyPatch, line: str) -> None:
     monkeypatch.setenv("PATH", f"{folder}:{os.environ['PATH']}")
 
 
-def test_a_user_whom_sudo_refuses_is_said_as_over_ssh(
+def test_a_sudo_refusal_is_reported_as_over_ssh(
     local: Transport, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     fake_sudo(tmp_path, monkeypatch, "echo 'sudo: a password is required' >&2; exit 1")
@@ -99,15 +99,15 @@ def test_a_user_whom_sudo_refuses_is_said_as_over_ssh(
         assert "NOPASSWD" in str(e.value)
 
 
-def test_a_command_of_whom_we_became_fails_as_itself(
+def test_a_failure_under_become_is_the_commands_own_outcome(
     local: Transport, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     fake_sudo(tmp_path, monkeypatch, 'echo welcome >&2; shift 5; exec "$@"')
     failing = Command("cat; echo sudo: not sudo >&2; exit 1", become="nobody")
     outcome = local.run(failing, timeout=TIMEOUT, stdin=b"in")
     assert isinstance(outcome, Exited)
-    said = (outcome.status, outcome.out, outcome.err, outcome.preamble)
-    assert said == (1, "in", "sudo: not sudo\n", b"welcome\n")
+    result = (outcome.status, outcome.out, outcome.err, outcome.preamble)
+    assert result == (1, "in", "sudo: not sudo\n", b"welcome\n")
 
 
 def test_a_child_in_the_background_may_be_left_running(local: Transport) -> None:

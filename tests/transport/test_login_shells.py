@@ -1,4 +1,4 @@
-"""Output and errors of a login shell are kept apart from the command's; becoming another user."""
+"""Tests of separating the login shell's output from the command's, and of sudo."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ echo "warning: setlocale" >&2; set -x
     ],
     indirect=True,
 )
-def test_what_the_login_shell_says_is_not_the_commands(forced: Sshd) -> None:
+def test_login_shell_output_is_separated_from_command_output(forced: Sshd) -> None:
     transport = make_transport("h1", forced.options())
     line = "printf '%s\\n' \"it's $A\"; echo 'two\nlines!'; echo oops >&2; exit 3"
     outcome = transport.run(Command(line, env={"A": "\\o/"}), timeout=TIMEOUT)
@@ -122,7 +122,7 @@ def test_becoming_goes_through_sudo_without_a_password(
         transport.close()
 
 
-def test_becoming_who_one_is_needs_no_sudo(ssh: MakeTransport, sshd: Sshd) -> None:
+def test_becoming_the_current_user_needs_no_sudo(ssh: MakeTransport, sshd: Sshd) -> None:
     user = sshd.options().user
     outcome = ssh().run(Command("id -un", become=user), timeout=TIMEOUT)
     assert outcome.out == f"{user}\n"

@@ -42,7 +42,7 @@ class Odd:
     numbers: Iterator[int] = field(default_factory=lambda: itertools.count(1))
 
     def do(self, text: str) -> str:
-        """Run shell text there as root, through OpenSSH and not through ours."""
+        """Run a shell command on the host as root, using OpenSSH instead of raftfleet."""
         argv = self.made.ssh_argv("n1", [text])
         done = subprocess.run(argv, capture_output=True, text=True, timeout=30, check=False)
         assert done.returncode == 0, f"{text!r}: {done.stderr}"
@@ -94,7 +94,7 @@ def odd(host: Odd) -> Iterator[Odd]:
 
 
 def works(transport: Transport, folder: PurePosixPath) -> None:
-    """Everything that a transport does, with arguments and contents that are hard to quote."""
+    """Exercise every transport operation with arguments and data that are hard to quote."""
     outcome = transport.run(
         Command('printf "%s" "$A"; cat; echo oops >&2; exit 3', env={"A": ODD}),
         timeout=TIMEOUT,
@@ -137,7 +137,7 @@ def test_what_bashrc_prints_is_left_out_and_named_by_ping(odd: Odd) -> None:
     works(transport, PurePosixPath("/home") / name)
     health = probe(transport, become=None)
     assert health.preamble.splitlines()[0].startswith("Welcome")
-    assert [one for one in concerns(health) if "prints text before" in one]
+    assert [warning for warning in concerns(health) if "prints text before" in warning]
 
 
 def test_a_slow_login_shell_is_measured_and_named(odd: Odd) -> None:
@@ -145,21 +145,21 @@ def test_a_slow_login_shell_is_measured_and_named(odd: Odd) -> None:
     quick = probe(odd.transport(odd.user()), become=None)
     assert slow.shell_cost >= 0.29
     assert quick.shell_cost < slow.shell_cost - 0.2
-    (said,) = [one for one in concerns(slow) if "login shell adds" in one]
-    assert said.endswith("bash reads ~/.bashrc for every SSH command")
-    assert said.split()[3].isdecimal()
+    (message,) = [warning for warning in concerns(slow) if "login shell adds" in warning]
+    assert message.endswith("bash reads ~/.bashrc for every SSH command")
+    assert message.split()[4].isdecimal()
     assert slow.command >= slow.shell_cost - 0.02
 
 
 @pytest.mark.parametrize(
-    ("shell", "bashrc", "said"),
+    ("shell", "bashrc", "message"),
     [
         ("/usr/sbin/nologin", "", "not available"),
         ("/bin/bash", "echo go away; exit 7\n", "go away"),
     ],
 )
 def test_a_login_shell_that_runs_nothing_is_named(
-    odd: Odd, shell: str, bashrc: str, said: str
+    odd: Odd, shell: str, bashrc: str, message: str
 ) -> None:
     transport = odd.transport(odd.user(shell, **({"bashrc": bashrc} if bashrc else {})))
     for call in (
@@ -168,7 +168,7 @@ def test_a_login_shell_that_runs_nothing_is_named(
         lambda: transport.put(b"x", PurePosixPath("/tmp/x"), mode=0o600, timeout=TIMEOUT),
         lambda: probe(transport, become=None),
     ):
-        with pytest.raises(UnreachableError, match=rf"n1: the login shell .*{said}") as info:
+        with pytest.raises(UnreachableError, match=rf"n1: the login shell .*{message}") as info:
             call()
         assert info.value.hint
 
@@ -178,14 +178,14 @@ def test_a_login_shell_that_runs_nothing_is_named(
 
 @pytest.fixture
 def admin(odd: Odd) -> str:
-    """A user whom sudo lets become root without a password, as Debian 12 has it: use_pty."""
+    """A user with passwordless sudo and Debian 12's use_pty default."""
     assert shutil.which("sudo"), "sudo is not installed; .ci/run installs it"
     name = odd.user()
     odd.sudoers(f"Defaults use_pty\n{name} ALL=(ALL) NOPASSWD: ALL\n")
     return name
 
 
-def test_root_is_become_for_commands_and_files(odd: Odd, admin: str, tmp_path: Path) -> None:
+def test_become_root_works_for_commands_and_files(odd: Odd, admin: str, tmp_path: Path) -> None:
     odd.do("mkdir -m 700 -p /srv/private")
     transport = odd.transport(admin)
     command = Command('id -un; echo "$A"; cat', env={"A": ODD}, become="root")
@@ -203,7 +203,7 @@ def test_root_is_become_for_commands_and_files(odd: Odd, admin: str, tmp_path: P
     assert (tmp_path / "back").read_bytes() == data
 
 
-def test_what_root_runs_is_ended_at_the_deadline(odd: Odd, admin: str) -> None:
+def test_a_root_command_is_killed_on_timeout(odd: Odd, admin: str) -> None:
     transport = odd.transport(admin)
     for resumable in (False, True):
         command = Command("sleep 7654 & sleep 7654", become="root", resumable=resumable)
@@ -213,7 +213,7 @@ def test_what_root_runs_is_ended_at_the_deadline(odd: Odd, admin: str) -> None:
         assert "sleep 7654" not in odd.do("cat /proc/[0-9]*/cmdline | tr '\\0' ' '")
 
 
-def test_another_user_than_root_is_become(odd: Odd, admin: str) -> None:
+def test_become_works_for_a_user_other_than_root(odd: Odd, admin: str) -> None:
     other = odd.user()
     outcome = odd.transport(admin).run(
         Command('id -un; echo "$HOME"', become=other, resumable=True), timeout=TIMEOUT
@@ -222,7 +222,7 @@ def test_another_user_than_root_is_become(odd: Odd, admin: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("rule", "user", "said", "hint"),
+    ("rule", "user", "message", "hint"),
     [
         ("{name} ALL=(ALL) ALL", "root", "a password is required", "NOPASSWD"),
         ("", "root", "a password is required", "NOPASSWD"),
@@ -237,19 +237,19 @@ def test_another_user_than_root_is_become(odd: Odd, admin: str) -> None:
     ],
     ids=["a password", "no rule", "another user's rule", "requiretty", "unknown user"],
 )
-def test_why_somebody_cannot_be_become_is_said(
-    odd: Odd, rule: str, user: str, said: str, hint: str
+def test_a_become_failure_reports_its_cause(
+    odd: Odd, rule: str, user: str, message: str, hint: str
 ) -> None:
     name = odd.user()
     odd.sudoers(rule.format(name=name) + "\n")
     transport = odd.transport(name)
     for resumable in (False, True):
-        with pytest.raises(TaskError, match=f"n1: cannot become {user}: .*{said}") as info:
+        with pytest.raises(TaskError, match=f"n1: cannot become {user}: .*{message}") as info:
             transport.run(Command("true", become=user, resumable=resumable), timeout=TIMEOUT)
         assert hint in str(info.value.hint)
     with pytest.raises(TaskError, match=f"n1: cannot become {user}"):
         transport.put(b"x", PurePosixPath("/x"), mode=0o600, timeout=TIMEOUT, become=user)
-    assert said in probe(transport, become=user).become_fails
+    assert message in probe(transport, become=user).become_fails
     assert transport.run(Command("true"), timeout=TIMEOUT).ok
 
 
@@ -290,13 +290,13 @@ def test_no_home_directory_is_needed(odd: Odd, home: str) -> None:
     works(transport, PurePosixPath("/srv") / name)
     health = probe(transport, become=None)
     assert not health.home
-    assert [one for one in concerns(health) if "home directory" in one]
+    assert [warning for warning in concerns(health) if "home directory" in warning]
     assert odd.do("stat -c '%U %a' /var/tmp/raftfleet-$(id -u " + name + ")/commands") == (
         f"{name} 700"
     )
 
 
-def test_a_folder_for_records_that_is_somebody_elses_is_not_used(odd: Odd) -> None:
+def test_a_record_directory_owned_by_another_user_is_not_used(odd: Odd) -> None:
     name = odd.user()
     odd.do(
         f"chown root: /home/{name} && mkdir -p -m 777 /var/tmp/raftfleet-$(id -u {name})/commands"
@@ -315,7 +315,7 @@ def test_nothing_is_run_from_a_noexec_tmp(odd: Odd) -> None:
         works(transport, PurePosixPath("/home") / name)
         health = probe(transport, become=None)
         assert not health.tmp_runs
-        assert [one for one in concerns(health) if "noexec" in one]
+        assert [warning for warning in concerns(health) if "noexec" in warning]
         assert odd.do("ls -A /tmp") == ""
     finally:
         odd.do("umount /tmp")
@@ -324,7 +324,7 @@ def test_nothing_is_run_from_a_noexec_tmp(odd: Odd) -> None:
 def test_programs_that_are_missing_are_named(odd: Odd) -> None:
     hidden = ("python3", "perl", "openssl")
     moves = [
-        (path, f"{path}.hidden") for one in hidden if (path := shutil.which(one, path="/usr/bin"))
+        (path, f"{path}.hidden") for text in hidden if (path := shutil.which(text, path="/usr/bin"))
     ]
     for path, away in moves:
         odd.do(f"mv {path} {away}")
@@ -334,7 +334,7 @@ def test_programs_that_are_missing_are_named(odd: Odd) -> None:
         works(transport, PurePosixPath("/home") / name)
         health = probe(transport, become=None)
         assert not health.programs & set(hidden)
-        assert [one for one in concerns(health) if "neither python3 nor perl" in one]
+        assert [text for text in concerns(health) if "neither python3 nor perl" in text]
     finally:
         for path, away in moves:
             odd.do(f"mv {away} {path}")
@@ -345,7 +345,7 @@ def test_programs_that_are_missing_are_named(odd: Odd) -> None:
 
 @pytest.fixture
 def strange_sshd(odd: Odd) -> Iterator[int]:
-    """A second sshd on the host, with a banner and room for one session only."""
+    """A second sshd on the host, with a banner and MaxSessions 1."""
     root = odd.made.host("n1").root
     (root / "etc/banner").write_text("No trespassing!\n" * 200)
     odd.do(
@@ -365,7 +365,7 @@ def test_one_session_at_a_time_is_enough(odd: Odd, strange_sshd: int) -> None:
     assert transport.put(data, PurePosixPath("/root/f"), mode=0o600, timeout=TIMEOUT).changed
     health = probe(transport, become=None)
     assert health.one_session
-    assert [one for one in concerns(health) if "MaxSessions is 1" in one]
+    assert [warning for warning in concerns(health) if "MaxSessions is 1" in warning]
     assert not probe(odd.transport("root"), become=None).one_session
     # Others wait for their turn.
     command = Command("sleep 0.2; echo two")

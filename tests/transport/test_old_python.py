@@ -1,4 +1,4 @@
-"""Programs for old hosts are made in many threads at once."""
+"""Scripts for old Python versions can be converted concurrently."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from raftfleet.transport.old_python import for_old_python
 
 
 def test_threads_make_programs_at_the_same_time() -> None:
-    """While Python collects garbage another thread may run, and then 3.11.2 fails unless they take turns."""
-    programs = [f"number = {one}\n" + "print([1, (2, [3])])\n" * 50 for one in range(4)]
+    """Python 3.11.2 fails if garbage collection lets a second thread parse at the same time."""
+    programs = [f"number = {number}\n" + "print([1, (2, [3])])\n" * 50 for number in range(4)]
 
     def let_others_run(*_: object) -> None:
         time.sleep(0)
@@ -25,4 +25,4 @@ def test_threads_make_programs_at_the_same_time() -> None:
     finally:
         gc.set_threshold(*often)
         gc.callbacks.remove(let_others_run)
-    assert [one.partition("\n")[0] for one in made] == [f"number = {one}" for one in range(4)]
+    assert [text.partition("\n")[0] for text in made] == [f"number = {n}" for n in range(4)]

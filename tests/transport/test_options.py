@@ -33,7 +33,7 @@ def read(**variables: object) -> SshOptions:
 
 
 def expected(**changes: object) -> SshOptions:
-    """Settings that nobody set have ssh's defaults, or ours."""
+    """Return the expected options, with defaults for all unspecified settings."""
     home = pwd.getpwuid(os.getuid()).pw_dir
     usual = {
         "address": "n1",
@@ -74,7 +74,7 @@ def test_the_usual_variables_are_read() -> None:
 
 
 def test_the_old_names_are_read_and_win() -> None:
-    """As ansible-core 2.19.14 does."""
+    """This matches ansible-core 2.19.14."""
     old = {"ansible_ssh_host": "a", "ansible_ssh_port": "23", "ansible_ssh_user": "u"}
     assert str(read(**old)) == "u@a:23"
     new = {"ansible_host": "b", "ansible_port": "24", "ansible_user": "v"}
@@ -142,7 +142,7 @@ def test_arguments_of_ssh_are_read(text: str, changes: dict[str, object]) -> Non
         ("-J ssh://u@c:23", ("c", ("-l", "u", "-p", "23"))),
     ],
 )
-def test_the_last_jump_is_asked_for_and_told_of_those_before(
+def test_the_last_jump_host_is_resolved_with_the_earlier_hops(
     text: str, jump: tuple[str, tuple[str, ...]]
 ) -> None:
     found = arguments(text).jump
@@ -153,7 +153,7 @@ def test_the_last_jump_is_asked_for_and_told_of_those_before(
     assert found.known_hosts == KNOWN
 
 
-def test_no_jump_may_be_said() -> None:
+def test_proxy_jump_can_be_disabled() -> None:
     assert arguments("-o ProxyJump=none -o ProxyJump=b").jump is None
     assert arguments("-o ProxyCommand=none").proxy_command is None
 
@@ -186,7 +186,7 @@ def test_timeouts_and_host_key_checking_have_variables() -> None:
     assert won.strict
 
 
-def test_what_ansible_does_with_ssh_is_its_own_affair() -> None:
+def test_variables_that_only_tune_ansible_are_ignored() -> None:
     assert (
         read(
             ansible_ssh_pipelining=True,
@@ -198,7 +198,7 @@ def test_what_ansible_does_with_ssh_is_its_own_affair() -> None:
     )
 
 
-def test_an_address_in_brackets_is_one() -> None:
+def test_brackets_around_an_address_are_removed() -> None:
     assert read(ansible_host="[::1]").address == "::1"
     assert read(ansible_host="fe80::1%lo").address == "fe80::1%lo"
 
@@ -220,7 +220,7 @@ def test_an_address_in_brackets_is_one() -> None:
         ("-i 'open", "No closing quotation"),
     ],
 )
-def test_arguments_nobody_supports_are_refused_by_name(text: str, complaint: str) -> None:
+def test_unsupported_arguments_are_refused_by_name(text: str, complaint: str) -> None:
     with pytest.raises(UsageError) as info:
         arguments(text)
     assert complaint in str(info.value)
@@ -253,7 +253,7 @@ def test_an_ipv6_address_is_shown_in_brackets() -> None:
     assert str(read(ansible_host="fd00::1", ansible_user="u")) == "u@[fd00::1]:22"
 
 
-def test_what_ssh_does_not_understand_is_said_in_its_words() -> None:
+def test_an_error_from_ssh_is_passed_on() -> None:
     with pytest.raises(UsageError, match=r"n1: ssh rejected its configuration: .*-J"):
         arguments("-J a -J b")
     with pytest.raises(UsageError, match=r"n1: .* Invalid -J argument"):
@@ -269,7 +269,7 @@ def test_without_ssh_there_is_an_error_that_says_what_to_install(
     assert "openssh-client" in str(info.value)
 
 
-def test_what_is_said_otherwise_counts_where_no_alias_says_it() -> None:
+def test_defaults_apply_only_if_no_alias_is_set() -> None:
     otherwise = {"ansible_user": "other", "ansible_timeout": 7}
     assert add_defaults({"ansible_ssh_user": "ann"}, otherwise) == {
         "ansible_ssh_user": "ann",

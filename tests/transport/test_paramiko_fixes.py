@@ -1,4 +1,4 @@
-"""Corrections of errors that are too rare to test on a real connection."""
+"""Tests of paramiko workarounds for races that are too rare to hit on a real connection."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ TIMEOUT = 20.0
 
 
 class Probe(FixedTransport):
-    """A transport whose own thread says something while keys are exchanged, then ends the exchange."""
+    """A transport whose own thread sends during a key exchange and then completes the exchange."""
 
     def __init__(self, sock: socket.socket) -> None:
         super().__init__(sock)
@@ -47,7 +47,7 @@ def probe() -> Iterator[Probe]:
         yield Probe(ours)
 
 
-def test_its_own_thread_does_not_wait_for_a_key_exchange_that_only_it_can_end(
+def test_the_transport_thread_does_not_deadlock_during_a_rekey(
     probe: Probe,
 ) -> None:
     threading.Thread.start(probe)
@@ -67,4 +67,6 @@ def test_other_threads_wait_for_the_key_exchange(probe: Probe) -> None:
     threading.Thread.start(probe)
     other.join(TIMEOUT)
     probe.join(TIMEOUT)
-    assert {id(one) for one in probe.sent} == {id(one) for one in [word, *probe.words]}
+    assert {id(message) for message in probe.sent} == {
+        id(message) for message in [word, *probe.words]
+    }

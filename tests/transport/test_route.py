@@ -31,7 +31,7 @@ PEER = Command('printf %s "$SSH_CONNECTION"')
 
 @pytest.fixture
 def servers(tmp_path: Path) -> Iterator[tuple[Sshd, Sshd, Sshd]]:
-    """Three sshd: the host, and two that lie before it."""
+    """Three SSH servers: the target and two jump hosts."""
     if reason := missing():
         pytest.skip(reason)
     with contextlib.ExitStack() as stack:
@@ -44,7 +44,7 @@ def servers(tmp_path: Path) -> Iterator[tuple[Sshd, Sshd, Sshd]]:
 
 @pytest.fixture
 def config(servers: tuple[Sshd, Sshd, Sshd], tmp_path: Path) -> Path:
-    """An ssh_config that knows the three by name."""
+    """An ssh_config with a Host entry for each of the three servers."""
     path = tmp_path / "config"
     blocks = [
         f"Host {name}\n  HostName 127.0.0.1\n  Port {server.port}\n"
@@ -57,13 +57,15 @@ def config(servers: tuple[Sshd, Sshd, Sshd], tmp_path: Path) -> Path:
 
 @pytest.fixture
 def reach(config: Path, tmp_path: Path) -> Iterator[Reach]:
-    """Make transports as an inventory says; they leave no thread, no process, no connection."""
+    """Yield a transport factory, then check for leaked threads, processes and connections."""
     made: list[Transport] = []
     before = set(threading.enumerate())
 
     def make(host: str = "target", args: str = "", **variables: object) -> Transport:
-        said = {"ansible_ssh_common_args": f"-F {config} {args}", **variables}
-        options = options_from_variables(host, said, project_known_hosts=tmp_path / "known_hosts")
+        host_variables = {"ansible_ssh_common_args": f"-F {config} {args}", **variables}
+        options = options_from_variables(
+            host, host_variables, project_known_hosts=tmp_path / "known_hosts"
+        )
         made.append(make_transport(host, options))
         return made[-1]
 
@@ -123,8 +125,8 @@ def test_every_host_key_on_the_way_is_remembered_and_checked(
     first.close()
     names = [line.split()[0] for line in (tmp_path / "known_hosts").read_text().splitlines()]
     assert names == [f"[127.0.0.1]:{server.port}" for server in (servers[1], servers[0])]
-    other = new_key(tmp_path / "other").with_suffix(".pub").read_text()
-    (tmp_path / "known_hosts").write_text(f"[127.0.0.1]:{servers[1].port} {other}")
+    second = new_key(tmp_path / "other").with_suffix(".pub").read_text()
+    (tmp_path / "known_hosts").write_text(f"[127.0.0.1]:{servers[1].port} {second}")
     with pytest.raises(HostKeyError, match="target via b1: b1 presented a host key that differs"):
         reach(args="-J b1").connect(timeout=TIMEOUT)
 
@@ -168,7 +170,7 @@ def test_a_jump_that_does_not_answer_is_named(
         reach(args="-J b1,b2").connect(timeout=TIMEOUT)
 
 
-def test_those_who_wait_for_a_jump_that_fails_all_hear_of_it(reach: Reach, config: Path) -> None:
+def test_all_hosts_behind_a_failed_jump_host_get_its_error(reach: Reach, config: Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as mute:
         config.write_text(f"Host b1\n  HostName 127.0.0.1\n  Port {mute.getsockname()[1]}\n")
         transports = [reach(f"h{number}", "-J b1 -p 9") for number in range(10)]
@@ -181,7 +183,7 @@ def test_those_who_wait_for_a_jump_that_fails_all_hear_of_it(reach: Reach, confi
         assert "b1" in result.message
 
 
-def test_a_jump_that_does_not_let_us_in_has_keys_of_its_own(
+def test_a_rejected_jump_host_login_explains_separate_credentials(
     servers: tuple[Sshd, Sshd, Sshd], reach: Reach, config: Path, tmp_path: Path
 ) -> None:
     wrong = new_key(tmp_path / "wrong")
@@ -197,7 +199,7 @@ def test_a_jump_that_does_not_let_us_in_has_keys_of_its_own(
     assert "Host b1" in str(info.value)
 
 
-def test_what_a_jump_cannot_reach_is_said_from_there(reach: Reach) -> None:
+def test_a_target_unreachable_from_the_jump_host_is_reported(reach: Reach) -> None:
     port = free_port()
     with pytest.raises(
         UnreachableError, match=rf"target \(.*:{port}\) cannot be reached from b1: connect failed"
@@ -205,7 +207,9 @@ def test_what_a_jump_cannot_reach_is_said_from_there(reach: Reach) -> None:
         reach(args=f"-J b1 -p {port}").connect(timeout=TIMEOUT)
 
 
-def test_a_jump_that_forbids_it_is_said_to(tmp_path: Path, reach: Reach, config: Path) -> None:
+def test_prohibited_forwarding_on_a_jump_host_is_reported(
+    tmp_path: Path, reach: Reach, config: Path
+) -> None:
     (tmp_path / "closed").mkdir()
     with Sshd(tmp_path / "closed", environment="AllowTcpForwarding no\n") as closed:
         config.write_text(
@@ -217,13 +221,13 @@ def test_a_jump_that_forbids_it_is_said_to(tmp_path: Path, reach: Reach, config:
     assert "AllowTcpForwarding" in str(info.value)
 
 
-def test_jumps_in_a_circle_end(reach: Reach, config: Path) -> None:
+def test_a_proxy_jump_loop_is_an_error(reach: Reach, config: Path) -> None:
     config.write_text(f"Host b1\n  ProxyJump b2\nHost b2\n  ProxyJump b1\n{config.read_text()}")
     with pytest.raises(UsageError, match="form a loop: b1 via b2 via b1"):
         reach(args="-J b1").connect(timeout=TIMEOUT)
 
 
-def test_a_jump_that_is_lost_is_noticed_and_made_anew(
+def test_a_lost_jump_connection_is_detected_and_reopened(
     servers: tuple[Sshd, Sshd, Sshd], reach: Reach, tmp_path: Path
 ) -> None:
     transport = reach(args="-J b1")
@@ -245,7 +249,7 @@ def test_a_jump_that_is_lost_is_noticed_and_made_anew(
     assert logins(servers[1]) == 2
 
 
-def test_a_frozen_jump_costs_only_the_deadline_and_is_replaced(
+def test_a_frozen_jump_connection_times_out_and_is_replaced(
     servers: tuple[Sshd, Sshd, Sshd], reach: Reach
 ) -> None:
     first = reach("h1", "-J b1", ansible_host="target")
@@ -280,7 +284,7 @@ def test_behind_different_jumps_one_address_has_two_names(reach: Reach, tmp_path
 # Commands
 
 
-def test_a_command_carries_the_connection_and_ends_with_it(
+def test_a_proxy_command_carries_the_connection_and_exits_with_it(
     servers: tuple[Sshd, Sshd, Sshd], reach: Reach, config: Path
 ) -> None:
     quiet = "-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR"
@@ -292,7 +296,7 @@ def test_a_command_carries_the_connection_and_ends_with_it(
     assert children("ssh") == []
 
 
-def test_a_command_that_fails_is_quoted(reach: Reach) -> None:
+def test_a_failing_proxy_command_reports_its_output(reach: Reach) -> None:
     with pytest.raises(
         UnreachableError, match=r"ProxyCommand exited: no way to 127\.0\.0\.1"
     ) as info:
@@ -302,7 +306,7 @@ def test_a_command_that_fails_is_quoted(reach: Reach) -> None:
         reach(args="-o ProxyCommand=no-such-program").connect(timeout=TIMEOUT)
 
 
-def test_a_command_that_hangs_costs_only_the_deadline(reach: Reach) -> None:
+def test_a_hanging_proxy_command_times_out(reach: Reach) -> None:
     began = time.monotonic()
     with pytest.raises(UnreachableError, match="no answer within 1 s"):
         reach(args="-o 'ProxyCommand=sleep 600'").connect(timeout=1.0)
@@ -341,15 +345,15 @@ def test_an_ipv6_address_is_reached_with_and_without_brackets(
         assert names == {f"[::1]:{port}", f"[::1]:{before.port}"}
 
 
-def test_the_address_family_is_kept_to(reach: Reach) -> None:
+def test_the_address_family_is_respected(reach: Reach) -> None:
     with pytest.raises(UnreachableError):
         reach(args="-6").connect(timeout=TIMEOUT)
     assert said_by(reach(args="-4 -b 127.0.0.2")).startswith("127.0.0.2 ")
 
 
-def test_two_names_of_one_machine_do_not_meet(reach: Reach, tmp_path: Path) -> None:
-    one, other = (reach(name, ansible_host="target") for name in ("n1", "n2"))
-    assert said_by(one) != said_by(other)
+def test_two_names_of_one_machine_have_separate_connections(reach: Reach, tmp_path: Path) -> None:
+    first, second = (reach(name, ansible_host="target") for name in ("n1", "n2"))
+    assert said_by(first) != said_by(second)
     assert len((tmp_path / "known_hosts").read_text().splitlines()) == 1
-    one.close()
-    assert said_by(other)
+    first.close()
+    assert said_by(second)

@@ -1,4 +1,4 @@
-"""Our command lines mean the same to every shell."""
+"""The generated command lines behave identically in every login shell."""
 
 from __future__ import annotations
 
@@ -30,14 +30,16 @@ def through(login_shell: str, command: Command) -> subprocess.CompletedProcess[b
 def test_any_text_survives_the_login_shell(login_shell: str, value: str, word: str) -> None:
     quoted = "'" + word.replace("'", "'\\''") + "'"
     done = through(login_shell, Command(f'printf "%s|%s" "$A" {quoted}', env={"A": value}))
-    said = done.stdout.partition(b"\n")
-    assert said[0].startswith(shell.mark("token"))
-    assert said[2].decode() == f"{value}|{word}"
+    parts = done.stdout.partition(b"\n")
+    assert parts[0].startswith(shell.mark("token"))
+    assert parts[2].decode() == f"{value}|{word}"
     assert done.stderr.partition(b"\n")[2] == b""
 
 
 @given(value=NASTY, word=NASTY)
-def test_nothing_that_shells_read_differently_is_said(value: str, word: str) -> None:
+def test_the_login_line_avoids_characters_that_shells_parse_differently(
+    value: str, word: str
+) -> None:
     line = shell.login_line(Command(f"echo {word}", env={"A": value}), "token").decode()
     # Inside single quotes fish reads \\ and \', csh reads ! and takes no newline; octal is safe.
     assert "\n" not in line
@@ -84,7 +86,7 @@ def test_a_nul_character_is_refused(command: Command) -> None:
 
 
 @pytest.mark.parametrize("group", [-5, 0, 1])
-def test_no_group_but_a_commands_is_ever_ended(group: int) -> None:
+def test_the_kill_script_refuses_special_process_group_ids(group: int) -> None:
     with pytest.raises(ValueError, match="not a process group"):
         shell.kill_script(group)
 
@@ -103,7 +105,7 @@ def end(group: int) -> bytes:
         "kill -STOP $$",
     ],
 )
-def test_a_group_is_ended_whole(script: str) -> None:
+def test_the_whole_process_group_is_killed(script: str) -> None:
     with subprocess.Popen(["/bin/sh", "-c", script], start_new_session=True) as process:
         try:
             assert end(process.pid) == b"gone\n"
@@ -136,7 +138,7 @@ def test_a_zombie_counts_as_gone() -> None:
         assert end(process.pid) == b"gone\n"
 
 
-def test_what_cannot_be_ended_is_said_to_be_alive(tmp_path: Path) -> None:
+def test_a_surviving_process_group_is_reported_as_alive(tmp_path: Path) -> None:
     # A kill that does nothing imitates a process that is stuck in the kernel.
     script = "kill() { :; }\n" + shell.kill_script(os.getpgrp())
     done = subprocess.run(["/bin/sh", "-c", script], capture_output=True, check=True, cwd=tmp_path)
@@ -172,7 +174,7 @@ def test_a_relative_folder_is_entered_as_it_is_written(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("become", [None, "root"])
-def test_the_environment_is_no_argument_that_others_see(become: str | None) -> None:
+def test_the_environment_is_not_visible_in_process_arguments(become: str | None) -> None:
     command = Command("true", env={"TOKEN": "canary"}, become=become)
     assert b"canary" not in shell.login_line(command, "token")
     assert "canary" not in shell.inner(command)
@@ -180,7 +182,7 @@ def test_the_environment_is_no_argument_that_others_see(become: str | None) -> N
     assert shell.environment_line(Command("true")) == b""
 
 
-def test_a_script_has_the_command_with_all_that_belongs_to_it(tmp_path: Path) -> None:
+def test_a_script_includes_the_environment_and_working_directory(tmp_path: Path) -> None:
     env = {"A": "it's\na=b", "B": ""}
     text = shell.script(Command('echo "$A,$B,$(pwd)"', cwd=PurePosixPath(tmp_path), env=env))
     done = subprocess.run(["/bin/sh"], input=text, capture_output=True, text=True, check=True)
@@ -190,7 +192,7 @@ def test_a_script_has_the_command_with_all_that_belongs_to_it(tmp_path: Path) ->
 
 
 @pytest.mark.parametrize("openssl", [True, False])
-def test_a_host_without_openssl_hashes_all_the_same(
+def test_hashing_works_without_openssl(
     tmp_path: Path, openssl: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     tools = tmp_path / "bin"

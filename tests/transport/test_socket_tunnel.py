@@ -1,4 +1,4 @@
-"""A tunnel over a socket of this machine keeps its deadlines, and can be closed by anybody."""
+"""A direct TCP tunnel respects its timeouts and can be closed from any thread."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def ends() -> Iterator[Ends]:
         yield tunnel, peer
 
 
-def test_much_is_sent_whole(ends: Ends) -> None:
+def test_large_data_is_sent_completely(ends: Ends) -> None:
     tunnel, peer = ends
     with ThreadPoolExecutor() as pool:
         arrived = pool.submit(peer.recv, len(MORE_THAN_BUFFERS_HOLD), socket.MSG_WAITALL)
@@ -36,7 +36,7 @@ def test_much_is_sent_whole(ends: Ends) -> None:
         assert arrived.result() == MORE_THAN_BUFFERS_HOLD
 
 
-def test_a_peer_that_neither_reads_nor_writes_costs_only_the_deadline(ends: Ends) -> None:
+def test_an_unresponsive_peer_causes_a_timeout(ends: Ends) -> None:
     tunnel, _ = ends
     with pytest.raises(TimeoutError):
         tunnel.sendall(MORE_THAN_BUFFERS_HOLD, timeout=0.1)
@@ -44,7 +44,7 @@ def test_a_peer_that_neither_reads_nor_writes_costs_only_the_deadline(ends: Ends
         tunnel.recv(1, timeout=0.1)
 
 
-def test_a_closed_tunnel_fails_at_once(ends: Ends) -> None:
+def test_a_closed_tunnel_fails_immediately(ends: Ends) -> None:
     tunnel, _ = ends
     assert not tunnel.pending
     tunnel.close()

@@ -43,7 +43,7 @@ def is_reset(place: tuple[str, int]) -> bool:
 
 
 class Interrupt(BaseException):
-    """What Ctrl-C raises, without pytest taking it for one."""
+    """A stand-in for KeyboardInterrupt that pytest does not intercept."""
 
 
 def test_one_connection_serves_more_threads_than_it_has_sessions(ssh: MakeTransport) -> None:
@@ -55,7 +55,7 @@ def test_one_connection_serves_more_threads_than_it_has_sessions(ssh: MakeTransp
     assert concurrently(24, work) == [f"{number}\n".encode() for number in range(24)]
 
 
-def test_several_threads_send_and_fetch_at_once(ssh: MakeTransport, folder: Path) -> None:
+def test_several_threads_transfer_files_concurrently(ssh: MakeTransport, folder: Path) -> None:
     transport = ssh()
 
     def work(number: int) -> bool:
@@ -69,7 +69,7 @@ def test_several_threads_send_and_fetch_at_once(ssh: MakeTransport, folder: Path
 
 
 def busy(transport: SshTransport, folder: Path, seconds: float) -> list[object]:
-    """Send, fetch, run and stream from several threads for a while; return what went wrong."""
+    """Upload, download, run and stream from several threads, and return any errors."""
     end = time.monotonic() + seconds
     data = os.urandom(4_000_000)
 
@@ -107,9 +107,7 @@ def test_short_commands_beside_long_transfers_keep_the_connection(
     assert link.alive
 
 
-def test_new_keys_are_exchanged_in_the_middle_of_everything(
-    ssh: MakeTransport, folder: Path
-) -> None:
+def test_rekeying_works_under_load(ssh: MakeTransport, folder: Path) -> None:
     transport = ssh()
     assert isinstance(transport, SshTransport)
     transport.connect(timeout=TIMEOUT)
@@ -171,7 +169,7 @@ def test_a_connection_keeps_one_thread_and_none_after_close(ssh: MakeTransport) 
     assert_ended_since(before, TIMEOUT)
 
 
-def test_nothing_that_connected_in_vain_stays_behind(sshd: Sshd, ssh: MakeTransport) -> None:
+def test_failed_connections_leak_nothing(sshd: Sshd, ssh: MakeTransport) -> None:
     before = set(threading.enumerate())
     for strict in (True, True):
         with pytest.raises(HostKeyError):
@@ -245,7 +243,7 @@ def test_a_child_in_the_background_may_be_left_running(ssh: MakeTransport) -> No
     os.kill(int(pid), 15)  # raises if it was ended
 
 
-def test_a_connection_that_stands_still_is_not_taken_for_a_silent_child(
+def test_a_stalled_connection_is_not_mistaken_for_a_silent_child(
     ssh: MakeTransport, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     moves = iter([False, True])

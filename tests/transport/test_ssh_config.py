@@ -1,4 +1,4 @@
-"""ssh_config as OpenSSH reads it: what ssh itself does is what raftfleet does."""
+"""raftfleet interprets ssh_config in the same way as OpenSSH."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def config(tmp_path: Path) -> Path:
     return tmp_path / "config"
 
 
-def test_what_ssh_does_is_what_we_do(sshd: Sshd, config: Path, tmp_path: Path) -> None:
+def test_settings_match_those_of_openssh(sshd: Sshd, config: Path, tmp_path: Path) -> None:
     """Include, Match, tokens, several keys: both connect to the same place with the same key."""
     me = pwd.getpwuid(os.getuid()).pw_name
     keys = tmp_path / f"keys-{me}"
@@ -111,7 +111,7 @@ def test_the_first_value_wins_and_key_files_add_up(config: Path) -> None:
     assert given.identities_only
 
 
-def test_what_the_inventory_says_takes_part_in_match(config: Path) -> None:
+def test_inventory_values_are_visible_to_match_blocks(config: Path) -> None:
     config.write_text(
         "Match user deploy\n  Port 2201\nMatch user root\n  Port 2202\n"
         "Match host 10.0.0.*\n  ProxyJump gate\n"
@@ -162,8 +162,8 @@ def test_an_agent_may_be_named_in_every_way(config: Path, monkeypatch: pytest.Mo
         "$ABSENT": "none",
         "~/agent": f"{HOME}/agent",
     }
-    for number, (said, agent) in enumerate(ways.items()):
-        file = config_of(config.with_name(f"config{number}"), f"IdentityAgent {said}")
+    for number, (setting, agent) in enumerate(ways.items()):
+        file = config_of(config.with_name(f"config{number}"), f"IdentityAgent {setting}")
         assert resolved(file).agent == agent
 
 
@@ -172,7 +172,7 @@ def config_of(path: Path, text: str) -> Path:
     return path
 
 
-def test_a_jump_is_asked_for_with_its_own_settings(config: Path) -> None:
+def test_a_jump_host_is_resolved_with_its_own_settings(config: Path) -> None:
     config.write_text(
         "Host b1\n  HostName 10.0.0.1\n  User gate\n  Port 2200\n  IdentityFile /gate\n"
         "Host n1\n  ProxyJump admin@b1\n  IdentityFile /own\n  User own\n"
@@ -196,14 +196,12 @@ def test_a_jump_is_asked_for_with_its_own_settings(config: Path) -> None:
         ("Host *\n  ProxyJump n1", "jumphost loop via n1"),
     ],
 )
-def test_what_cannot_be_followed_is_refused_by_name(
-    config: Path, line: str, complaint: str
-) -> None:
+def test_unsupported_keywords_are_refused_by_name(config: Path, line: str, complaint: str) -> None:
     with pytest.raises(UsageError, match=f"n1: .*{complaint}"):
         resolved(config_of(config, line))
 
 
-def test_what_does_not_matter_is_ignored(config: Path) -> None:
+def test_irrelevant_keywords_are_ignored(config: Path) -> None:
     plain = resolved(config_of(config, "Host *"))
     noisy = (
         "Compression yes\nControlMaster auto\nControlPath ~/.ssh/%C\nControlPersist 60\n"
@@ -213,7 +211,7 @@ def test_what_does_not_matter_is_ignored(config: Path) -> None:
     assert resolved(config_of(config.with_name("noisy"), noisy)) == plain
 
 
-def test_a_question_is_asked_once_however_many_want_to_know(config: Path, tmp_path: Path) -> None:
+def test_concurrent_queries_run_ssh_only_once(config: Path, tmp_path: Path) -> None:
     config.write_text(f'Match exec "echo asked >> {tmp_path}/asked"\n  Port 7\n')
     assert concurrently(8, lambda _: resolved(config).port) == [7] * 8
     assert (tmp_path / "asked").read_text() == "asked\n"
@@ -221,7 +219,7 @@ def test_a_question_is_asked_once_however_many_want_to_know(config: Path, tmp_pa
     assert (tmp_path / "asked").read_text() == "asked\nasked\n"
 
 
-def test_a_question_that_is_not_answered_costs_only_the_deadline(config: Path) -> None:
+def test_a_hanging_ssh_config_query_times_out(config: Path) -> None:
     config.write_text('Match exec "sleep 600"\n  Port 7\n')
     with pytest.raises(UnreachableError, match="n1: ssh -G n1 did not answer in time") as info:
         resolved(config, timeout=0.5)
@@ -230,7 +228,7 @@ def test_a_question_that_is_not_answered_costs_only_the_deadline(config: Path) -
 
 @pytest.fixture
 def questions(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """The hosts that ssh is asked about."""
+    """Record the hosts for which ``ssh -G`` is run."""
     asked: list[str] = []
     real = ssh_config._ask
 
@@ -242,13 +240,13 @@ def questions(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     return asked
 
 
-def test_one_answer_does_for_hosts_that_are_not_told_apart(
+def test_a_host_independent_config_is_queried_once_for_all_hosts(
     config: Path, tmp_path: Path, questions: list[str]
 ) -> None:
     (tmp_path / "more").write_text("Host *\n  IdentityFile /a\n")
     config.write_text(f"User deploy\nInclude {tmp_path}/mor*\nHost *\n  Port 2222\n")
     found = [resolved(config, f"N{number}", ansible_user="root") for number in range(5)]
-    assert [str(one) for one in found] == [f"root@n{number}:2222" for number in range(5)]
+    assert [str(resolved) for resolved in found] == [f"root@n{number}:2222" for number in range(5)]
     assert found[0].identities == (Path("/a"),)
     assert len(questions) == 1
 
@@ -270,7 +268,7 @@ def test_one_answer_does_for_hosts_that_are_not_told_apart(
         "CanonicalizeHostname yes",
     ],
 )
-def test_hosts_that_may_be_told_apart_are_asked_about_one_by_one(
+def test_a_host_specific_config_is_queried_per_host(
     config: Path, tmp_path: Path, questions: list[str], line: str
 ) -> None:
     (tmp_path / "telling").write_text("Host n1\n  Port 7\n")
@@ -283,7 +281,9 @@ def test_hosts_that_may_be_told_apart_are_asked_about_one_by_one(
 
 
 @pytest.mark.parametrize("args", ["-J b", "-o ProxyJump=b", "-o HostName=%h.example"])
-def test_arguments_may_tell_hosts_apart_too(config: Path, questions: list[str], args: str) -> None:
+def test_arguments_can_make_the_config_host_specific(
+    config: Path, questions: list[str], args: str
+) -> None:
     config.write_text("")
     for host in ("n1", "n2"):
         resolved(config, host, args=args)

@@ -1,4 +1,4 @@
-"""The socket ends calls that miss their deadline, and no others."""
+"""The SSH socket wrapper aborts calls that miss their deadline, and no others."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def pair() -> Iterator[tuple[Wire, socket.socket]]:
 
 
 def until_broken(call: Callable[[], object]) -> OSError:
-    """Repeat a call, as paramiko does, until the wire breaks."""
+    """Repeat a call, as paramiko does, until the connection is aborted."""
     end = time.monotonic() + TIMEOUT
     while time.monotonic() < end:
         try:
@@ -46,7 +46,7 @@ def until_broken(call: Callable[[], object]) -> OSError:
     raise AssertionError("it never broke")
 
 
-def test_a_read_that_outstays_its_limit_breaks_the_wire(pair: tuple[Wire, socket.socket]) -> None:
+def test_a_read_past_its_deadline_aborts_the_connection(pair: tuple[Wire, socket.socket]) -> None:
     line, theirs = pair
     with line.limit(time.monotonic() + 0.2):
         error = until_broken(lambda: line.recv(10))
@@ -54,7 +54,7 @@ def test_a_read_that_outstays_its_limit_breaks_the_wire(pair: tuple[Wire, socket
     assert theirs.recv(1) == b""
 
 
-def test_a_write_that_outstays_its_limit_breaks_the_wire(pair: tuple[Wire, socket.socket]) -> None:
+def test_a_write_past_its_deadline_aborts_the_connection(pair: tuple[Wire, socket.socket]) -> None:
     line, _ = pair
     with line.limit(time.monotonic() + 0.2):
         error = until_broken(lambda: line.send(bytes(100_000)))
@@ -62,14 +62,14 @@ def test_a_write_that_outstays_its_limit_breaks_the_wire(pair: tuple[Wire, socke
     assert "did not answer in time" in str(error)
 
 
-def test_what_arrives_at_once_can_be_read_piece_by_piece(pair: tuple[Wire, socket.socket]) -> None:
+def test_buffered_data_can_be_read_in_pieces(pair: tuple[Wire, socket.socket]) -> None:
     line, theirs = pair
     theirs.sendall(b"head and body")
     theirs.close()
     assert [line.recv(5), line.recv(100), line.recv(100)] == [b"head ", b"and body", b""]
 
 
-def test_a_limit_of_another_thread_counts_for_whoever_is_stuck(
+def test_a_deadline_from_another_thread_unblocks_a_stuck_call(
     pair: tuple[Wire, socket.socket],
 ) -> None:
     line, _ = pair
@@ -81,7 +81,7 @@ def test_a_limit_of_another_thread_counts_for_whoever_is_stuck(
     assert broken
 
 
-def test_a_limit_that_was_kept_breaks_nothing(pair: tuple[Wire, socket.socket]) -> None:
+def test_a_met_deadline_has_no_effect(pair: tuple[Wire, socket.socket]) -> None:
     line, theirs = pair
     with line.limit(time.monotonic() + 0.1):
         pass
@@ -108,7 +108,7 @@ def test_silence_counts_from_the_last_byte_after_a_miss(pair: tuple[Wire, socket
     assert line.silence == 0.0
 
 
-def test_a_connection_waits_for_no_acknowledgement_and_not_for_ever() -> None:
+def test_nodelay_and_a_tcp_user_timeout_are_set() -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
         line = dial("127.0.0.1", server.getsockname()[1], soon(TIMEOUT))
         options = line._socket
@@ -132,7 +132,7 @@ def test_every_address_of_a_name_is_tried(monkeypatch: pytest.MonkeyPatch) -> No
         line.close()
 
 
-def test_a_name_server_that_is_silent_costs_only_the_deadline(
+def test_a_silent_name_server_times_out(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     answered = threading.Event()
@@ -150,7 +150,7 @@ def test_a_name_server_that_is_silent_costs_only_the_deadline(
     answered.set()
 
 
-def test_an_address_that_does_not_answer_costs_only_the_deadline() -> None:
+def test_an_unresponsive_address_times_out() -> None:
     with socket.create_server(("127.0.0.1", 0), backlog=0) as full:
         place: tuple[str, int] = full.getsockname()
         waiting = []
@@ -167,7 +167,7 @@ def test_an_address_that_does_not_answer_costs_only_the_deadline() -> None:
             client.close()
 
 
-def test_what_arrives_over_tcp_is_acknowledged_at_once() -> None:
+def test_received_tcp_data_is_acknowledged_immediately() -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
         line = dial("127.0.0.1", server.getsockname()[1], soon(TIMEOUT))
         theirs, _ = server.accept()
@@ -181,10 +181,10 @@ def test_what_arrives_over_tcp_is_acknowledged_at_once() -> None:
         line.close()
 
 
-def test_a_read_that_nobody_waits_for_sleeps_until_data_comes(
+def test_an_idle_read_sleeps_until_data_arrives(
     pair: tuple[Wire, socket.socket],
 ) -> None:
-    """Or the reads of many idle connections would leave no time for anything else."""
+    """Otherwise polling many idle connections would saturate the CPU."""
     ours, theirs = pair
     ours.idle = 60.0
     with pytest.raises(TimeoutError):
@@ -195,7 +195,9 @@ def test_a_read_that_nobody_waits_for_sleeps_until_data_comes(
     sending.join()
 
 
-def test_an_idle_wire_that_is_broken_off_says_so_at_once(pair: tuple[Wire, socket.socket]) -> None:
+def test_aborting_an_idle_connection_is_noticed_immediately(
+    pair: tuple[Wire, socket.socket],
+) -> None:
     ours, _ = pair
     ours.idle = 60.0
     with pytest.raises(TimeoutError):
