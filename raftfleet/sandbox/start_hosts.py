@@ -74,7 +74,7 @@ class StartingHost:
             )
 
     def identity(self) -> SandboxHost:
-        """Wait for the init process to print its PID, and return the host with its processes set."""
+        """Wait for the init process to print its PID, and return the host with its PIDs set."""
         pid = self._read_pid()
         init = identify(int(pid)) if pid.isdecimal() else None
         keeper = identify(parent(init.pid)) if init else None

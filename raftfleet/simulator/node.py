@@ -119,7 +119,7 @@ class Node:
         return Random(f"{self._seed}/{self.settings.node}/{self._incarnation}/{purpose}")
 
     def _open_directory(self) -> int:
-        """Lock the data directory and return the incremented start count, or raise `LockedError`."""
+        """Lock the data directory and return the new start count, or raise `LockedError`."""
         self._directory.mkdir(parents=True, exist_ok=True)
         path = self._directory / "LOCK"
         self._lock = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)

@@ -144,7 +144,7 @@ class Core:
     # -- elections -------------------------------------------------------------------------
 
     def initialize(self, membership: Membership, now: float) -> None:
-        """Bootstrap a new Raft group by appending its initial membership and starting an election."""
+        """Bootstrap a Raft group: append its initial membership and start an election."""
         self._append(Entry(LogId(0, 0, 0), MEMBERSHIP, membership))
         self._start_election(now)
 
@@ -262,7 +262,7 @@ class Core:
         return AppendReply()
 
     def needs(self, request: SnapshotRequest) -> bool:
-        """Return whether a snapshot would be installed, so that its data must be persisted first."""
+        """Return whether a snapshot would be installed, in which case it must be saved first."""
         return request.vote >= self.vote and request.end > self.committed
 
     def snapshot_arrived(self, request: SnapshotRequest, now: float) -> AppendReply:
@@ -448,7 +448,7 @@ class Leadership:
     # -- commitment ------------------------------------------------------------------------
 
     def advance(self) -> None:
-        """Commit the highest entry that a quorum holds, if it is of this term (Raft paper, 5.4.2)."""
+        """Commit the highest entry held by a quorum, if it is from this term (Raft 5.4.2)."""
         core = self._core
         matched = {peer: p.matched for peer, p in self.followers.items()}
         index = min(

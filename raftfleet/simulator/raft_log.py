@@ -44,7 +44,7 @@ class Log:
 
     @property
     def membership(self) -> tuple[LogId | None, Membership]:
-        """The effective membership and its log ID. It is the latest in the log, committed or not."""
+        """The latest membership in the log, committed or not, and its log ID."""
         return self.memberships[-1] if self.memberships else (None, Membership((), ()))
 
     def membership_at(self, index: int) -> tuple[LogId | None, Membership]:
@@ -120,7 +120,7 @@ class Log:
             del self.memberships[0]
 
     def install(self, snapshot: Snapshot) -> None:
-        """Replace the log up to a snapshot's last entry. Later entries are kept if they match it."""
+        """Replace the log up to a snapshot's last entry, keeping later entries if it matches."""
         if self.position(snapshot.last.index) == snapshot.last:
             self.purge(snapshot.last.index)
             return

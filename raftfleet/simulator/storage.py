@@ -91,7 +91,7 @@ class Storage(Protocol):
         """Record that the entries up to and including ``index`` were purged."""
 
     def install(self, snapshot: Snapshot) -> None:
-        """Record that a received snapshot, already on disk, replaces the log up to its last entry."""
+        """Record that a received snapshot, already on disk, replaces the entries it covers."""
 
     def flush(self) -> None:
         """Make all recorded changes durable."""
@@ -152,7 +152,7 @@ class WalFile:
             self._rewrite()
 
     def install(self, snapshot: Snapshot) -> None:
-        """Record that a received snapshot, already on disk, replaces the log up to its last entry."""
+        """Record that a received snapshot, already on disk, replaces the entries it covers."""
         self.saved.snapshot = snapshot
         self.saved.committed = snapshot.last.index
         self._write("install", snapshot.encode())

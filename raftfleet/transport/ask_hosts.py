@@ -128,7 +128,7 @@ class _ParallelQuery(Generic[T]):
             yield host, result
 
     def abandon_unresponsive(self, timeout: float) -> Iterator[tuple[str, UnreachableError]]:
-        """Abandon hosts that are much slower to connect than the rest, yielding an error for each."""
+        """Abandon hosts that connect much more slowly than the rest, and yield their errors."""
         with self._changed:
             if self._slowest is None:
                 return

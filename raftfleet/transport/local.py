@@ -225,7 +225,7 @@ class _Process:
         return output.value() == b"gone\n"
 
     def close(self) -> None:
-        """Close the pipes and kill the child if it is still running. Safe to call more than once."""
+        """Close the pipes and kill the child if it still runs. Safe to call more than once."""
         with self._closing:
             if self._closed:
                 return

@@ -34,7 +34,7 @@ class TransportCall(Record, frozen=True):
 
 
 class WrappedTransport:
-    """A transport that delegates to another. Override `_using` to intercept all calls but `close`."""
+    """A delegating transport. Override `_using` to intercept every call except `close`."""
 
     def __init__(self, within: Transport) -> None:
         self._within = within
