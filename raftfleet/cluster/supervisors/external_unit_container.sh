@@ -3,6 +3,7 @@
 
 update_record() {
   record_container
+  [ -z "$life_pid" ] || return 0
   [ "$number" != 0 ] && [ ! -f "$state/exit-$number" ] && ! lives "$state/life-$number" || return 0
   life_pid=
   # The container has been removed. The unit's process passes on its exit status, but ends later.
