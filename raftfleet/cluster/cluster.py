@@ -307,7 +307,13 @@ class Cluster:
             self._processes[name].found()
             self.clocks.fresh(self._shells[name])
 
-        return on_each(self.names, ask)
+        failed = on_each(self.names, ask)
+        for error in failed.values():
+            if isinstance(
+                error, UsageError
+            ):  # the host responded, and the inventory does not fit it
+                raise error
+        return failed
 
     def supervision(self, *, fresh: bool = False) -> dict[str, Supervision]:
         """Return the settings of the nodes' supervisors, except for hosts that do not respond."""
