@@ -48,7 +48,8 @@ FILES = "find /etc /home/ops /run/raftfleet /opt -type f -printf '%p %s %T@ %m %
 
 def documented_rights(runs_it: str = "unit") -> str:
     """Return the lines for sudoers that the page shows for a unit, or for a container."""
-    unit, container = re.findall(r"```sudoers\n(.*?)```", PAGE.read_text(), re.DOTALL)
+    fixed, broad, container = re.findall(r"```sudoers\n(.*?)```", PAGE.read_text(), re.DOTALL)
+    unit = fixed + broad
     if runs_it == "unit":
         return str(unit)
     others = [line for line in unit.splitlines(keepends=True) if "systemctl" not in line]
@@ -131,8 +132,17 @@ def test_init_finds_the_cluster_and_changes_nothing(members: Fleet) -> None:
     assert output.code == 0, output.text
     assert files(members) == before
     assert "n1: etcd n1-db, the unit etcd.service" in output.text
-    for line in documented_rights().splitlines():
-        assert line in output.text
+    lines = [
+        line
+        for line in documented_rights().splitlines()
+        if "+kill" not in line and "crash-process" not in line
+    ]
+    assert [line for line in lines if line in output.text] == lines[:5]
+    on_request = members.run("sudoers", "--all", "-i", "found.yml")
+    assert on_request.text.splitlines() == ["# On n1, n2, n3:", *lines]
+    allow(members, on_request.text)
+    on(members, "n1", "visudo -c")
+    assert "No sudoers lines are missing" in members.run("sudoers", "--all", "-i", "found.yml").text
     said = yaml.safe_load((members.folder / "found.yml").read_text())["all"]["children"]["raft"]
     typed = {"ansible_port": 22, "ansible_user": "ops"}
     assert said["hosts"] == {"n1": typed, "n2": None, "n3": None}
@@ -212,10 +222,22 @@ def test_a_fault_without_its_line_is_named_by_the_plan_and_skipped_by_the_drill(
     for words in ((*drill, "--plan"), drill):
         output = attached.run(*words)
         assert output.code == 6, output.text
-        lacks = "n1, n2, n3: its host lacks the right to a partition: in /etc/sudoers.d/raftfleet: "
-        assert lacks + missing in output.text
+        assert "n1, n2, n3: its host lacks the right to a partition: " in output.text
+        assert "They grant full control of the host's firewall" in output.text
+        assert missing not in output.text
     assert "partition of n" in output.text
     assert " was skipped: n" in output.text
+    assert not [event for event in events(attached.runs / "latest") if "write" in event["event"]]
+
+
+def test_a_sudoers_file_with_the_size_before_the_file_name_still_fills_a_disk(
+    attached: Fleet,
+) -> None:
+    allow(attached, re.sub(r"fallocate (\S+) -l \*", r"fallocate -l * \1", documented_rights()))
+    task = "{raft_fill_disk: {node: n2, free_mb: 5, seconds: 0.1}}"
+    play = attached.write("fill.yml", f"- {{hosts: raft, gather_facts: false, tasks: [{task}]}}")
+    output = attached.run("play", play, "-i", attached.inventory)
+    assert "changed: [n1 -> n2]" in output.text, output.text
 
 
 def test_an_inventory_that_is_there_is_completed(attached: Fleet) -> None:
