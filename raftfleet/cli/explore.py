@@ -1,4 +1,4 @@
-"""`raftfleet explore`: look for sequences of faults that break a cluster."""
+"""`raftfleet explore`: search for fault sequences that make a cluster fail a check."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def _checks(_: click.Context, option: click.Parameter, value: str | None) -> tup
 
 
 def _named(text: str | None, known: Collection[str], refusal: str) -> tuple[str, ...]:
-    """Return the names between commas; raise `UsageError` for one that is not known."""
+    """Parse a comma-separated list of names. Raise `UsageError` for an unknown name."""
     names = tuple(dict.fromkeys(name.strip() for name in text.split(","))) if text else ()
     for name in names:
         if name not in known:
@@ -174,7 +174,11 @@ def _begin(options: RunOptions, request: Request, seed: int | None) -> Path:
 def _explore(
     options: RunOptions, folder: Path, output: OutputOptions, seconds: float, again: str
 ) -> int:
-    """Explore for so long, and show the result; ``again`` are the words that a drill needs there."""
+    """Explore for ``seconds``, print the result and return the exit code.
+
+    ``drill_args`` are the ``-i`` and ``-e`` options to print in the command that reproduces a
+    failure.
+    """
     from raftfleet.explore.exploration import Exploration
     from raftfleet.explore.trials import OutOfTime, Runs, Trials, read_plan
     from raftfleet.session.ctrl_c import signals_as_ctrl_c
@@ -211,7 +215,9 @@ def _explore(
     except (TaskError, JournalError) as error:
         if not exploration.found:
             raise
-        warn(f"{error.message}\nhint: {error.hint}")  # what was found remains the result
+        warn(
+            f"{error.message}\nhint: {error.hint}"
+        )  # The failures found so far are still the result.
     finally:
         if output.junit is not None:
             write_series_junit(runs.series, output.junit)
@@ -220,7 +226,7 @@ def _explore(
 
 
 class _Progress:
-    """Shows a line for each sequence, and for each that fails."""
+    """Prints a line for each completed sequence, and for each step of shrinking a failure."""
 
     def __init__(self, terminal: Terminal | None, left: Callable[[], float]) -> None:
         self._terminal = terminal
@@ -248,7 +254,7 @@ class _Progress:
 
 
 def _show_result(exploration: Exploration, folder: Path, output: OutputOptions, again: str) -> None:
-    """Show what was found so far, and how to repeat it."""
+    """Print the failures found so far, each with the command that reproduces it."""
     from raftfleet.explore.sequences import in_words
 
     found, trials = exploration.found, exploration.trials

@@ -1,4 +1,4 @@
-"""What an exploration may do to a cluster, and the settings that belong in a report of what it finds."""
+"""Determines which faults an exploration can inject into a cluster, and how many at a time."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 __all__ = ["possible", "settings_in_words"]
 
 _MOST_WRITES = 2000
-"""More would take minutes."""
+"""The most writes in one ``write`` step. More would take minutes."""
 _TIMEOUT = 10.0
 _ELECTIONS = 2
 
@@ -29,13 +29,18 @@ _ELECTIONS = 2
 def possible(
     control: Control, kinds: Sequence[str], *, beyond_quorum: bool
 ) -> tuple[Limits, list[str]]:
-    """Return what sequences of these kinds may do to a cluster, and why it cannot have some."""
+    """Return the limits for fault sequences on this cluster, and a warning per skipped kind.
+
+    A fault kind is skipped if any node does not support it. Raises `UsageError` if no kind is left,
+    if the cluster is too large, or if it tolerates no node failure and ``beyond_quorum`` is false.
+    """
     view = control.look()
     nodes = len(view.nodes)
     if nodes > MOST_NODES:
         raise UsageError(f"{nodes} nodes are too many to explore", hint=f"{MOST_NODES} at most")
     votes = control.system.votes(control.nodes[0])
-    # No more than a minority, also where others choose the leader: they may live on the same hosts.
+    # Stay within a minority even if a coordinator elects the leader, because the coordinator's
+    # members may run on the same hosts.
     spare = min(nodes - votes.to_go_on(nodes), max((nodes - 1) // 2, 1))
     away = nodes if beyond_quorum else spare
     if away < 1:
@@ -57,7 +62,7 @@ def possible(
 
 
 def _lacking(control: Control, kind: str) -> str:
-    """Return why the first node that cannot have a kind of fault cannot; empty if all can."""
+    """Return why a fault kind cannot be injected into some node, or "" if all support it."""
     reasons = (_node_lacks(control, kind, node.name) for node in control.nodes)
     return next(filter(None, reasons), "")
 
@@ -85,9 +90,10 @@ def _is_this_machine(control: Control, node: str) -> bool:
 
 
 def settings_in_words(control: Control) -> str:
-    """Return how many nodes there are, and what the inventory and the first of them say of the product's settings.
+    """Return the node count and the product's variables as one line, without secrets.
 
-    The nodes were asked for them by `possible`.
+    The values come from the inventory and from the first node's configuration. Call
+    `exploration_limits` first, because it reads that configuration.
     """
     variables = control.cluster.settings.nodes[0].variables
     names = [name for name in sorted(variables) if name.startswith(f"{control.system.name}_")]

@@ -1,8 +1,12 @@
-"""The states that a sequence of steps may bring a cluster into, and how likely each is, worked out before it runs.
+"""Predicts the cluster states that a fault sequence will reach, and their probabilities.
 
-A state is what happens to a node, what that node has been through, and what its leader has: a leader may have seen
-all writes itself, or have got some from others when it came back, and a node that returns may lack just those. Nobody
-knows who takes over, or how soon, so the sequence is thought through for each case.
+The exploration uses the prediction to prefer sequences that reach new states. A state combines an
+event on a node with the history of that node and of its leader. History matters because a leader
+that was down earlier received some entries by catching up, and a returning follower may be missing
+exactly those entries.
+
+It is not known in advance which node wins an election or how soon, so the sequence is simulated
+once for each possibility.
 """
 
 from __future__ import annotations
@@ -19,11 +23,14 @@ if TYPE_CHECKING:
 __all__ = ["expected_states"]
 
 _ELECTION = 5
-"""Seconds in which most clusters replace a leader."""
+"""Most clusters elect a new leader within this many seconds."""
 
 
 def expected_states(sequence: Sequence[Step], nodes: int) -> dict[str, float]:
-    """Return the states of a cluster of so many nodes, in which A leads first, each with its chance."""
+    """Return the probability of each state that a sequence can reach.
+
+    The cluster has ``nodes`` nodes, and node A is its leader at the start.
+    """
     clusters = [
         _Cluster(nodes, successor, is_quick=is_quick)
         for successor in range(max(nodes - 1, 1))
@@ -34,10 +41,12 @@ def expected_states(sequence: Sequence[Step], nodes: int) -> dict[str, float]:
 
 
 class _Cluster:
-    """Who leads, which faults there are, and what each node has been through; time is counted in steps.
+    """A model of a cluster that tracks its leader, its active faults and each node's history.
 
-    Of the nodes that are left, the one at the place ``successor`` takes over: at once if the leader is down
-    and the cluster ``is_quick``, else when that is waited for.
+    Time is counted in steps. ``successor`` is the index, among the available nodes, of the node
+    that
+    wins elections. If ``is_quick`` is true, a leader that goes down is replaced immediately.
+    Otherwise it is replaced only when a later step waits or needs a leader.
     """
 
     def __init__(self, size: int, successor: int, *, is_quick: bool) -> None:
@@ -47,9 +56,13 @@ class _Cluster:
         self._faults: dict[str, str] = {}
         self._left: dict[str, int] = {}
         self._came = dict.fromkeys(self._nodes, 0)
-        self._was = dict.fromkeys(self._nodes, "")  # how it was away last
-        self._forgotten: set[str] = set()  # the log no longer has what they missed
-        self._missed: set[str] = set()  # they are cut off for long enough that others notice
+        self._was = dict.fromkeys(
+            self._nodes, ""
+        )  # Whether the node last returned by "restarted" or "reconnected".
+        self._forgotten: set[str] = set()  # Nodes whose missing entries were compacted away.
+        self._missed: set[str] = (
+            set()
+        )  # Nodes that were unavailable long enough for their peers to notice.
         self._leader = self._struck_leader = "A"
         self._leads = "leads"
         self._led = {"A"}
@@ -57,7 +70,7 @@ class _Cluster:
         self._states: set[str] = set()
 
     def go_through(self, sequence: Sequence[Step]) -> set[str]:
-        """Return the states of a drill that does these steps, and heals at its end."""
+        """Simulate the steps and a final heal, and return the states that were reached."""
         for step in (*sequence, Step("heal")):
             self._now += 1
             self._do(step)
@@ -128,7 +141,7 @@ class _Cluster:
         self._led.add(node)
 
     def _note(self, node: str, happens: str) -> None:
-        """Take note of what happens to a node, with what it and its leader have been through."""
+        """Record the states that result from an event on a node, given its and the leader's history."""
         if node == self._leader:
             self._states.add(f"the one that {self._leads} {happens}")
             return

@@ -1,6 +1,7 @@
-"""An exploration: random sequences of faults, until one fails; then the shortest part of it that still does.
+"""The search loop: runs random fault sequences until one fails, then shrinks it.
 
-What is tried next follows from the seed and from what came of the `Trials` so far alone.
+The next sequence depends only on the seed and on the results of the earlier trials. That is what
+allows `--continue` to rebuild the state of the search from the stored results.
 """
 
 from __future__ import annotations
@@ -29,7 +30,10 @@ _PROPOSALS = 300
 
 
 class Exploration:
-    """Tries sequences until one fails; ``on_found`` is told of that, and of each shorter one."""
+    """Searches for a fault sequence that violates a check.
+
+    ``on_found`` is called with the failing sequence, and again whenever a shorter one is found.
+    """
 
     def __init__(self, trials: Trials, on_found: Callable[[Found], None]) -> None:
         self.trials = trials
@@ -38,23 +42,26 @@ class Exploration:
 
     @property
     def found(self) -> list[Found]:
-        """What was found so far."""
+        """The failing sequences found so far, each in its shortest known form."""
         return [narrowing.found for narrowing in self._narrowings]
 
     @property
     def told(self) -> int:
-        """How many runs were conclusive."""
+        """The number of runs whose verdict was pass or fail."""
         return sum(one.verdict is not Verdict.INCONCLUSIVE for one in self.trials.tried)
 
     @property
     def exit_code(self) -> ExitCode:
-        """As of a drill: failed, passed, or inconclusive when no run told anything."""
+        """The exit code: failed if a sequence failed, inconclusive if every run was, else passed."""
         if self.found:
             return ExitCode.DRILL_FAILED
         return ExitCode.PASSED if self.told else ExitCode.INCONCLUSIVE
 
     def go_on(self) -> Found:
-        """Return the next sequence that fails, as short as it can be; raise `OutOfTime` before that."""
+        """Search until a new sequence fails, shrink it and return it.
+
+        Raises `OutOfTime` if the time limit is reached first.
+        """
         trials, plan = self.trials, self.trials.plan
         expected: dict[str, float] = {}
         explained: set[str] = set()  # one defect often violates several checks
@@ -62,7 +69,7 @@ class Exploration:
         while True:
             number += 1
             chance = Random(f"{plan.seed} {number}")  # noqa: S311 - no secret
-            known = trials.next_known  # choosing again would take minutes after a night
+            known = trials.next_known  # Choosing again would take minutes after a long exploration.
             sequence = known.sequence if known else _most_promising(chance, plan.limits, expected)
             for state, likely in expected_states(sequence, plan.limits.nodes).items():
                 expected[state] = expected.get(state, 0) + likely
@@ -72,7 +79,8 @@ class Exploration:
                 self._narrowings.append(narrowing)
                 narrowing.run()
                 explained.update(new, narrowing.lasting)
-                # After damage that lasts, another check may still show a short way.
+                # If the damage is permanent, keep searching: another check may yield a short
+                # sequence.
                 if trials.is_new and not narrowing.found.lasts:
                     return narrowing.found
 
@@ -84,10 +92,11 @@ class Exploration:
 def _most_promising(
     chance: Random, limits: Limits, expected: Mapping[str, float]
 ) -> tuple[Step, ...]:
-    """Return a sequence that should bring the cluster into many states that no other did, for its time.
+    """Return the random sequence that is predicted to reach the most new states per second.
 
-    ``expected`` says how many sequences should have brought it into each. Once all are known, rare ones count.
-    The best so far gets another end, again and again.
+    ``expected`` is the number of earlier sequences that are predicted to have reached each state.
+    The less often a state was reached, the higher it scores. The search is hill climbing: each
+    candidate is a prefix of the best sequence so far, with a new random ending.
     """
 
     def promise(sequence: tuple[Step, ...]) -> float:

@@ -1,7 +1,9 @@
-"""The states that a cluster was in during a drill, each in a few words.
+"""Extracts from a journal the distinct states that the cluster was in during a drill.
 
-Two states are the same if as many nodes lead, lag and are away in the same way: their names do not matter. They are
-looked at as each task begins, which is when a fault strikes them.
+A state is a short text such as ``down, follows, leads``. It omits node names, so two states are
+equal if the same number of nodes have each role, lag and fault. The state is sampled at the start
+of each task, which is when faults are injected, and at the end of the drill. These texts are stored
+in `tried.jsonl`, so changing them makes a resumed exploration count known states as new.
 """
 
 from __future__ import annotations
@@ -23,9 +25,10 @@ __all__ = ["states_seen"]
 
 
 def states_seen(journal: Journal, snapshot_after: int) -> frozenset[str]:
-    """Return the states of a drill.
+    """Return the distinct cluster states in a journal.
 
-    ``snapshot_after`` is how many entries a node may lack before it needs a snapshot, 0 if that is not known.
+    ``snapshot_after`` is the number of entries that a node can fall behind before it needs a
+    snapshot, or 0 if that is unknown.
     """
     cluster_state, found = ClusterState(), set()
     applied: dict[str, dict[str, int]] = {}
@@ -36,7 +39,9 @@ def states_seen(journal: Journal, snapshot_after: int) -> frozenset[str]:
                 if status.last_applied is not None:
                     applied.setdefault(group, {})[event.node] = status.last_applied
         elif isinstance(event, TaskStarted | DrillEnded) and cluster_state.cluster:
-            found.add(sys.intern(_state(cluster_state, applied, snapshot_after)))  # most come again
+            found.add(
+                sys.intern(_state(cluster_state, applied, snapshot_after))
+            )  # Most states recur.
     return frozenset(found)
 
 

@@ -1,4 +1,4 @@
-"""A sequence of steps as a playbook that people can read and run."""
+"""Renders a fault sequence as a playbook that a user can read and run."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ __all__ = ["playbook"]
 
 
 def playbook(sequence: Sequence[Step], drill: dict[str, Any], comments: Sequence[str] = ()) -> str:
-    """Return the playbook of a drill that does these steps; ``drill`` is what it declares."""
+    """Return the YAML of a playbook that performs the steps of a sequence.
+
+    ``drill`` becomes the play's ``drill:`` declaration, and ``comments`` become its header.
+    """
     beyond_quorum = drill.get("allow_quorum_loss", False)
     letters = sorted({step.node for step in sequence} - {"", LEADER})
     lines = [f"# {line}".rstrip() for text in comments for line in text.splitlines()]
@@ -34,7 +37,8 @@ def playbook(sequence: Sequence[Step], drill: dict[str, Any], comments: Sequence
         task = _flow({"set_fact": named, "run_once": True})
         lines.append(f"    - {task}    # A leads as it begins")
     left = struck_after(sequence).values()
-    # The drill itself would restart nobody, and not wait for those that were started meanwhile.
+    # The drill's own cleanup neither restarts nodes after a disk failure nor waits for nodes that
+    # were started without a quorum, so the playbook has to do both.
     unready = beyond_quorum and any(
         step.what == "start" or step.what in BREAKING for step in sequence
     )
@@ -50,7 +54,9 @@ def playbook(sequence: Sequence[Step], drill: dict[str, Any], comments: Sequence
 
 def _tasks(step: Step, struck: Mapping[str, str], *, beyond_quorum: bool) -> Iterator[str]:
     node = _node(step.node)
-    until = {"until": "started"} if beyond_quorum else {}  # without a quorum it could not get ready
+    until = (
+        {"until": "started"} if beyond_quorum else {}
+    )  # Without a quorum, a node never becomes ready.
     match step.what:
         case "start":
             yield f"raft_start: {_flow(node | until)}"

@@ -1,7 +1,8 @@
-"""Sequences of steps that an exploration tries: which are allowed, how they are made and shortened.
+"""Fault sequences: which are valid, how they are generated, and how they are shrunk.
 
-A sequence is plain data, and names its nodes by letters: A leads when it begins, so it does the same whoever
-leads a cluster. Who takes over is not known before, so a step may also strike the `LEADER` of that moment.
+A sequence is plain data. It refers to nodes by letter, and A is the leader at the start, so it has
+the same effect whichever node is leader. The winner of an election is not known in advance, so a
+step can also target `LEADER`, the node that is leader when the step runs.
 """
 
 from __future__ import annotations
@@ -53,14 +54,17 @@ KINDS: Final[dict[str, tuple[str, dict[str, Any]]]] = {
     "full disk": ("raft_fill_disk", {}),
     "replace": ("raft_member", {"state": "absent"}),
 }
-"""The kinds of faults, with the task for each. They last until the node is started or healed; `replace` ends by itself."""
+"""The module and arguments that inject each fault kind of `--kinds`.
+
+A fault lasts until a ``start`` or ``heal`` step, except that ``replace`` ends by itself.
+"""
 DOWN: Final = frozenset({"stop", "kill", "power"})
 HARMLESS: Final = frozenset({"slow link", "slow disk", "busy host", "wrong clock"})
-"""The quorum guard counts a node with one of these as there."""
+"""Faults that only degrade a node. The quorum guard still counts the node as available."""
 BREAKING: Final = frozenset({"failing disk", "full disk"})
-"""A node need not recover from these by itself, so it is restarted."""
+"""Faults that a node is not expected to recover from by itself, so healing restarts it."""
 USUAL_KINDS: Final = tuple(kind for kind in KINDS if kind not in {*BREAKING, "replace"})
-"""Those that do not put a node's data at stake on purpose."""
+"""The default fault kinds: all that do not deliberately put a node's data at risk."""
 LEADER: Final = "leader"
 MOST_NODES = len(ascii_uppercase)
 _LONGEST = 16
@@ -74,10 +78,13 @@ _WRITES_A_SECOND = 150
 
 
 class Step(Record, frozen=True, omit_defaults=True):
-    """One step: a fault, ``start``, ``heal``, ``wait``, ``write``, or ``failover``, which waits for that.
+    """One step of a fault sequence. It is stored in `tried.jsonl`.
 
-    ``node`` is a letter or `LEADER`, and ``amount`` how many seconds to wait, at most for a failover, or how many
-    keys to write. Without a node all are healed.
+    Attributes:
+        what: A fault kind, or ``start``, ``heal``, ``wait``, ``write`` or ``failover`` (wait for
+    one).
+        node: A node's letter or `LEADER`. A ``heal`` step without a node heals all nodes.
+        amount: The seconds to wait, the timeout of the failover, or the number of keys to write.
     """
 
     what: str
@@ -86,12 +93,16 @@ class Step(Record, frozen=True, omit_defaults=True):
 
 
 class Limits(Record, frozen=True):
-    """What the sequences of an exploration may do.
+    """The constraints on the sequences of an exploration. They are stored in `exploration.json`.
 
-    ``away`` is how many nodes may be missing at once: all, or as many as the cluster can spare.
-    ``writes`` is how many writes make the log forget what a node that is down has missed; 0 if that is not known, or
-    takes too many. ``failover`` is for how many seconds one is waited for: some leaders are never replaced, as when
-    only their disk hangs.
+    Attributes:
+        nodes: The size of the cluster.
+        away: How many nodes may be unavailable at the same time.
+        faults: The fault kinds to choose from.
+        writes: How many writes it takes until a stopped node needs a snapshot to catch up. It is 0
+            if the number is unknown or too large.
+        failover: How many seconds to wait for a failover. Some leaders are never replaced, for
+            example if only their disk hangs.
     """
 
     nodes: int
@@ -101,7 +112,7 @@ class Limits(Record, frozen=True):
     failover: int = 60
 
     def allowed(self, steps: Iterable[Step]) -> tuple[Step, ...]:
-        """Return these steps without those that cannot be done where they stand, or would do nothing."""
+        """Return the steps without those that are invalid or have no effect at their position."""
         kept: list[Step] = []
         for step in steps:
             if self.allow(kept, step):
@@ -109,11 +120,15 @@ class Limits(Record, frozen=True):
         return tuple(kept)
 
     def allow(self, before: Sequence[Step], step: Step) -> bool:
-        """Whether a step makes sense after these: one fault at a time for a node, and never too many away."""
+        """Return whether ``step`` is valid after the steps in ``before``.
+
+        A node can have only one fault at a time, and at most ``away`` nodes can be unavailable.
+        """
         struck = struck_after(before)
         missing = sum(fault not in HARMLESS for fault in struck.values())
         goes_on = missing <= (self.away if self.away < self.nodes else (self.nodes - 1) // 2)
-        # A node that is only cut off or frozen may still seem to lead, and writes through it take long.
+        # A partitioned or paused node may still appear to be leader, and writes sent to it are slow
+        # to fail.
         is_led = goes_on and DOWN.issuperset(struck.values())
         match step.what:
             case "start":
@@ -131,14 +146,14 @@ class Limits(Record, frozen=True):
             case "replace":
                 allowed = not struck and self.away > 0
             case _:
-                # While the one that led is struck, any letter may mean it.
+                # While a fault on `LEADER` is active, any letter could refer to that same node.
                 is_free = struck.keys().isdisjoint({step.node, LEADER})
                 allowed = is_free and missing < self.away and (step.node != LEADER or is_led)
         return allowed
 
 
 def struck_after(sequence: Iterable[Step]) -> dict[str, str]:
-    """Return the nodes that have a fault after these steps, and which."""
+    """Return the faults that are still active after these steps, as a map from node to kind."""
     struck: dict[str, str] = {}
     for step in sequence:
         if step.what in KINDS and step.what != "replace":
@@ -151,14 +166,14 @@ def struck_after(sequence: Iterable[Step]) -> dict[str, str]:
 
 
 def usual_seconds(sequence: Iterable[Step]) -> float:
-    """Return about how long the drill of a sequence takes."""
+    """Estimate how many seconds it takes to run a sequence as a drill."""
     seconds = {"wait": 1.0, "write": 1 / _WRITES_A_SECOND}
     return _DRILL_SECONDS + sum(step.amount * seconds.get(step.what, 0) or 1 for step in sequence)
 
 
 def proposed(chance: Random, limits: Limits, beginning: Sequence[Step] = ()) -> tuple[Step, ...]:
-    """Return a random sequence, which may have a given beginning."""
-    # Few kinds of faults at a time: with all of them, each two would rarely meet.
+    """Return a random valid sequence that starts with the steps in ``beginning``."""
+    # Use few fault kinds per sequence. With all of them, a given pair would rarely occur together.
     kinds = chance.sample(limits.faults, min(chance.randint(1, _MOST_KINDS), len(limits.faults)))
     few = replace(limits, faults=tuple(kinds))
     length = chance.randint(max(_SHORTEST, len(beginning)), _LONGEST)
@@ -174,7 +189,7 @@ def proposed(chance: Random, limits: Limits, beginning: Sequence[Step] = ()) -> 
 
 
 def _rolling(limits: Limits, before: Sequence[Step]) -> Iterator[Step]:
-    """Restart all but A in turn that have no fault: then whoever takes over has been through that."""
+    """Yield a rolling restart of all healthy nodes except A, so that A's successor was restarted."""
     kind = next(fault for fault in limits.faults if fault in DOWN)
     struck = struck_after(before)
     for node in ascii_uppercase[1 : limits.nodes]:
@@ -183,9 +198,9 @@ def _rolling(limits: Limits, before: Sequence[Step]) -> Iterator[Step]:
 
 
 def _step(chance: Random, limits: Limits, before: Sequence[Step]) -> Step:
-    """Return a step that is likely to make sense after these."""
+    """Return a random step that is likely to be valid after the steps in ``before``."""
     struck = struck_after(before)
-    # Until the first leader is struck, it is A.
+    # A remains the leader until a fault is injected into it.
     has_moved = any(step.node == "A" and step.what not in HARMLESS for step in before)
     may_lead = bool(before) and (has_moved or before[-1].node == "A")
     weights = {
@@ -217,9 +232,10 @@ def shorter(
     limits: Limits,
     fails: Callable[[tuple[Step, ...]], bool],
 ) -> Iterator[tuple[Step, ...]]:
-    """Yield plainer and shorter sequences than one that fails, each of which was seen to fail.
+    """Shrink a failing sequence, yielding each simpler or shorter version that still ``fails``.
 
-    It ends when no step can be spared. With a fault goes the step that ended it.
+    Shrinking ends when no further step can be removed. Removing a fault also removes the step that
+    ended it.
     """
     kept = tuple(sequence)
     for candidates in (_plainer, parts, _without_a_node, _without_a_step):
@@ -234,13 +250,16 @@ def shorter(
 
 
 def _plainer(sequence: Sequence[Step], limits: Limits) -> Iterator[Sequence[Step]]:
-    """Such faults are quicker, and whoever reads the report can have them."""
+    """Yield the sequence with simpler fault kinds, which are faster and easier to reproduce."""
     plain = {kind: other for kind, other in _PLAINER.items() if other in limits.faults}
     yield [replace(step, what=plain.get(step.what, step.what)) for step in sequence]
 
 
 def parts(sequence: Sequence[Step], _: Limits) -> Iterator[Sequence[Step]]:
-    """Yield a sequence without its first or last half, or quarter; faults that last beyond the cut stay."""
+    """Yield the sequence without its first half, last half, first quarter and last quarter.
+
+    When the beginning is removed, the faults that were still active at the cut are kept.
+    """
     for cut in (len(sequence) // 2, len(sequence) // 4):
         if cut > 1:
             lasting = [Step(fault, node) for node, fault in struck_after(sequence[:cut]).items()]
@@ -258,7 +277,7 @@ def _without_a_step(sequence: Sequence[Step], _: Limits) -> Iterator[Sequence[St
 
 
 def in_words(sequence: Sequence[Step]) -> str:
-    """Return a sequence as one line."""
+    """Describe a sequence in one line, such as ``kill A, wait for failover, start A``."""
     return ", ".join(map(_in_words, sequence)) or "no fault"
 
 

@@ -1,4 +1,4 @@
-"""From a sequence that failed to the shortest part that still does, as a playbook."""
+"""Shrinks a failing fault sequence to the shortest one that still fails, and saves its playbook."""
 
 from __future__ import annotations
 
@@ -24,16 +24,23 @@ if TYPE_CHECKING:
 __all__ = ["Found", "Narrowing"]
 
 _RUNS = 5
-"""How often the shortest sequence is run in all, to see how often it fails."""
+"""How many times the shortest sequence is run in total, to estimate its failure rate."""
 _MOST_TRIES = 10
 _MISSED = 0.1
-"""How likely it may be that a shorter sequence fails and is taken for one that does not."""
+"""The accepted probability of discarding a shorter sequence that can in fact fail."""
 
 
 class Found(Record, frozen=True):
-    """A sequence that violates a check, the file with its playbook, and in how many of its runs it did.
+    """A fault sequence that violates a check.
 
-    If the damage ``lasts``, every run after it violates the check, so no shorter sequence can be told.
+    Attributes:
+        check: The name of the violated check.
+        message: The check's finding in the most recent failing run.
+        sequence: The steps.
+        file: The playbook that reproduces the violation.
+        failed: How many runs of the sequence violated the check.
+        runs: How many times the sequence was run.
+        persistent: Whether the check now fails even without faults, which prevents shrinking.
     """
 
     check: str
@@ -46,14 +53,15 @@ class Found(Record, frozen=True):
 
 
 class _LastingError(Exception):
-    """A check is violated without any fault."""
+    """Raised to stop shrinking when the check is violated in a run without faults."""
 
 
 class Narrowing:
-    """Narrows down the sequence that was tried last, which violated these ``checks``.
+    """Shrinks the most recently run sequence, which violated ``checks``.
 
-    ``found`` is the result so far, which is in ``file``; ``on_found`` is told when it is another. ``lasting`` are the
-    checks that were violated without any fault afterwards.
+    ``found`` is the shortest failing sequence so far. Its playbook is written to ``file``, and
+    ``on_found`` is called whenever it changes. ``persistent_checks`` are the checks that were also
+    violated in the following run without faults.
     """
 
     def __init__(
@@ -73,10 +81,12 @@ class Narrowing:
         on_found(self.found)
 
     def run(self) -> None:
-        """Take steps away while the rest still fails, and see how often that does."""
+        """Remove steps while the sequence still fails, and measure the result's failure rate."""
         try:
             self._begin()
-            self._shorten(1)  # what goes at the first try makes all later runs shorter
+            self._shorten(
+                1
+            )  # Steps that are removed in this cheap pass make all later runs shorter.
             tries = 1
             while (needed := _tries_needed(self._repeated())) > tries:
                 tries = needed
@@ -86,7 +96,12 @@ class Narrowing:
             self._on_found(self.found)
 
     def _begin(self) -> None:
-        """Choose a check that is not violated for good, and see whether it takes the sequence before, too."""
+        """Choose the check to shrink for, and a starting sequence that reproduces its violation.
+
+        The check has to pass in a run without faults. If the sequence does not fail again on its
+        own,
+        it is tried together with the sequence that ran before it.
+        """
         *before, first = (one.sequence for one in self._trials.tried[-2:])
         self.lasting = self._trials.run(()).violated
         if not (passing := [check for check in self._checks if check not in self.lasting]):
@@ -108,7 +123,7 @@ class Narrowing:
             self._keep(sequence)
 
     def _repeated(self) -> Found:
-        """See how often the shortest sequence so far fails."""
+        """Rerun the shortest sequence until it has `_RUNS` runs, and return the updated counts."""
         self._keep(self.found.sequence)
         while self.found.runs < _RUNS:
             self._fails(self.found.sequence)
@@ -116,14 +131,17 @@ class Narrowing:
         return self.found
 
     def _fails_within(self, sequence: tuple[Step, ...], tries: int = 1) -> bool:
-        """Whether a sequence fails in so many runs, of which some may have been made."""
+        """Return whether a sequence fails within ``tries`` runs, counting its earlier runs."""
         in_turn = pairwise(self._trials.tried)
         runs = [run for before, run in in_turn if run.sequence == sequence and not before.sequence]
         has_failed = any(self._check in run.violated for run in runs)
         return has_failed or any(self._fails(sequence) for _ in range(tries - len(runs)))
 
     def _fails(self, sequence: tuple[Step, ...]) -> bool:
-        """Whether it does after a run without faults, and so not by what another sequence left."""
+        """Run a sequence and return whether it violates the check.
+
+        A run without faults comes first, so that damage from another sequence is not blamed on it.
+        """
         if self._trials.tried[-1].sequence and self._check in self._trials.run(()).violated:
             raise _LastingError
         return self._check in self._trials.run(sequence).violated
@@ -134,7 +152,7 @@ class Narrowing:
             self._on_found(self.found)
 
     def _written(self, sequence: tuple[Step, ...]) -> Found:
-        """Write the playbook of a sequence that was seen to fail."""
+        """Write the playbook of a failing sequence, and return the sequence with its run counts."""
         check, plan, runs = self._check, self._trials.plan, self._trials.of(sequence)
         failed = [one for one in runs if check in one.violated]
         last = failed[-1]
@@ -151,7 +169,11 @@ class Narrowing:
 
 
 def _evidence(sequence: Sequence[Step], failed: Sequence[Tried]) -> dict[str, int]:
-    """Return what has to happen for a pass to mean something: writes, and what did whenever it failed."""
+    """Return the minimum evidence that the saved drill needs in order to pass.
+
+    It requires some acknowledged writes, all faults, and the failovers that the sequence waits for
+    and that occurred in every failing run.
+    """
     waited_for = sum(step.what == "failover" for step in sequence)
     counts = {
         "acknowledged_writes": 10,
@@ -162,13 +184,15 @@ def _evidence(sequence: Sequence[Step], failed: Sequence[Tried]) -> dict[str, in
 
 
 def _gravest_first(check: str) -> tuple[bool, bool]:
-    """Lost writes say most in a report, and a line of a log least."""
+    """Sort key for checks: lost writes make the strongest bug report, and log errors the weakest."""
     return check != "writes-survive", check == "logs-clean"
 
 
 def _tries_needed(found: Found) -> int:
-    """Return how often to run a part of what was found before it is taken for sound."""
+    """Return how many times a shorter candidate has to pass before it is discarded."""
     if found.failed == found.runs:
         return 1
-    rate = found.failed / (found.runs + 1)  # few runs, and it was kept because one of them failed
+    rate = found.failed / (
+        found.runs + 1
+    )  # Underestimate the rate: the sample is small, and it was selected because a run failed.
     return min(math.ceil(math.log(_MISSED) / math.log(1 - rate)), _MOST_TRIES)

@@ -1,8 +1,8 @@
-"""The sequences that an exploration has tried: each is run as a drill, and what came of it is kept.
+"""Runs the sequences of an exploration as drills, and stores their results.
 
-Its folder is that of a series, whose runs are these drills. `exploration.json` has what it was begun with, and
-`tried.jsonl` a line for each sequence. An exploration goes on by being made again, with the lines as answers as long
-as there are any.
+An exploration's directory is a series directory with one run per drill. `exploration.json` holds
+its parameters, and `tried.jsonl` has one line per sequence. `--continue` replays the search from
+the start, and takes results from `tried.jsonl` until no stored line is left.
 """
 
 from __future__ import annotations
@@ -34,11 +34,16 @@ __all__ = ["OutOfTime", "Plan", "Runs", "Trials", "Tried", "begin_exploration", 
 PLAN: Final = "exploration.json"
 TRIED: Final = "tried.jsonl"
 _ATTEMPTS = 2
-"""How often a run is begun: before its drill it heals what the one before may have left."""
+"""How many times a run is attempted. Each attempt first heals faults left by the previous one."""
 
 
 class Plan(msgspec.Struct, frozen=True):
-    """What an exploration was begun with; ``command`` repeats it, ``settings`` are those of the cluster."""
+    """The parameters of an exploration, as stored in `exploration.json`.
+
+    ``command`` is the command line that repeats the exploration. ``settings`` describes the
+    cluster's
+    configuration. ``forbids`` lists the checks whose warnings count as failures.
+    """
 
     seed: int
     limits: Limits
@@ -49,7 +54,10 @@ class Plan(msgspec.Struct, frozen=True):
 
 
 class Tried(msgspec.Struct, frozen=True):
-    """A sequence that was run, and what came of it: ``violated`` are checks, with what they say."""
+    """The result of running one sequence, as stored in a line of `tried.jsonl`.
+
+    ``violated`` maps each violated check to the message of its first violation.
+    """
 
     sequence: tuple[Step, ...]
     run: str
@@ -61,16 +69,16 @@ class Tried(msgspec.Struct, frozen=True):
 
 
 class OutOfTime(Exception):  # noqa: N818 - it is no error
-    """The time that was given is over."""
+    """Raised instead of running another sequence once the time limit (`--for`) is reached."""
 
 
 def begin_exploration(folder: Path, plan: Plan) -> None:
-    """Write down what an exploration begins with."""
+    """Store the parameters of a new exploration in its directory."""
     write_file(folder / PLAN, msgspec.json.encode(plan))
 
 
 def read_plan(folder: Path) -> Plan:
-    """Return what an exploration was begun with."""
+    """Read the parameters of an exploration from its directory."""
     if not (folder / PLAN).exists():
         raise UsageError(f"{folder.name} ended before it began", hint="leave out --continue")
     return msgspec.json.decode((folder / PLAN).read_bytes(), type=Plan)
@@ -79,25 +87,25 @@ def read_plan(folder: Path) -> Plan:
 def _drill_of_mix() -> dict[str, Any]:
     mix = yaml.safe_load(shipped("playbooks", "mix.yml").read_text(encoding="utf-8"))
     drill = {**mix[0]["drill"], "id": "explore"}
-    # A short sequence, or one that costs the quorum, has no time for these.
+    # A short sequence, or one that breaks the quorum, cannot collect this evidence.
     too_much = ("acknowledged_during", "log_lines")
     evidence = {kind: count for kind, count in drill["evidence"].items() if kind not in too_much}
     return drill | {"evidence": evidence}
 
 
 class Runs:
-    """Runs playbooks as a series in the folder of an exploration."""
+    """Runs playbooks and adds each run to the series in an exploration's directory."""
 
     def __init__(self, folder: Path, run: Callable[[Path], RunResult], snapshot_after: int) -> None:
-        self.series = read_series(folder, brief=True)  # a night has a thousand runs
+        self.series = read_series(folder, brief=True)  # An overnight series has 1,000 runs.
         self._folder = folder
         self._run = run
         self._snapshot_after = snapshot_after
 
     def __call__(self, playbook: Path) -> tuple[SeriesRun, frozenset[str]]:
-        """Return a run, judged, and the states that it brought the cluster into.
+        """Run a playbook, and return the judged run and the cluster states that it reached.
 
-        Raises `TaskError` when the cluster is not as a drill has to find it, and a second run does not mend that.
+        Raises `TaskError` if the cluster is not healthy enough for a drill in two attempts.
         """
         results: list[RunResult] = []
 
@@ -106,7 +114,7 @@ class Runs:
             return results[-1]
 
         def latest() -> SeriesRun:
-            """The series has it in brief."""
+            """Return the last run with its full judgement, which the series does not keep."""
             return replace(self.series.runs[-1], judgement=results[-1].judgement)
 
         for _ in range(_ATTEMPTS):
@@ -124,14 +132,21 @@ class Runs:
 
 
 def _nodes_missing(run: SeriesRun) -> str:
-    """Say so if some nodes were down throughout: a drill goes on without them, and would tell nothing."""
+    """Return a message if some nodes never responded during the run, otherwise "".
+
+    A drill runs without such nodes, but its result would be meaningless.
+    """
     nodes = len(run.cluster.nodes) if run.cluster else 0
     seen = min((drill.evidence["nodes_seen"] for drill in run.judgement.drills), default=nodes)
     return f"only {seen} of its {nodes} nodes answer" if seen < nodes else ""
 
 
 class Trials:
-    """Runs sequences until ``time_is_up``, and tells ``on_tried`` of each: its number, and how many states were new."""
+    """Runs sequences until ``time_is_up`` returns true, and stores each result.
+
+    After each run, ``on_tried`` is called with the run's number, its result, and the number of
+    cluster states that no earlier run reached.
+    """
 
     def __init__(
         self,
@@ -158,16 +173,19 @@ class Trials:
 
     @property
     def is_new(self) -> bool:
-        """Whether the last sequence was run just now, not by the exploration that is continued."""
+        """Whether the last sequence was actually run, rather than replayed from `tried.jsonl`."""
         return len(self.tried) > len(self._known)
 
     @property
     def next_known(self) -> Tried | None:
-        """What the exploration that is continued tried next."""
+        """The next stored result to replay, or None if all have been replayed."""
         return self._known[len(self.tried)] if len(self.tried) < len(self._known) else None
 
     def run(self, sequence: tuple[Step, ...]) -> Tried:
-        """Run a sequence, or return what came of it before; raise `OutOfTime` instead of running it too late."""
+        """Run a sequence and return its result, or replay the stored result when resuming.
+
+        Raises `OutOfTime` if the sequence would have to be run after the time limit.
+        """
         tried = self.next_known or self._run_now(sequence)
         if tried.sequence != sequence:
             raise UsageError(
@@ -182,19 +200,22 @@ class Trials:
         return tried
 
     def _run_now(self, sequence: tuple[Step, ...]) -> Tried:
-        if self.is_new and self._time_is_up():  # one is run, however short the time
+        if (
+            self.is_new and self._time_is_up()
+        ):  # At least one sequence runs, however short the time.
             raise OutOfTime
         file = self.folder / "sequence.yml"
-        drill = self.drill if sequence else self.drill | {"evidence": {}}  # that is about faults
+        drill = self.drill if sequence else self.drill | {"evidence": {}}  # Evidence needs faults.
         kinds = {step.what for step in sequence}
-        # Broken disks may end a node that has just started, and without a quorum none gets ready.
+        # Expect clean starts only where that is fair. A failing disk can crash a node that has just
+        # started, and no node becomes ready without a quorum.
         if kinds & DOWN and not (kinds & BREAKING or self.plan.beyond_quorum):
             drill = drill | {"expects": [*drill["expects"], "starts"]}
         write_file(file, playbook(sequence, drill).encode())
         return _what_came_of(sequence, *self._run(file))
 
     def of(self, sequence: tuple[Step, ...]) -> list[Tried]:
-        """Return the runs of a sequence."""
+        """Return the results of all runs of a sequence so far."""
         return [one for one in self.tried if one.sequence == sequence]
 
 

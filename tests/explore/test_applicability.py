@@ -1,4 +1,4 @@
-"""An exploration leaves out what a cluster cannot have, says why, and tells no secret."""
+"""An exploration skips unsupported fault kinds with a reason, and does not reveal secrets."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from raftfleet.journal.values import Chooser, Votes
 
 
 def control(nodes: int = 3, *, boot: str = "another", **variables: object) -> Any:
-    """Return the controls of a cluster whose hosts lack nothing, and whose members cannot be changed."""
+    """Return a fake `Control` that supports every host fault but no membership changes."""
     made = [SimpleNamespace(name=f"n{n + 1}", variables=variables) for n in range(nodes)]
     host = SimpleNamespace(run=lambda *_, **__: SimpleNamespace(stdout=f"{boot}\n".encode()))
     return SimpleNamespace(

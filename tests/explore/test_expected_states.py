@@ -1,4 +1,4 @@
-"""What a sequence may do to a cluster is known before it runs, and how likely that is."""
+"""The states that a fault sequence reaches, and their probabilities, are predicted in advance."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def test_without_a_majority_nobody_takes_over() -> None:
 
 
 def test_what_a_leader_missed_may_be_lacking_elsewhere() -> None:
-    """E is away, B is back after E left, and then B is one of three that may take over."""
+    """E goes down, B restarts after that, and B is then one of three candidates for leader."""
     steps = (("stop", "E"), ("stop", "B"), ("start", "B"), ("stop", "A"), ("failover", "A"))
     assert 0 < chance_of("lacks what", states(*steps, ("start", "E"), nodes=5)) <= 1
     assert chance_of("lacks what", states(*steps[1:], ("stop", "E"), nodes=5)) == 0

@@ -1,4 +1,4 @@
-"""An exploration finds what fails, shortens it, and goes on after any end as if there had been none."""
+"""An exploration finds a failing sequence, shrinks it, and can be resumed at any point."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def judged(severity: Severity | None, *checks: str) -> Judgement:
 
 
 class Cluster:
-    """Loses writes when A is stopped while B is down; every third time it does not happen to."""
+    """A fake cluster that loses writes when A and B are both stopped, two times out of three."""
 
     def __init__(self, *, severity: Severity = Severity.VIOLATION, lasting: bool = False) -> None:
         self.severity = severity
@@ -154,7 +154,7 @@ def test_lasting_damage_is_not_shortened(folder: Path) -> None:
 
 
 class Differing(Cluster):
-    """Once writes were lost, the stores differ for ever, and the logs say so."""
+    """A fake cluster whose replicas diverge permanently, and log errors, after it loses writes."""
 
     def __call__(self, file: Path) -> tuple[SeriesRun, frozenset[str]]:
         run, states = super().__call__(file)
@@ -216,9 +216,10 @@ def test_a_seed_repeats_the_sequences(tmp_path: Path) -> None:
 
 
 class UnluckyOrder(Cluster):
-    """Loses writes only if a node that was down leads while one is away that left before it was back.
+    """A fake cluster that loses writes only if a restarted node becomes leader at a bad time.
 
-    Of the nodes that are left the last takes over, which an exploration does not know.
+    Another node has to be down since before the new leader restarted. The last available node wins
+    each election, which the exploration does not know.
     """
 
     def __call__(self, file: Path) -> tuple[SeriesRun, frozenset[str]]:

@@ -1,4 +1,4 @@
-"""The states that a cluster was in are counted by what nodes do, not by their names."""
+"""Observed cluster states depend on the roles and faults of nodes, not on their names."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from raftfleet.testing.journal import Story
 
 
 def looked_at(story: Story) -> Story:
-    """A task begins now."""
+    """Record the start of a task, which is when the state is sampled."""
     story.record(TaskStarted(task=1, name="look", module="debug"))
     return story
 

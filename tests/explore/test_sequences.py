@@ -1,4 +1,4 @@
-"""Sequences of an exploration keep to their limits, and are shortened as far as they still fail."""
+"""Generated sequences respect their limits, and are shrunk as far as they still fail."""
 
 from __future__ import annotations
 
