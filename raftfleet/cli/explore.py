@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from raftfleet.explore.exploration import Exploration
-    from raftfleet.explore.shrinking import Found
-    from raftfleet.explore.trials import Tried
+    from raftfleet.explore.shrinking import Counterexample
+    from raftfleet.explore.trials import Trial
     from raftfleet.report import Terminal
     from raftfleet.session import RunOptions, RunResult
     from raftfleet.session.series import Request
@@ -32,7 +32,10 @@ if TYPE_CHECKING:
     from .options import SharedOptions
     from .output import OutputOptions
 
-_LASTS = "also without any fault now: the damage lasts, or the cluster was so before"
+_PERSISTENT = (
+    "the check also fails in a run without faults, so the damage is permanent "
+    "or existed before the exploration"
+)
 
 
 def _seconds(_: click.Context, option: click.Parameter, value: str) -> float:
@@ -42,17 +45,17 @@ def _seconds(_: click.Context, option: click.Parameter, value: str) -> float:
 
 
 def _kinds(_: click.Context, option: click.Parameter, value: str | None) -> tuple[str, ...]:
-    from raftfleet.explore.sequences import KINDS, USUAL_KINDS
+    from raftfleet.explore.sequences import DEFAULT_KINDS, KINDS
 
     if value == "all":
         return tuple(KINDS)
-    return _named(value, KINDS, f"{option.opts[0]}: there are no faults of the kind") or USUAL_KINDS
+    return _named(value, KINDS, f"{option.opts[0]}: unknown fault kind") or DEFAULT_KINDS
 
 
 def _checks(_: click.Context, option: click.Parameter, value: str | None) -> tuple[str, ...]:
     from raftfleet.checks.all_checks import CHECKS
 
-    return _named(value, CHECKS, f"{option.opts[0]}: there is no check")
+    return _named(value, CHECKS, f"{option.opts[0]}: unknown check")
 
 
 def _named(text: str | None, known: Collection[str], refusal: str) -> tuple[str, ...]:
@@ -61,7 +64,7 @@ def _named(text: str | None, known: Collection[str], refusal: str) -> tuple[str,
     for name in names:
         if name not in known:
             close = nearest(name, known)
-            hint = f"did you mean {close}?" if close else f"there are {', '.join(known)}"
+            hint = f"did you mean {close}?" if close else f"choose from {', '.join(known)}"
             raise UsageError(f"{refusal} {name!r}", hint=hint)
     return names
 
@@ -75,30 +78,38 @@ def _named(text: str | None, known: Collection[str], refusal: str) -> tuple[str,
     default="10m",
     show_default=True,
     callback=_seconds,
-    help="How long to look, such as 30m; the sequence under way is finished.",
+    help="How long to search, such as 30m. A sequence that is running at the end is completed.",
 )
 @click.option(
-    "--allow-quorum-loss", "beyond_quorum", is_flag=True, help="Also strike more than a minority."
+    "--allow-quorum-loss",
+    "beyond_quorum",
+    is_flag=True,
+    help="Also inject faults into a majority of the nodes at the same time.",
 )
 @click.option(
     "--kinds",
     metavar="KINDS",
     callback=_kinds,
-    help="Only these faults, with commas between, such as stop,kill,freeze; or all, also those that put data at stake.",
+    help="Comma-separated fault kinds to use, such as stop,kill,freeze. "
+    "'all' includes the kinds that put a node's data at risk, which are left out by default.",
 )
 @click.option(
     "--forbid",
     "forbids",
     metavar="CHECKS",
     callback=_checks,
-    help="Also look for what these checks only warn of, such as cache-agrees.",
+    help="Comma-separated checks whose warnings count as failures, such as cache-agrees.",
 )
-@click.option("--seed", type=click.IntRange(min=0), help="Try the same again.")
+@click.option(
+    "--seed",
+    type=click.IntRange(min=0),
+    help="Seed for the random choice of faults. The same seed repeats the same sequences.",
+)
 @click.option(
     "--continue",
-    "go_on",
+    "resume",
     is_flag=True,
-    help="Go on with the latest, also after it found something.",
+    help="Resume the most recent exploration. If it found a failure, search for another.",
 )
 @output_options
 def command(
@@ -110,12 +121,12 @@ def command(
     *,
     forbids: tuple[str, ...],
     beyond_quorum: bool,
-    go_on: bool,
+    resume: bool,
 ) -> int:
-    """Try random sequences of faults until one fails, and find the shortest part that still does.
+    """Run random fault sequences until one fails, then shrink it.
 
-    Each sequence is a drill of its own, judged by the checks of `mix`. What fails is written as a
-    playbook for `raftfleet drill`.
+    Each sequence runs as a separate drill with the checks of the `mix` drill. The shortest sequence
+    that still fails is saved as a playbook, which you can run with `raftfleet drill`.
     """
     from raftfleet.session.series import Request, continue_series
     from raftfleet.session.session import without_secrets
@@ -123,7 +134,10 @@ def command(
     from .drill import said
 
     if shared.limit:
-        raise UsageError("a sequence may strike any node, so --limit cannot be used with it")
+        raise UsageError(
+            "--limit cannot be used with explore, because a sequence can target any node",
+            hint="leave out --limit",
+        )
     options = shared.for_session("explore")
     words = {
         **said(options),
@@ -132,19 +146,22 @@ def command(
         "--forbid": ",".join(forbids),
     }
     request = Request(drills="explore", times=0, words=words)
-    if not go_on:
+    if not resume:
         folder = _begin(options, request, seed)
     elif seed is None:
         folder = continue_series(options.runs, request, "leave out --continue")
     else:
-        raise UsageError("--continue goes on with the seed it had", hint="leave out --seed")
-    given = [("-i", one) for one in shared.inventories] + [("-e", one) for one in shared.extra_vars]
-    again = shlex.join(without_secrets([str(word) for pair in given for word in pair]))
-    return _explore(options, folder, output, seconds, again)
+        raise UsageError(
+            "--continue uses the seed of the exploration that it resumes", hint="leave out --seed"
+        )
+    given = [("-i", str(inventory)) for inventory in shared.inventories]
+    given += [("-e", variables) for variables in shared.extra_vars]
+    drill_args = shlex.join(without_secrets([word for pair in given for word in pair]))
+    return _explore(options, folder, output, seconds, drill_args)
 
 
 def _begin(options: RunOptions, request: Request, seed: int | None) -> Path:
-    from raftfleet.explore.applicability import possible, settings_in_words
+    from raftfleet.explore.applicability import describe_settings, exploration_limits
     from raftfleet.explore.trials import Plan, begin_exploration
     from raftfleet.session import Session
     from raftfleet.session.disk_space import check_free_space
@@ -156,10 +173,10 @@ def _begin(options: RunOptions, request: Request, seed: int | None) -> Path:
     beyond_quorum = bool(request.words["--allow-quorum-loss"])
     kinds = request.words["--kinds"].split(",")
     with Session(dataclasses.replace(options, keep=False)) as session:
-        limits, lacking = possible(session.control(), kinds, beyond_quorum=beyond_quorum)
-        settings = settings_in_words(session.control())
-    for why in lacking:
-        warn(why)
+        limits, skipped = exploration_limits(session.control(), kinds, beyond_quorum=beyond_quorum)
+        settings = describe_settings(session.control())
+    for reason in skipped:
+        warn(reason)
     words = ["raftfleet", *without_secrets(sys.argv[1:])]
     if seed is None:
         seed = random.randrange(10**6)  # noqa: S311 - no secret
@@ -172,7 +189,7 @@ def _begin(options: RunOptions, request: Request, seed: int | None) -> Path:
 
 
 def _explore(
-    options: RunOptions, folder: Path, output: OutputOptions, seconds: float, again: str
+    options: RunOptions, folder: Path, output: OutputOptions, seconds: float, drill_args: str
 ) -> int:
     """Explore for ``seconds``, print the result and return the exit code.
 
@@ -189,12 +206,13 @@ def _explore(
     from .run_and_show import run_live, show_notices
 
     show_notices(options)
-    clock, one = SystemClock(), dataclasses.replace(options, runs=folder, keep=True)
+    clock = SystemClock()
+    run_options = dataclasses.replace(options, runs=folder, keep=True)
     until = clock.monotonic() + seconds
     shown = output if options.verbose else replace(output, quiet=True)
 
     def run(playbook: Path) -> RunResult:
-        return run_live(one, [Step(playbook)], shown)
+        return run_live(run_options, [Step(playbook)], shown)
 
     def left() -> float:
         return until - clock.monotonic()
@@ -202,18 +220,18 @@ def _explore(
     progress = _Progress(None if output.lines or output.quiet else output.terminal(), left)
     runs = Runs(folder, run, read_plan(folder).limits.writes)
     exploration = Exploration(
-        Trials(folder, runs, progress.tried, lambda: left() <= 0), progress.found
+        Trials(folder, runs, progress.tried, lambda: left() <= 0), progress.failure
     )
     code = ExitCode.PASSED
     try:
         with signals_as_ctrl_c():
-            exploration.go_on()
+            exploration.find_failure()
     except OutOfTime:
         pass
     except KeyboardInterrupt:
         code = ExitCode.INTERRUPTED
     except (TaskError, JournalError) as error:
-        if not exploration.found:
+        if not exploration.failures:
             raise
         warn(
             f"{error.message}\nhint: {error.hint}"
@@ -221,7 +239,7 @@ def _explore(
     finally:
         if output.junit is not None:
             write_series_junit(runs.series, output.junit)
-        _show_result(exploration, folder, output, again)
+        _show_result(exploration, folder, output, drill_args)
     return code or exploration.exit_code
 
 
@@ -232,53 +250,63 @@ class _Progress:
         self._terminal = terminal
         self._left = left
 
-    def tried(self, number: int, tried: Tried, new_states: int) -> None:
-        from raftfleet.explore.sequences import in_words
+    def tried(self, number: int, trial: Trial, new_states: int) -> None:
+        from raftfleet.explore.sequences import describe
 
         if self._terminal is None:
             return
-        verdict = ": ".join(filter(None, (tried.verdict, ", ".join(sorted(tried.violated)))))
-        parts = [str(number), verdict, in_words(tried.sequence)]
+        verdict = ": ".join(filter(None, (trial.verdict, ", ".join(sorted(trial.violated)))))
+        parts = [str(number), verdict, describe(trial.sequence)]
         parts += [f"{new_states} new state{'s' * (new_states > 1)}"] if new_states else []
         parts.append(f"{max(math.ceil(self._left() / 60), 0)} min left")
         self._terminal.line(
-            "  ".join(parts), {"pass": "", "fail": "red"}.get(tried.verdict, "yellow")
+            "  ".join(parts), {"pass": "", "fail": "red"}.get(trial.verdict, "yellow")
         )
 
-    def found(self, found: Found) -> None:
+    def failure(self, failure: Counterexample) -> None:
         if self._terminal is not None:
-            from raftfleet.explore.sequences import in_words
+            from raftfleet.explore.sequences import describe
 
-            how = _LASTS if found.lasts else in_words(found.sequence)
-            self._terminal.line(f"  {found.check} fails: {how}", "red")
+            detail = _PERSISTENT if failure.persistent else describe(failure.sequence)
+            self._terminal.line(f"  {failure.check} fails: {detail}", "red")
 
 
-def _show_result(exploration: Exploration, folder: Path, output: OutputOptions, again: str) -> None:
+def _show_result(
+    exploration: Exploration, folder: Path, output: OutputOptions, drill_args: str
+) -> None:
     """Print the failures found so far, each with the command that reproduces it."""
-    from raftfleet.explore.sequences import in_words
+    from raftfleet.explore.sequences import describe
 
-    found, trials = exploration.found, exploration.trials
+    failures, trials = exploration.failures, exploration.trials
     if output.lines is not None:
         shown = [
-            {"check": one.check, "file": str(one.file), "failed": one.failed, "runs": one.runs}
-            for one in found
+            {
+                "check": failure.check,
+                "file": str(failure.file),
+                "failed": failure.failed,
+                "runs": failure.runs,
+            }
+            for failure in failures
         ]
         output.lines.more("exploration.ended", tried=len(trials.tried), found=shown)
         return
     terminal = output.terminal()
     terminal.line()
-    told = exploration.told
-    untold = len(trials.tried) - told
-    more = f", {untold} more told nothing" if untold else ""
+    conclusive = exploration.conclusive_runs
+    inconclusive = len(trials.tried) - conclusive
+    count = f"{len(failures) or 'no'} failing sequence{'' if len(failures) == 1 else 's'}"
+    more = f" ({inconclusive} more were inconclusive)" if inconclusive else ""
     terminal.line(
-        f"{len(found) or 'nothing'} found in {told} runs{more}; {len(trials.states)} states seen",
-        "bold red" if found else "bold",
+        f"{count} found in {conclusive} runs{more}; {len(trials.states)} distinct cluster states seen",
+        "bold red" if failures else "bold",
     )
-    for one in found:
-        terminal.line(f"{one.check}: {one.message}", "red")
-        terminal.line(f"  {in_words(one.sequence)}: failed in {one.failed} of {one.runs} runs")
-        if one.lasts:
-            terminal.line(f"  {_LASTS}; repeat it on new data")
-        terminal.line(f"  again: raftfleet drill {one.file} {again}")
+    for failure in failures:
+        terminal.line(f"{failure.check}: {failure.message}", "red")
+        terminal.line(
+            f"  {describe(failure.sequence)}: failed in {failure.failed} of {failure.runs} runs"
+        )
+        if failure.persistent:
+            terminal.line(f"  {_PERSISTENT}. Reproduce it on a cluster with fresh data.")
+        terminal.line(f"  reproduce: raftfleet drill {failure.file} {drill_args}")
     terminal.line(f"runs      {folder}")
-    terminal.line("go on     the same command with --continue")
+    terminal.line("resume    run the same command with --continue")

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.clock import boot_id
 from raftfleet.errors import TaskError, UsageError
-from raftfleet.explore.sequences import KINDS, MOST_NODES, Limits
+from raftfleet.explore.sequences import KINDS, MAX_NODES, Limits
 from raftfleet.faults import FillDisk, RemoveMember, injected_by, stalls_nodes
 from raftfleet.playbook.engine.secrets import is_secret_name
 from raftfleet.session.session import without_secrets
@@ -18,15 +18,15 @@ if TYPE_CHECKING:
 
     from raftfleet.cluster import Control
 
-__all__ = ["possible", "settings_in_words"]
+__all__ = ["describe_settings", "exploration_limits"]
 
-_MOST_WRITES = 2000
+_MAX_WRITES = 2000
 """The most writes in one ``write`` step. More would take minutes."""
 _TIMEOUT = 10.0
 _ELECTIONS = 2
 
 
-def possible(
+def exploration_limits(
     control: Control, kinds: Sequence[str], *, beyond_quorum: bool
 ) -> tuple[Limits, list[str]]:
     """Return the limits for fault sequences on this cluster, and a warning per skipped kind.
@@ -36,8 +36,11 @@ def possible(
     """
     view = control.look()
     nodes = len(view.nodes)
-    if nodes > MOST_NODES:
-        raise UsageError(f"{nodes} nodes are too many to explore", hint=f"{MOST_NODES} at most")
+    if nodes > MAX_NODES:
+        raise UsageError(
+            f"explore supports at most {MAX_NODES} nodes, but the cluster has {nodes}",
+            hint="use a smaller cluster",
+        )
     votes = control.system.votes(control.nodes[0])
     # Stay within a minority even if a coordinator elects the leader, because the coordinator's
     # members may run on the same hosts.
@@ -45,29 +48,34 @@ def possible(
     away = nodes if beyond_quorum else spare
     if away < 1:
         raise UsageError(
-            f"with {nodes} node{'s' * (nodes > 1)}, this cluster can spare none",
-            hint="say --allow-quorum-loss",
+            f"a cluster of {nodes} node{'s' * (nodes > 1)} loses its quorum if any node fails",
+            hint="pass --allow-quorum-loss to explore it anyway",
         )
-    lacks = {kind: why for kind in kinds if (why := _lacking(control, kind))}
-    faults = tuple(kind for kind in kinds if kind not in lacks)
+    unsupported = {kind: reason for kind in kinds if (reason := _why_unsupported(control, kind))}
+    faults = tuple(kind for kind in kinds if kind not in unsupported)
     if not faults:
-        raise UsageError("this cluster can have none of the faults", hint="\n".join(lacks.values()))
+        raise UsageError(
+            "none of the selected fault kinds can be injected into this cluster",
+            hint="\n".join(unsupported.values()),
+        )
     if not votes.elsewhere:
-        lacks.pop("lose store", None)  # nobody misses it where there is no store
+        unsupported.pop("lose store", None)  # Not worth a warning if the product has no DCS.
     writes = view.log_keeps * 13 // 10
     control.cluster.settings.compare()
     failover = math.ceil(_ELECTIONS * control.reaction)
-    limits = Limits(nodes, away, faults, writes if writes <= _MOST_WRITES else 0, failover)
-    return limits, [f"{kind} is not tried: {why}" for kind, why in lacks.items()]
+    limits = Limits(nodes, away, faults, writes if writes <= _MAX_WRITES else 0, failover)
+    return limits, [
+        f"skipping the fault kind '{kind}': {reason}" for kind, reason in unsupported.items()
+    ]
 
 
-def _lacking(control: Control, kind: str) -> str:
+def _why_unsupported(control: Control, kind: str) -> str:
     """Return why a fault kind cannot be injected into some node, or "" if all support it."""
-    reasons = (_node_lacks(control, kind, node.name) for node in control.nodes)
+    reasons = (_why_unsupported_on(control, kind, node.name) for node in control.nodes)
     return next(filter(None, reasons), "")
 
 
-def _node_lacks(control: Control, kind: str, node: str) -> str:
+def _why_unsupported_on(control: Control, kind: str, node: str) -> str:
     if stalls_nodes([KINDS[kind][0]]):
         try:
             control.host_faults.check_watchdogs(kind, [node])
@@ -75,12 +83,12 @@ def _node_lacks(control: Control, kind: str, node: str) -> str:
             return f"{error.message}; {error.hint}"
     if kind == "replace":
         if control.system.membership is None:
-            return f"the members of {control.system.name} cannot be changed"
+            return f"raftfleet cannot change the membership of a {control.system.name} cluster"
         return RemoveMember.cannot_put_back(control, node)
     if kind == "full disk":
         return FillDisk([node]).missing(control)
     if kind == "busy host" and _is_this_machine(control, node):
-        return f"{node} shares its processors with raftfleet, which could not watch meanwhile"
+        return f"{node} runs on the controller, so loading its CPUs would stall raftfleet's own observation"
     return next((fault.lacking(control, node) for fault in injected_by([KINDS[kind][0]])), "")
 
 
@@ -89,7 +97,7 @@ def _is_this_machine(control: Control, node: str) -> bool:
     return control.transport(node).run(asked, timeout=_TIMEOUT).stdout.strip() == boot_id().encode()
 
 
-def settings_in_words(control: Control) -> str:
+def describe_settings(control: Control) -> str:
     """Return the node count and the product's variables as one line, without secrets.
 
     The values come from the inventory and from the first node's configuration. Call
@@ -97,9 +105,9 @@ def settings_in_words(control: Control) -> str:
     """
     variables = control.cluster.settings.nodes[0].variables
     names = [name for name in sorted(variables) if name.startswith(f"{control.system.name}_")]
-    said = [
+    settings = [
         f"{name}={value}"
         for name in names
         if not is_secret_name(name) and isinstance(value := variables[name], int | float | str)
     ]
-    return ", ".join((f"{len(control.nodes)} nodes", *without_secrets(said)))
+    return ", ".join((f"{len(control.nodes)} nodes", *without_secrets(settings)))

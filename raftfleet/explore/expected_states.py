@@ -15,7 +15,7 @@ from collections import Counter
 from string import ascii_uppercase
 from typing import TYPE_CHECKING
 
-from .sequences import DOWN, HARMLESS, KINDS, LEADER, Step
+from .sequences import DEGRADING, DOWN, KINDS, LEADER, Step
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -36,8 +36,8 @@ def expected_states(sequence: Sequence[Step], nodes: int) -> dict[str, float]:
         for successor in range(max(nodes - 1, 1))
         for is_quick in (False, True)
     ]
-    found = Counter(state for cluster in clusters for state in cluster.go_through(sequence))
-    return {state: times / len(clusters) for state, times in found.items()}
+    counts = Counter(state for cluster in clusters for state in cluster.simulate(sequence))
+    return {state: times / len(clusters) for state, times in counts.items()}
 
 
 class _Cluster:
@@ -54,22 +54,22 @@ class _Cluster:
         self._is_quick = is_quick
         self._nodes = ascii_uppercase[:size]
         self._faults: dict[str, str] = {}
-        self._left: dict[str, int] = {}
-        self._came = dict.fromkeys(self._nodes, 0)
-        self._was = dict.fromkeys(
+        self._left_at: dict[str, int] = {}
+        self._returned_at = dict.fromkeys(self._nodes, 0)
+        self._last_return = dict.fromkeys(
             self._nodes, ""
         )  # Whether the node last returned by "restarted" or "reconnected".
-        self._forgotten: set[str] = set()  # Nodes whose missing entries were compacted away.
+        self._needs_snapshot: set[str] = set()  # Nodes whose missing entries were compacted away.
         self._missed: set[str] = (
             set()
         )  # Nodes that were unavailable long enough for their peers to notice.
-        self._leader = self._struck_leader = "A"
-        self._leads = "leads"
-        self._led = {"A"}
+        self._leader = self._targeted_leader = "A"
+        self._leader_history = "the first leader"
+        self._past_leaders = {"A"}
         self._now = 0
         self._states: set[str] = set()
 
-    def go_through(self, sequence: Sequence[Step]) -> set[str]:
+    def simulate(self, sequence: Sequence[Step]) -> set[str]:
         """Simulate the steps and a final heal, and return the states that were reached."""
         for step in (*sequence, Step("heal")):
             self._now += 1
@@ -81,77 +81,81 @@ class _Cluster:
     def _do(self, step: Step) -> None:
         if step.what in KINDS and step.node == LEADER:
             self._elect()
-            self._struck_leader = self._leader
-        node = self._struck_leader if step.node == LEADER else step.node
+            self._targeted_leader = self._leader
+        node = self._targeted_leader if step.node == LEADER else step.node
         match step.what:
             case "start" | "heal":
                 for name in [node] if node else list(self._faults):
-                    self._bring_back(name)
+                    self._recover(name)
             case "failover" if node == self._leader:
                 self._let_time_pass()
             case "wait" if step.amount >= _ELECTION:
                 self._let_time_pass()
             case "write":
                 self._elect()
-                self._forgotten |= self._left.keys()
+                self._needs_snapshot |= self._left_at.keys()
             case "replace":
-                self._strike(node, step.what)
+                self._inject(node, step.what)
                 self._elect()
-                self._bring_back(node)
+                self._recover(node)
             case kind if kind in KINDS:
-                self._strike(node, kind)
+                self._inject(node, kind)
 
-    def _strike(self, node: str, kind: str) -> None:
+    def _inject(self, node: str, kind: str) -> None:
         role = "the leader" if node == self._leader else "a follower"
-        self._states.add(f"{kind}: {role}, {len(self._left)} away")
-        if kind not in HARMLESS:
-            self._note(node, "goes down" if kind in DOWN else "is cut off")
-            self._left[node] = self._now
+        self._states.add(f"{kind}: {role}, {len(self._left_at)} unavailable")
+        if kind not in DEGRADING:
+            self._record_states(node, "goes down" if kind in DOWN else "is isolated")
+            self._left_at[node] = self._now
         self._faults[node] = kind
 
     def _let_time_pass(self) -> None:
         for node, kind in self._faults.items():
             role = "the leader" if node == self._leader else "a follower"
             self._states.add(f"{kind} lasts: {role}")
-        self._missed |= self._left.keys()
+        self._missed |= self._left_at.keys()
         self._elect()
 
-    def _bring_back(self, node: str) -> None:
+    def _recover(self, node: str) -> None:
         kind = self._faults.pop(node, "")
-        if node not in self._left:
+        if node not in self._left_at:
             return
         how = "restarted" if kind in DOWN else "reconnected"
-        self._note(node, f"is {how}")
-        del self._left[node]
+        self._record_states(node, f"is {how}")
+        del self._left_at[node]
         if kind not in DOWN and node not in self._missed:
             return
-        self._came[node], self._was[node] = self._now, how
+        self._returned_at[node], self._last_return[node] = self._now, how
         self._missed.discard(node)
-        self._forgotten.discard(node)
+        self._needs_snapshot.discard(node)
         if node == self._leader:
-            self._leads = f"leads on, {how}"
+            self._leader_history = f"the same leader, {how}"
 
     def _elect(self) -> None:
-        there = [node for node in self._nodes if node not in self._left]
-        if self._leader not in self._left or len(there) <= len(self._nodes) // 2:
+        there = [node for node in self._nodes if node not in self._left_at]
+        if self._leader not in self._left_at or len(there) <= len(self._nodes) // 2:
             return
         self._leader = node = there[self._successor % len(there)]
-        self._leads = "leads again" if node in self._led else "took over"
-        self._leads += f", {self._was[node]}" if self._was[node] else ""
-        self._led.add(node)
+        self._leader_history = (
+            "a re-elected leader" if node in self._past_leaders else "a new leader"
+        )
+        self._leader_history += f", {self._last_return[node]}" if self._last_return[node] else ""
+        self._past_leaders.add(node)
 
-    def _note(self, node: str, happens: str) -> None:
+    def _record_states(self, node: str, happens: str) -> None:
         """Record the states that result from an event on a node, given its and the leader's history."""
         if node == self._leader:
-            self._states.add(f"the one that {self._leads} {happens}")
+            self._states.add(f"{self._leader_history} {happens}")
             return
-        leader = "is away" if self._leader in self._left else self._leads
-        self._states.add(f"a follower {happens}; the leader {leader}")
-        if node in self._led:
+        leader = "unavailable" if self._leader in self._left_at else self._leader_history
+        self._states.add(f"a follower {happens}; the leader is {leader}")
+        if node in self._past_leaders:
             self._states.add(f"the old leader {happens}")
-        if self._was[node]:
-            self._states.add(f"a follower that was {self._was[node]} {happens}")
-        if node in self._forgotten:
+        if self._last_return[node]:
+            self._states.add(f"a follower that was {self._last_return[node]} {happens}")
+        if node in self._needs_snapshot:
             self._states.add(f"a follower that needs a snapshot {happens}")
-        if self._left.get(node, self._now) < self._came[self._leader]:
-            self._states.add(f"a follower {happens} and lacks what the leader missed, who {leader}")
+        if self._left_at.get(node, self._now) < self._returned_at[self._leader]:
+            self._states.add(
+                f"a follower {happens} without entries that the leader caught up on; the leader is {leader}"
+            )

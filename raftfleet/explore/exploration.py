@@ -12,16 +12,16 @@ from typing import TYPE_CHECKING
 from raftfleet.checks import Verdict
 from raftfleet.errors import ExitCode
 from raftfleet.explore.expected_states import expected_states
-from raftfleet.explore.sequences import proposed, usual_seconds
+from raftfleet.explore.sequences import estimated_seconds, random_sequence
 
-from .shrinking import Narrowing
+from .shrinking import Shrinker
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from raftfleet.explore.sequences import Limits, Step
 
-    from .shrinking import Found
+    from .shrinking import Counterexample
     from .trials import Trials
 
 __all__ = ["Exploration"]
@@ -35,29 +35,29 @@ class Exploration:
     ``on_found`` is called with the failing sequence, and again whenever a shorter one is found.
     """
 
-    def __init__(self, trials: Trials, on_found: Callable[[Found], None]) -> None:
+    def __init__(self, trials: Trials, on_found: Callable[[Counterexample], None]) -> None:
         self.trials = trials
         self._on_found = on_found
-        self._narrowings: list[Narrowing] = []
+        self._shrinkers: list[Shrinker] = []
 
     @property
-    def found(self) -> list[Found]:
+    def failures(self) -> list[Counterexample]:
         """The failing sequences found so far, each in its shortest known form."""
-        return [narrowing.found for narrowing in self._narrowings]
+        return [shrinker.shortest for shrinker in self._shrinkers]
 
     @property
-    def told(self) -> int:
+    def conclusive_runs(self) -> int:
         """The number of runs whose verdict was pass or fail."""
-        return sum(one.verdict is not Verdict.INCONCLUSIVE for one in self.trials.tried)
+        return sum(trial.verdict is not Verdict.INCONCLUSIVE for trial in self.trials.tried)
 
     @property
     def exit_code(self) -> ExitCode:
         """The exit code: failed if a sequence failed, inconclusive if every run was, else passed."""
-        if self.found:
+        if self.failures:
             return ExitCode.DRILL_FAILED
-        return ExitCode.PASSED if self.told else ExitCode.INCONCLUSIVE
+        return ExitCode.PASSED if self.conclusive_runs else ExitCode.INCONCLUSIVE
 
-    def go_on(self) -> Found:
+    def find_failure(self) -> Counterexample:
         """Search until a new sequence fails, shrink it and return it.
 
         Raises `OutOfTime` if the time limit is reached first.
@@ -68,30 +68,28 @@ class Exploration:
         number = 0
         while True:
             number += 1
-            chance = Random(f"{plan.seed} {number}")  # noqa: S311 - no secret
+            rng = Random(f"{plan.seed} {number}")  # noqa: S311 - no secret
             known = trials.next_known  # Choosing again would take minutes after a long exploration.
-            sequence = known.sequence if known else _most_promising(chance, plan.limits, expected)
-            for state, likely in expected_states(sequence, plan.limits.nodes).items():
-                expected[state] = expected.get(state, 0) + likely
+            sequence = known.sequence if known else _best_candidate(rng, plan.limits, expected)
+            for state, probability in expected_states(sequence, plan.limits.nodes).items():
+                expected[state] = expected.get(state, 0) + probability
             if new := [check for check in trials.run(sequence).violated if check not in explained]:
-                file = trials.folder / f"found-{len(self._narrowings) + 1}.yml"
-                narrowing = Narrowing(trials, new, file, self._tell)
-                self._narrowings.append(narrowing)
-                narrowing.run()
-                explained.update(new, narrowing.lasting)
+                file = trials.folder / f"found-{len(self._shrinkers) + 1}.yml"
+                shrinker = Shrinker(trials, new, file, self._notify)
+                self._shrinkers.append(shrinker)
+                shrinker.run()
+                explained.update(new, shrinker.persistent_checks)
                 # If the damage is permanent, keep searching: another check may yield a short
                 # sequence.
-                if trials.is_new and not narrowing.found.lasts:
-                    return narrowing.found
+                if trials.is_new and not shrinker.shortest.persistent:
+                    return shrinker.shortest
 
-    def _tell(self, found: Found) -> None:
+    def _notify(self, failure: Counterexample) -> None:
         if self.trials.is_new:
-            self._on_found(found)
+            self._on_found(failure)
 
 
-def _most_promising(
-    chance: Random, limits: Limits, expected: Mapping[str, float]
-) -> tuple[Step, ...]:
+def _best_candidate(rng: Random, limits: Limits, expected: Mapping[str, float]) -> tuple[Step, ...]:
     """Return the random sequence that is predicted to reach the most new states per second.
 
     ``expected`` is the number of earlier sequences that are predicted to have reached each state.
@@ -99,15 +97,17 @@ def _most_promising(
     candidate is a prefix of the best sequence so far, with a new random ending.
     """
 
-    def promise(sequence: tuple[Step, ...]) -> float:
+    def score(sequence: tuple[Step, ...]) -> float:
         states = expected_states(sequence, limits.nodes).items()
-        news = sum(likely / (1 + expected.get(state, 0)) ** 2 for state, likely in states)
-        return news / usual_seconds(sequence)
+        novelty = sum(
+            probability / (1 + expected.get(state, 0)) ** 2 for state, probability in states
+        )
+        return novelty / estimated_seconds(sequence)
 
     best: tuple[Step, ...] = ()
     most = 0.0
     for _ in range(_PROPOSALS):
-        other = proposed(chance, limits, best[: chance.randint(0, len(best))])
-        if (promised := promise(other)) > most:
-            best, most = other, promised
+        other = random_sequence(rng, limits, best[: rng.randint(0, len(best))])
+        if (candidate_score := score(other)) > most:
+            best, most = other, candidate_score
     return best

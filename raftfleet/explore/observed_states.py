@@ -30,7 +30,7 @@ def states_seen(journal: Journal, snapshot_after: int) -> frozenset[str]:
     ``snapshot_after`` is the number of entries that a node can fall behind before it needs a
     snapshot, or 0 if that is unknown.
     """
-    cluster_state, found = ClusterState(), set()
+    cluster_state, states = ClusterState(), set()
     applied: dict[str, dict[str, int]] = {}
     for event in journal.events:
         cluster_state = advance(cluster_state, event)
@@ -39,10 +39,10 @@ def states_seen(journal: Journal, snapshot_after: int) -> frozenset[str]:
                 if status.last_applied is not None:
                     applied.setdefault(group, {})[event.node] = status.last_applied
         elif isinstance(event, TaskStarted | DrillEnded) and cluster_state.cluster:
-            found.add(
+            states.add(
                 sys.intern(_state(cluster_state, applied, snapshot_after))
             )  # Most states recur.
-    return frozenset(found)
+    return frozenset(states)
 
 
 def _state(

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import yaml
 
-from .sequences import BREAKING, KINDS, LEADER, Step, struck_after
+from .sequences import KINDS, LEADER, NEEDS_RESTART, Step, active_faults
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -35,24 +35,24 @@ def playbook(sequence: Sequence[Step], drill: dict[str, Any], comments: Sequence
             for letter in letters
         }
         task = _flow({"set_fact": named, "run_once": True})
-        lines.append(f"    - {task}    # A leads as it begins")
-    left = struck_after(sequence).values()
+        lines.append(f"    - {task}    # A is the leader at the start")
+    left = active_faults(sequence).values()
     # The drill's own cleanup neither restarts nodes after a disk failure nor waits for nodes that
     # were started without a quorum, so the playbook has to do both.
     unready = beyond_quorum and any(
-        step.what == "start" or step.what in BREAKING for step in sequence
+        step.what == "start" or step.what in NEEDS_RESTART for step in sequence
     )
-    if not BREAKING.isdisjoint(left) or (unready and left):
+    if not NEEDS_RESTART.isdisjoint(left) or (unready and left):
         sequence = (*sequence, Step("heal"))
     for number, step in enumerate(sequence):
-        tasks = _tasks(step, struck_after(sequence[:number]), beyond_quorum=beyond_quorum)
+        tasks = _tasks(step, active_faults(sequence[:number]), beyond_quorum=beyond_quorum)
         lines += [f"    - {task}" for task in tasks]
     if unready:
         lines.append("    - raft_wait: {for: ready}")
     return "\n".join(lines) + "\n"
 
 
-def _tasks(step: Step, struck: Mapping[str, str], *, beyond_quorum: bool) -> Iterator[str]:
+def _tasks(step: Step, faulty: Mapping[str, str], *, beyond_quorum: bool) -> Iterator[str]:
     node = _node(step.node)
     until = (
         {"until": "started"} if beyond_quorum else {}
@@ -62,8 +62,8 @@ def _tasks(step: Step, struck: Mapping[str, str], *, beyond_quorum: bool) -> Ite
             yield f"raft_start: {_flow(node | until)}"
         case "heal":
             yield f"raft_heal: {_flow(node)}" if step.node else "raft_heal:"
-            for name, fault in struck.items():
-                if fault in BREAKING and step.node in {name, ""}:
+            for name, fault in faulty.items():
+                if fault in NEEDS_RESTART and step.node in {name, ""}:
                     yield f"raft_kill: {_flow(_node(name))}"
                     yield f"raft_start: {_flow(_node(name) | until)}"
         case "failover":
@@ -74,15 +74,15 @@ def _tasks(step: Step, struck: Mapping[str, str], *, beyond_quorum: bool) -> Ite
             yield "raft_wait: {for: leader}"
             yield f"raft_write: {_flow({'count': step.amount, 'exceed_budget': True})}"
         case "replace":
-            yield _strike(Step("stop", step.node))
+            yield _inject(Step("stop", step.node))
             yield f"raft_wait: {_flow({'for': 'failover'} | node)}"
             yield f"raft_member: {_flow(node | KINDS['replace'][1])}"
             yield f"raft_heal: {_flow(node)}"
         case _:
-            yield _strike(step)
+            yield _inject(step)
 
 
-def _strike(step: Step) -> str:
+def _inject(step: Step) -> str:
     module, arguments = KINDS[step.what]
     if step.node == LEADER:
         return _flow({module: {"node": "leader"} | arguments, "register": "led"})

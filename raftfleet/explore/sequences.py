@@ -19,21 +19,21 @@ if TYPE_CHECKING:
     from random import Random
 
 __all__ = [
-    "BREAKING",
+    "DEFAULT_KINDS",
+    "DEGRADING",
     "DOWN",
-    "HARMLESS",
     "KINDS",
     "LEADER",
-    "MOST_NODES",
-    "USUAL_KINDS",
+    "MAX_NODES",
+    "NEEDS_RESTART",
     "Limits",
     "Step",
-    "in_words",
+    "active_faults",
+    "describe",
+    "estimated_seconds",
     "parts",
-    "proposed",
-    "shorter",
-    "struck_after",
-    "usual_seconds",
+    "random_sequence",
+    "shrink",
 ]
 
 KINDS: Final[dict[str, tuple[str, dict[str, Any]]]] = {
@@ -59,19 +59,19 @@ KINDS: Final[dict[str, tuple[str, dict[str, Any]]]] = {
 A fault lasts until a ``start`` or ``heal`` step, except that ``replace`` ends by itself.
 """
 DOWN: Final = frozenset({"stop", "kill", "power"})
-HARMLESS: Final = frozenset({"slow link", "slow disk", "busy host", "wrong clock"})
+DEGRADING: Final = frozenset({"slow link", "slow disk", "busy host", "wrong clock"})
 """Faults that only degrade a node. The quorum guard still counts the node as available."""
-BREAKING: Final = frozenset({"failing disk", "full disk"})
+NEEDS_RESTART: Final = frozenset({"failing disk", "full disk"})
 """Faults that a node is not expected to recover from by itself, so healing restarts it."""
-USUAL_KINDS: Final = tuple(kind for kind in KINDS if kind not in {*BREAKING, "replace"})
+DEFAULT_KINDS: Final = tuple(kind for kind in KINDS if kind not in {*NEEDS_RESTART, "replace"})
 """The default fault kinds: all that do not deliberately put a node's data at risk."""
 LEADER: Final = "leader"
-MOST_NODES = len(ascii_uppercase)
+MAX_NODES = len(ascii_uppercase)
 _LONGEST = 16
 _SHORTEST = 4
-_MOST_KINDS = 2
+_MAX_KINDS = 2
 _ROLLING = 0.1
-_PLAINER: Final = {"power": "kill", "deaf": "cut off", "mute": "cut off"}
+_SIMPLER_KIND: Final = {"power": "kill", "deaf": "cut off", "mute": "cut off"}
 _WAITS = (1, 2, 3, 5, 8)
 _DRILL_SECONDS = 20
 _WRITES_A_SECOND = 150
@@ -124,65 +124,72 @@ class Limits(Record, frozen=True):
 
         A node can have only one fault at a time, and at most ``away`` nodes can be unavailable.
         """
-        struck = struck_after(before)
-        missing = sum(fault not in HARMLESS for fault in struck.values())
-        goes_on = missing <= (self.away if self.away < self.nodes else (self.nodes - 1) // 2)
+        faulty = active_faults(before)
+        missing = sum(fault not in DEGRADING for fault in faulty.values())
+        has_quorum = missing <= (self.away if self.away < self.nodes else (self.nodes - 1) // 2)
         # A partitioned or paused node may still appear to be leader, and writes sent to it are slow
         # to fail.
-        is_led = goes_on and DOWN.issuperset(struck.values())
+        can_reach_leader = has_quorum and DOWN.issuperset(faulty.values())
         match step.what:
             case "start":
-                allowed = struck.get(step.node) in DOWN
+                allowed = faulty.get(step.node) in DOWN
             case "heal":
-                allowed = step.node in struck if step.node else bool(struck)
+                allowed = step.node in faulty if step.node else bool(faulty)
             case "wait":
                 allowed = bool(before) and before[-1].what != "wait"
             case "failover":
-                is_away = step.node in struck and struck[step.node] not in {*HARMLESS, *BREAKING}
-                allowed = is_away and goes_on and before[-1].what == struck[step.node]
+                is_away = step.node in faulty and faulty[step.node] not in {
+                    *DEGRADING,
+                    *NEEDS_RESTART,
+                }
+                allowed = is_away and has_quorum and before[-1].what == faulty[step.node]
                 allowed = allowed and before[-1].node == step.node
             case "write":
-                allowed = is_led and bool(struck) and before[-1].what != "write"
+                allowed = can_reach_leader and bool(faulty) and before[-1].what != "write"
             case "replace":
-                allowed = not struck and self.away > 0
+                allowed = not faulty and self.away > 0
             case _:
                 # While a fault on `LEADER` is active, any letter could refer to that same node.
-                is_free = struck.keys().isdisjoint({step.node, LEADER})
-                allowed = is_free and missing < self.away and (step.node != LEADER or is_led)
+                is_free = faulty.keys().isdisjoint({step.node, LEADER})
+                allowed = (
+                    is_free and missing < self.away and (step.node != LEADER or can_reach_leader)
+                )
         return allowed
 
 
-def struck_after(sequence: Iterable[Step]) -> dict[str, str]:
+def active_faults(sequence: Iterable[Step]) -> dict[str, str]:
     """Return the faults that are still active after these steps, as a map from node to kind."""
-    struck: dict[str, str] = {}
+    faulty: dict[str, str] = {}
     for step in sequence:
         if step.what in KINDS and step.what != "replace":
-            struck[step.node] = step.what
+            faulty[step.node] = step.what
         elif step.what in {"start", "heal"} and step.node:
-            struck.pop(step.node, None)
+            faulty.pop(step.node, None)
         elif step.what == "heal":
-            struck.clear()
-    return struck
+            faulty.clear()
+    return faulty
 
 
-def usual_seconds(sequence: Iterable[Step]) -> float:
+def estimated_seconds(sequence: Iterable[Step]) -> float:
     """Estimate how many seconds it takes to run a sequence as a drill."""
     seconds = {"wait": 1.0, "write": 1 / _WRITES_A_SECOND}
     return _DRILL_SECONDS + sum(step.amount * seconds.get(step.what, 0) or 1 for step in sequence)
 
 
-def proposed(chance: Random, limits: Limits, beginning: Sequence[Step] = ()) -> tuple[Step, ...]:
+def random_sequence(
+    rng: Random, limits: Limits, beginning: Sequence[Step] = ()
+) -> tuple[Step, ...]:
     """Return a random valid sequence that starts with the steps in ``beginning``."""
     # Use few fault kinds per sequence. With all of them, a given pair would rarely occur together.
-    kinds = chance.sample(limits.faults, min(chance.randint(1, _MOST_KINDS), len(limits.faults)))
+    kinds = rng.sample(limits.faults, min(rng.randint(1, _MAX_KINDS), len(limits.faults)))
     few = replace(limits, faults=tuple(kinds))
-    length = chance.randint(max(_SHORTEST, len(beginning)), _LONGEST)
+    length = rng.randint(max(_SHORTEST, len(beginning)), _LONGEST)
     sequence = list(beginning)
     for _ in range(length * 10):
         if len(sequence) >= length:
             break
-        is_rolling = chance.random() < _ROLLING and not DOWN.isdisjoint(kinds)
-        for step in _rolling(few, sequence) if is_rolling else [_step(chance, few, sequence)]:
+        is_rolling = rng.random() < _ROLLING and not DOWN.isdisjoint(kinds)
+        for step in _rolling(few, sequence) if is_rolling else [_step(rng, few, sequence)]:
             if few.allow(sequence, step):
                 sequence.append(step)
     return tuple(sequence[:_LONGEST])
@@ -191,43 +198,43 @@ def proposed(chance: Random, limits: Limits, beginning: Sequence[Step] = ()) -> 
 def _rolling(limits: Limits, before: Sequence[Step]) -> Iterator[Step]:
     """Yield a rolling restart of all healthy nodes except A, so that A's successor was restarted."""
     kind = next(fault for fault in limits.faults if fault in DOWN)
-    struck = struck_after(before)
+    faulty = active_faults(before)
     for node in ascii_uppercase[1 : limits.nodes]:
-        if node not in struck:
+        if node not in faulty:
             yield from (Step(kind, node), Step("start", node))
 
 
-def _step(chance: Random, limits: Limits, before: Sequence[Step]) -> Step:
+def _step(rng: Random, limits: Limits, before: Sequence[Step]) -> Step:
     """Return a random step that is likely to be valid after the steps in ``before``."""
-    struck = struck_after(before)
+    faulty = active_faults(before)
     # A remains the leader until a fault is injected into it.
-    has_moved = any(step.node == "A" and step.what not in HARMLESS for step in before)
+    has_moved = any(step.node == "A" and step.what not in DEGRADING for step in before)
     may_lead = bool(before) and (has_moved or before[-1].node == "A")
     weights = {
         "fault": 4,
-        "end": 4 * bool(struck),
-        "heal all": len(struck) > 1,
+        "end": 4 * bool(faulty),
+        "heal all": len(faulty) > 1,
         "failover": 6 * may_lead,
-        "wait": bool(struck),
+        "wait": bool(faulty),
         "write": bool(limits.writes),
     }
-    match chance.choices(list(weights), list(weights.values()))[0]:
+    match rng.choices(list(weights), list(weights.values()))[0]:
         case "end":
-            node = chance.choice(list(struck))
-            return Step("start" if struck[node] in DOWN else "heal", node)
+            node = rng.choice(list(faulty))
+            return Step("start" if faulty[node] in DOWN else "heal", node)
         case "heal all":
             return Step("heal")
         case "failover":
             return Step("failover", before[-1].node, limits.failover)
         case "wait":
-            return Step("wait", amount=chance.choice(_WAITS))
+            return Step("wait", amount=rng.choice(_WAITS))
         case "write":
             return Step("write", amount=limits.writes)
     nodes = [*ascii_uppercase[: limits.nodes], LEADER if has_moved else "A"]
-    return Step(chance.choice(limits.faults), chance.choice(nodes))
+    return Step(rng.choice(limits.faults), rng.choice(nodes))
 
 
-def shorter(
+def shrink(
     sequence: Sequence[Step],
     limits: Limits,
     fails: Callable[[tuple[Step, ...]], bool],
@@ -238,10 +245,15 @@ def shorter(
     ended it.
     """
     kept = tuple(sequence)
-    for candidates in (_plainer, parts, _without_a_node, _without_a_step):
+    for candidates in (_simpler_kinds, parts, _without_a_node, _without_a_step):
         refused = {kept, ()}
         while rest := next(
-            (one for one in map(limits.allowed, candidates(kept, limits)) if one not in refused), ()
+            (
+                candidate
+                for candidate in map(limits.allowed, candidates(kept, limits))
+                if candidate not in refused
+            ),
+            (),
         ):
             refused.add(rest)
             if fails(rest):
@@ -249,9 +261,9 @@ def shorter(
                 yield kept
 
 
-def _plainer(sequence: Sequence[Step], limits: Limits) -> Iterator[Sequence[Step]]:
+def _simpler_kinds(sequence: Sequence[Step], limits: Limits) -> Iterator[Sequence[Step]]:
     """Yield the sequence with simpler fault kinds, which are faster and easier to reproduce."""
-    plain = {kind: other for kind, other in _PLAINER.items() if other in limits.faults}
+    plain = {kind: other for kind, other in _SIMPLER_KIND.items() if other in limits.faults}
     yield [replace(step, what=plain.get(step.what, step.what)) for step in sequence]
 
 
@@ -262,7 +274,7 @@ def parts(sequence: Sequence[Step], _: Limits) -> Iterator[Sequence[Step]]:
     """
     for cut in (len(sequence) // 2, len(sequence) // 4):
         if cut > 1:
-            lasting = [Step(fault, node) for node, fault in struck_after(sequence[:cut]).items()]
+            lasting = [Step(fault, node) for node, fault in active_faults(sequence[:cut]).items()]
             yield from ([*lasting, *sequence[cut:]], sequence[:-cut])
 
 
@@ -276,12 +288,12 @@ def _without_a_step(sequence: Sequence[Step], _: Limits) -> Iterator[Sequence[St
         yield [*sequence[:at], *sequence[at + 1 :]]
 
 
-def in_words(sequence: Sequence[Step]) -> str:
+def describe(sequence: Sequence[Step]) -> str:
     """Describe a sequence in one line, such as ``kill A, wait for failover, start A``."""
-    return ", ".join(map(_in_words, sequence)) or "no fault"
+    return ", ".join(map(_describe_step, sequence)) or "no fault"
 
 
-def _in_words(step: Step) -> str:
+def _describe_step(step: Step) -> str:
     if step.what == "failover":
         return "wait for failover"
     if step.amount:

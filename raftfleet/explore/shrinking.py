@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from raftfleet import __version__
 from raftfleet.explore.sequence_playbook import playbook
-from raftfleet.explore.sequences import KINDS, Step, parts, shorter
+from raftfleet.explore.sequences import KINDS, Step, parts, shrink
 from raftfleet.journal import write_file
 from raftfleet.record import Record
 
@@ -19,18 +19,18 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Sequence
     from pathlib import Path
 
-    from .trials import Trials, Tried
+    from .trials import Trial, Trials
 
-__all__ = ["Found", "Narrowing"]
+__all__ = ["Counterexample", "Shrinker"]
 
 _RUNS = 5
 """How many times the shortest sequence is run in total, to estimate its failure rate."""
-_MOST_TRIES = 10
+_MAX_TRIES = 10
 _MISSED = 0.1
 """The accepted probability of discarding a shorter sequence that can in fact fail."""
 
 
-class Found(Record, frozen=True):
+class Counterexample(Record, frozen=True):
     """A fault sequence that violates a check.
 
     Attributes:
@@ -49,17 +49,17 @@ class Found(Record, frozen=True):
     file: Path
     failed: int
     runs: int
-    lasts: bool = False
+    persistent: bool = False
 
 
-class _LastingError(Exception):
+class _PersistentViolationError(Exception):
     """Raised to stop shrinking when the check is violated in a run without faults."""
 
 
-class Narrowing:
+class Shrinker:
     """Shrinks the most recently run sequence, which violated ``checks``.
 
-    ``found`` is the shortest failing sequence so far. Its playbook is written to ``file``, and
+    ``shortest`` is the shortest failing sequence so far. Its playbook is written to ``file``, and
     ``on_found`` is called whenever it changes. ``persistent_checks`` are the checks that were also
     violated in the following run without faults.
     """
@@ -69,16 +69,16 @@ class Narrowing:
         trials: Trials,
         checks: Collection[str],
         file: Path,
-        on_found: Callable[[Found], None],
+        on_found: Callable[[Counterexample], None],
     ) -> None:
-        self.lasting: Collection[str] = ()
+        self.persistent_checks: Collection[str] = ()
         self._trials = trials
-        self._checks = sorted(checks, key=_gravest_first)
+        self._checks = sorted(checks, key=_most_severe_first)
         self._check = self._checks[0]
         self._file = file
         self._on_found = on_found
-        self.found = self._written(trials.tried[-1].sequence)
-        on_found(self.found)
+        self.shortest = self._save(trials.tried[-1].sequence)
+        on_found(self.shortest)
 
     def run(self) -> None:
         """Remove steps while the sequence still fails, and measure the result's failure rate."""
@@ -91,9 +91,9 @@ class Narrowing:
             while (needed := _tries_needed(self._repeated())) > tries:
                 tries = needed
                 self._shorten(tries)
-        except _LastingError:
-            self.found = replace(self.found, lasts=True)
-            self._on_found(self.found)
+        except _PersistentViolationError:
+            self.shortest = replace(self.shortest, persistent=True)
+            self._on_found(self.shortest)
 
     def _begin(self) -> None:
         """Choose the check to shrink for, and a starting sequence that reproduces its violation.
@@ -102,10 +102,12 @@ class Narrowing:
         own,
         it is tried together with the sequence that ran before it.
         """
-        *before, first = (one.sequence for one in self._trials.tried[-2:])
-        self.lasting = self._trials.run(()).violated
-        if not (passing := [check for check in self._checks if check not in self.lasting]):
-            raise _LastingError
+        *before, first = (trial.sequence for trial in self._trials.tried[-2:])
+        self.persistent_checks = self._trials.run(()).violated
+        if not (
+            passing := [check for check in self._checks if check not in self.persistent_checks]
+        ):
+            raise _PersistentViolationError
         self._check = passing[0]
         self._keep(first)
         limits = self._trials.plan.limits
@@ -119,16 +121,16 @@ class Narrowing:
 
     def _shorten(self, tries: int) -> None:
         fails = partial(self._fails_within, tries=tries)
-        for sequence in shorter(self.found.sequence, self._trials.plan.limits, fails):
+        for sequence in shrink(self.shortest.sequence, self._trials.plan.limits, fails):
             self._keep(sequence)
 
-    def _repeated(self) -> Found:
+    def _repeated(self) -> Counterexample:
         """Rerun the shortest sequence until it has `_RUNS` runs, and return the updated counts."""
-        self._keep(self.found.sequence)
-        while self.found.runs < _RUNS:
-            self._fails(self.found.sequence)
-            self._keep(self.found.sequence)
-        return self.found
+        self._keep(self.shortest.sequence)
+        while self.shortest.runs < _RUNS:
+            self._fails(self.shortest.sequence)
+            self._keep(self.shortest.sequence)
+        return self.shortest
 
     def _fails_within(self, sequence: tuple[Step, ...], tries: int = 1) -> bool:
         """Return whether a sequence fails within ``tries`` runs, counting its earlier runs."""
@@ -143,32 +145,38 @@ class Narrowing:
         A run without faults comes first, so that damage from another sequence is not blamed on it.
         """
         if self._trials.tried[-1].sequence and self._check in self._trials.run(()).violated:
-            raise _LastingError
+            raise _PersistentViolationError
         return self._check in self._trials.run(sequence).violated
 
     def _keep(self, sequence: tuple[Step, ...]) -> None:
-        before, self.found = self.found, self._written(sequence)
+        before, self.shortest = self.shortest, self._save(sequence)
         if (before.check, before.sequence) != (self._check, sequence):
-            self._on_found(self.found)
+            self._on_found(self.shortest)
 
-    def _written(self, sequence: tuple[Step, ...]) -> Found:
+    def _save(self, sequence: tuple[Step, ...]) -> Counterexample:
         """Write the playbook of a failing sequence, and return the sequence with its run counts."""
         check, plan, runs = self._check, self._trials.plan, self._trials.of(sequence)
-        failed = [one for one in runs if check in one.violated]
+        failed = [trial for trial in runs if check in trial.violated]
         last = failed[-1]
         comments = (
             f"{check}: {last.violated[check]}",
-            f"Failed in {len(failed)} of {len(runs)} runs on {last.cluster}, the last of them {last.run}.",
+            f"Failed in {len(failed)} of {len(runs)} runs on {last.cluster}. The last failing run was {last.run}.",
             plan.settings,
             f"Found by raftfleet {__version__}: {plan.command}",
         )
-        own = {"id": self._file.stem, "expects": [check], "evidence": _evidence(sequence, failed)}
-        text = playbook(sequence, self._trials.drill | own, comments)
+        declaration = {
+            "id": self._file.stem,
+            "expects": [check],
+            "evidence": _evidence(sequence, failed),
+        }
+        text = playbook(sequence, self._trials.drill | declaration, comments)
         write_file(self._file, text.encode(), mode=0o644)
-        return Found(check, last.violated[check], sequence, self._file, len(failed), len(runs))
+        return Counterexample(
+            check, last.violated[check], sequence, self._file, len(failed), len(runs)
+        )
 
 
-def _evidence(sequence: Sequence[Step], failed: Sequence[Tried]) -> dict[str, int]:
+def _evidence(sequence: Sequence[Step], failed: Sequence[Trial]) -> dict[str, int]:
     """Return the minimum evidence that the saved drill needs in order to pass.
 
     It requires some acknowledged writes, all faults, and the failovers that the sequence waits for
@@ -178,21 +186,21 @@ def _evidence(sequence: Sequence[Step], failed: Sequence[Tried]) -> dict[str, in
     counts = {
         "acknowledged_writes": 10,
         "strikes": sum(step.what in KINDS for step in sequence),
-        "failovers": min(waited_for, *(one.failovers for one in failed)),
+        "failovers": min(waited_for, *(trial.failovers for trial in failed)),
     }
     return {name: count for name, count in counts.items() if count}
 
 
-def _gravest_first(check: str) -> tuple[bool, bool]:
+def _most_severe_first(check: str) -> tuple[bool, bool]:
     """Sort key for checks: lost writes make the strongest bug report, and log errors the weakest."""
     return check != "writes-survive", check == "logs-clean"
 
 
-def _tries_needed(found: Found) -> int:
+def _tries_needed(failure: Counterexample) -> int:
     """Return how many times a shorter candidate has to pass before it is discarded."""
-    if found.failed == found.runs:
+    if failure.failed == failure.runs:
         return 1
-    rate = found.failed / (
-        found.runs + 1
+    rate = failure.failed / (
+        failure.runs + 1
     )  # Underestimate the rate: the sample is small, and it was selected because a run failed.
-    return min(math.ceil(math.log(_MISSED) / math.log(1 - rate)), _MOST_TRIES)
+    return min(math.ceil(math.log(_MISSED) / math.log(1 - rate)), _MAX_TRIES)

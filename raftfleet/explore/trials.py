@@ -17,7 +17,7 @@ from raftfleet.checks import Severity, Verdict
 from raftfleet.errors import TaskError, UsageError
 from raftfleet.explore.observed_states import states_seen
 from raftfleet.explore.sequence_playbook import playbook
-from raftfleet.explore.sequences import BREAKING, DOWN, Limits, Step
+from raftfleet.explore.sequences import DOWN, NEEDS_RESTART, Limits, Step
 from raftfleet.journal import write_file
 from raftfleet.session.series import make_one_more, read_series
 from raftfleet.shipped import shipped
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from raftfleet.checks.series import Series, SeriesRun
     from raftfleet.session.session import RunResult
 
-__all__ = ["OutOfTime", "Plan", "Runs", "Trials", "Tried", "begin_exploration", "read_plan"]
+__all__ = ["OutOfTime", "Plan", "Runs", "Trial", "Trials", "begin_exploration", "read_plan"]
 
 PLAN: Final = "exploration.json"
 TRIED: Final = "tried.jsonl"
@@ -53,7 +53,7 @@ class Plan(msgspec.Struct, frozen=True):
     forbids: tuple[str, ...] = ()
 
 
-class Tried(msgspec.Struct, frozen=True):
+class Trial(msgspec.Struct, frozen=True):
     """The result of running one sequence, as stored in a line of `tried.jsonl`.
 
     ``violated`` maps each violated check to the message of its first violation.
@@ -80,7 +80,10 @@ def begin_exploration(folder: Path, plan: Plan) -> None:
 def read_plan(folder: Path) -> Plan:
     """Read the parameters of an exploration from its directory."""
     if not (folder / PLAN).exists():
-        raise UsageError(f"{folder.name} ended before it began", hint="leave out --continue")
+        raise UsageError(
+            f"cannot resume the exploration {folder.name}: its {PLAN} is missing",
+            hint="leave out --continue to start a new exploration",
+        )
     return msgspec.json.decode((folder / PLAN).read_bytes(), type=Plan)
 
 
@@ -125,8 +128,8 @@ class Runs:
                 break
         else:
             raise TaskError(
-                f"the cluster is not whole: {why}",
-                hint="raftfleet status shows how it is; mend it, then go on: --continue",
+                f"the exploration stopped because the cluster is not healthy: {why}",
+                hint="check the cluster with `raftfleet status`, repair it, and resume with --continue",
             )
         return latest(), states_seen(results[-1].journal, self._snapshot_after)
 
@@ -138,7 +141,7 @@ def _nodes_missing(run: SeriesRun) -> str:
     """
     nodes = len(run.cluster.nodes) if run.cluster else 0
     seen = min((drill.evidence["nodes_seen"] for drill in run.judgement.drills), default=nodes)
-    return f"only {seen} of its {nodes} nodes answer" if seen < nodes else ""
+    return f"only {seen} of its {nodes} nodes responded" if seen < nodes else ""
 
 
 class Trials:
@@ -152,7 +155,7 @@ class Trials:
         self,
         folder: Path,
         run: Callable[[Path], tuple[SeriesRun, frozenset[str]]],
-        on_tried: Callable[[int, Tried, int], None],
+        on_tried: Callable[[int, Trial, int], None],
         time_is_up: Callable[[], bool],
     ) -> None:
         self.folder = folder
@@ -162,14 +165,14 @@ class Trials:
             self.drill["allow_quorum_loss"] = True
         if self.plan.forbids:
             self.drill["forbids"] = list(self.plan.forbids)
-        self.tried: list[Tried] = []
+        self.tried: list[Trial] = []
         self.states: set[str] = set()
         self._run = run
         self._on_tried = on_tried
         self._time_is_up = time_is_up
         file = folder / TRIED
         known = file.read_bytes() if file.exists() else b""
-        self._known = msgspec.json.Decoder(Tried).decode_lines(known)
+        self._known = msgspec.json.Decoder(Trial).decode_lines(known)
 
     @property
     def is_new(self) -> bool:
@@ -177,11 +180,11 @@ class Trials:
         return len(self.tried) > len(self._known)
 
     @property
-    def next_known(self) -> Tried | None:
+    def next_known(self) -> Trial | None:
         """The next stored result to replay, or None if all have been replayed."""
         return self._known[len(self.tried)] if len(self.tried) < len(self._known) else None
 
-    def run(self, sequence: tuple[Step, ...]) -> Tried:
+    def run(self, sequence: tuple[Step, ...]) -> Trial:
         """Run a sequence and return its result, or replay the stored result when resuming.
 
         Raises `OutOfTime` if the sequence would have to be run after the time limit.
@@ -189,8 +192,8 @@ class Trials:
         tried = self.next_known or self._run_now(sequence)
         if tried.sequence != sequence:
             raise UsageError(
-                f"{self.folder.name} was made by another version of raftfleet",
-                hint="begin anew: without --continue",
+                f"cannot resume the exploration {self.folder.name}: it was created by another version of raftfleet, which chose different sequences",
+                hint="leave out --continue to start a new exploration",
             )
         self.tried.append(tried)
         if self.is_new:
@@ -199,7 +202,7 @@ class Trials:
         self.states |= tried.states
         return tried
 
-    def _run_now(self, sequence: tuple[Step, ...]) -> Tried:
+    def _run_now(self, sequence: tuple[Step, ...]) -> Trial:
         if (
             self.is_new and self._time_is_up()
         ):  # At least one sequence runs, however short the time.
@@ -209,17 +212,17 @@ class Trials:
         kinds = {step.what for step in sequence}
         # Expect clean starts only where that is fair. A failing disk can crash a node that has just
         # started, and no node becomes ready without a quorum.
-        if kinds & DOWN and not (kinds & BREAKING or self.plan.beyond_quorum):
+        if kinds & DOWN and not (kinds & NEEDS_RESTART or self.plan.beyond_quorum):
             drill = drill | {"expects": [*drill["expects"], "starts"]}
         write_file(file, playbook(sequence, drill).encode())
-        return _what_came_of(sequence, *self._run(file))
+        return _trial_result(sequence, *self._run(file))
 
-    def of(self, sequence: tuple[Step, ...]) -> list[Tried]:
+    def of(self, sequence: tuple[Step, ...]) -> list[Trial]:
         """Return the results of all runs of a sequence so far."""
-        return [one for one in self.tried if one.sequence == sequence]
+        return [trial for trial in self.tried if trial.sequence == sequence]
 
 
-def _what_came_of(sequence: tuple[Step, ...], run: SeriesRun, states: frozenset[str]) -> Tried:
+def _trial_result(sequence: tuple[Step, ...], run: SeriesRun, states: frozenset[str]) -> Trial:
     judged, cluster = run.judgement, run.cluster
     violated = {
         finding.check: finding.message
@@ -228,4 +231,4 @@ def _what_came_of(sequence: tuple[Step, ...], run: SeriesRun, states: frozenset[
     }
     on = cluster.product if cluster else ""
     failovers = sum(drill.evidence["failovers"] for drill in judged.drills)
-    return Tried(sequence, judged.run, judged.verdict, violated, states, on, failovers)
+    return Trial(sequence, judged.run, judged.verdict, violated, states, on, failovers)

@@ -20,7 +20,7 @@ from raftfleet.checks import judge
 from raftfleet.clock import SystemClock
 from raftfleet.errors import ExitCode
 from raftfleet.explore.exploration import Exploration
-from raftfleet.explore.sequences import USUAL_KINDS, Limits
+from raftfleet.explore.sequences import DEFAULT_KINDS, Limits
 from raftfleet.explore.trials import OutOfTime, Plan, Runs, Trials, begin_exploration
 from raftfleet.journal import read_journal
 from raftfleet.journal.reader import JOURNAL
@@ -67,12 +67,12 @@ def main() -> int:
                 took = time.process_time() - began
                 print(f"{number} runs: {took:.1f} s, {megabytes():.0f} MB of memory", flush=True)
 
-        limits = Limits(3, 1, USUAL_KINDS)
+        limits = Limits(3, 1, DEFAULT_KINDS)
         begin_exploration(folder, Plan(1, limits, beyond_quorum=False, command=""))
         began = time.process_time()
         trials = Trials(folder, Runs(folder, run, 0), tried, lambda: len(trials.tried) == count)
         with suppress(OutOfTime):
-            Exploration(trials, print).go_on()
+            Exploration(trials, print).find_failure()
         size = sum(one.stat().st_size for one in folder.rglob("*") if one.is_file()) / 1e6
         with offline_browser() as browser:
             tab = browser.new_page(viewport={"width": 1440, "height": 900})

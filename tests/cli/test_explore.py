@@ -52,8 +52,10 @@ def words(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[str]:
     inventory.write_text("all: {children: {raft: {hosts: {n1: {}, n2: {}, n3: {}}}}}")
     limits = Limits(3, 1, ("stop", "freeze"), 500)
     monkeypatch.setattr("raftfleet.session.Session.control", lambda _: None)
-    monkeypatch.setattr("raftfleet.explore.applicability.possible", lambda *_, **__: (limits, []))
-    monkeypatch.setattr("raftfleet.explore.applicability.settings_in_words", lambda _: "3 nodes")
+    monkeypatch.setattr(
+        "raftfleet.explore.applicability.exploration_limits", lambda *_, **__: (limits, [])
+    )
+    monkeypatch.setattr("raftfleet.explore.applicability.describe_settings", lambda _: "3 nodes")
     return ["explore", "--for", "1h", "-i", str(inventory)]
 
 
@@ -65,13 +67,13 @@ def test_it_is_interrupted_and_goes_on(
     assert run([*words, "--seed", "3"]) == ExitCode.INTERRUPTED
     said = capsys.readouterr().out
     assert "\n3  pass  " in said
-    assert "nothing found in 3 runs" in said
+    assert "no failing sequences found in 3 runs" in said
 
     runs.interrupted = 6
     assert run([*words, "--continue"]) == ExitCode.INTERRUPTED
     said = capsys.readouterr().out
     assert said.startswith("4  pass  ")
-    assert "nothing found in 4 runs" in said
+    assert "no failing sequences found in 4 runs" in said
     assert len(list_runs(Path("runs"))) == 1
 
 
@@ -94,7 +96,7 @@ def test_it_ends_when_a_node_stays_down(
     monkeypatch.setattr("raftfleet.cli.run_and_show.run_live", runs)
     monkeypatch.setitem(EVIDENCE, "nodes_seen", lambda _: 2)
     assert run(words) not in {ExitCode.PASSED, ExitCode.INTERRUPTED}
-    assert "not whole: only 2 of its 3 nodes answer" in capsys.readouterr().err
+    assert "only 2 of its 3 nodes responded" in capsys.readouterr().err
     assert runs.made == 2
 
 

@@ -12,7 +12,7 @@ import pytest
 
 from raftfleet.cli import run
 from raftfleet.explore.sequence_playbook import playbook
-from raftfleet.explore.sequences import KINDS, Limits, in_words, proposed
+from raftfleet.explore.sequences import KINDS, Limits, describe, random_sequence
 from raftfleet.report.text import cells
 from raftfleet.session import Session
 from raftfleet.session.shipped_drills import FULL, drills
@@ -352,10 +352,10 @@ def test_the_quorum_guard_lets_the_sequences_of_an_exploration_pass(hosts: Path)
     kinds = tuple(kind for kind in KINDS if kind not in {"lose store", "replace"})
     chance, limits = Random(1), Limits(3, 1, kinds, 500)
     for number in range(12):
-        sequence = proposed(chance, limits)
+        sequence = random_sequence(chance, limits)
         file = hosts.with_name(f"{number}.yml")
         file.write_text(playbook(sequence, {"id": "explore", "expects": ["writes-survive"]}))
-        assert run(["drill", str(file), "--plan", "-i", str(hosts)]) == 0, in_words(sequence)
+        assert run(["drill", str(file), "--plan", "-i", str(hosts)]) == 0, describe(sequence)
 
 
 def test_a_plan_names_the_pod_and_all_that_a_control_plane_loses(

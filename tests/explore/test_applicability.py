@@ -10,7 +10,7 @@ import pytest
 from raftfleet.clock import boot_id
 from raftfleet.cluster.watchdogs import Watchdog, refuse_host_reset
 from raftfleet.errors import UsageError
-from raftfleet.explore.applicability import possible, settings_in_words
+from raftfleet.explore.applicability import describe_settings, exploration_limits
 from raftfleet.explore.sequences import Step
 from raftfleet.journal.values import Chooser, Votes
 
@@ -31,47 +31,48 @@ def control(nodes: int = 3, *, boot: str = "another", **variables: object) -> An
     )
 
 
-def test_what_cannot_be_had_is_named() -> None:
+def test_unsupported_kinds_are_skipped_with_a_reason() -> None:
     kinds = ["kill", "busy host", "replace", "lose store"]
-    limits, left_out = possible(control(5), kinds, beyond_quorum=False)
+    limits, left_out = exploration_limits(control(5), kinds, beyond_quorum=False)
     assert (limits.away, limits.faults) == (2, ("kill", "busy host"))
     assert (limits.writes, limits.failover) == (1300, 5)
-    assert left_out == ["replace is not tried: the members of toy cannot be changed"]
+    assert len(left_out) == 1
+    assert "'replace': raftfleet cannot change the membership" in left_out[0]
 
 
 def test_faults_after_which_a_watchdog_resets_the_host_are_left_out() -> None:
     cluster, watchdog = control(), Watchdog("n1", "holds the watchdog device", allowed=False)
     cluster.host_faults.check_watchdogs = lambda fault, _: refuse_host_reset(fault, [watchdog])
-    limits, left_out = possible(cluster, ["stop", "kill", "freeze"], beyond_quorum=False)
+    limits, left_out = exploration_limits(cluster, ["stop", "kill", "freeze"], beyond_quorum=False)
     assert limits.faults == ("stop",)
     assert ["allow_host_reset=true" in reason for reason in left_out] == [True, True]
 
 
 def test_hosts_on_this_machine_are_not_kept_busy() -> None:
-    with pytest.raises(UsageError, match="none of the faults") as refused:
-        possible(control(boot=boot_id()), ["busy host"], beyond_quorum=False)
-    assert "n1 shares its processors with raftfleet" in str(refused.value.hint)
+    with pytest.raises(UsageError, match="none of the selected fault kinds") as refused:
+        exploration_limits(control(boot=boot_id()), ["busy host"], beyond_quorum=False)
+    assert "n1 runs on the controller" in str(refused.value.hint)
 
 
 @pytest.mark.parametrize("nodes", [1, 2])
 def test_a_cluster_that_can_spare_no_node_is_explored_only_beyond_its_quorum(nodes: int) -> None:
-    with pytest.raises(UsageError, match="can spare none"):
-        possible(control(nodes), ["kill"], beyond_quorum=False)
-    assert possible(control(nodes), ["kill"], beyond_quorum=True)[0].away == nodes
+    with pytest.raises(UsageError, match="loses its quorum"):
+        exploration_limits(control(nodes), ["kill"], beyond_quorum=False)
+    assert exploration_limits(control(nodes), ["kill"], beyond_quorum=True)[0].away == nodes
 
 
 @pytest.mark.parametrize(("nodes", "replicas", "away"), [(2, 0, 1), (3, 0, 1), (5, 3, 1)])
-def test_where_a_store_chooses_the_leader_writes_decide_how_many_can_be_spared(
+def test_with_a_dcs_synchronous_replicas_limit_the_unavailable_nodes(
     nodes: int, replicas: int, away: int
 ) -> None:
     cluster = control(nodes)
     cluster.system.votes = lambda _: Votes(Chooser.STORE, replicas)
-    limits, _ = possible(cluster, ["kill"], beyond_quorum=False)
+    limits, _ = exploration_limits(cluster, ["kill"], beyond_quorum=False)
     assert limits.away == away
     assert limits.allow([Step("kill", "A")], Step("failover", "A"))
 
 
 def test_settings_are_those_of_the_product_without_secrets() -> None:
     variables = {"toy_tick": 500, "toy_password": 1234, "toy_url": "http://me:pw@db", "other": 1}
-    said = settings_in_words(control(**variables))
-    assert said == "3 nodes, toy_tick=500, toy_url=http://***@db"
+    settings = describe_settings(control(**variables))
+    assert settings == "3 nodes, toy_tick=500, toy_url=http://***@db"

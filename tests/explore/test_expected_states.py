@@ -11,40 +11,40 @@ def states(*steps: tuple[str, str], nodes: int = 3) -> dict[str, float]:
 
 
 def chance_of(words: str, found: dict[str, float]) -> float:
-    return sum(likely for state, likely in found.items() if words in state)
+    return sum(probability for state, probability in found.items() if words in state)
 
 
 def test_names_of_followers_do_not_matter() -> None:
     assert states(("stop", "B")) == states(("stop", "C")) != states(("stop", "A"))
 
 
-def test_a_leader_that_is_back_at_once_may_lead_on() -> None:
+def test_a_leader_that_restarts_immediately_may_remain_leader() -> None:
     assert (
         states(("kill", "A"), ("start", "A"), ("freeze", "A"))[
-            "the one that leads on, restarted is cut off"
+            "the same leader, restarted is isolated"
         ]
         == 0.5
     )
     waited = states(("kill", "A"), ("failover", "A"), ("start", "A"), ("freeze", "A"))
-    assert chance_of("leads on", waited) == 0
+    assert chance_of("the same leader", waited) == 0
 
 
-def test_without_a_majority_nobody_takes_over() -> None:
+def test_no_leader_is_elected_without_a_majority() -> None:
     found = states(("stop", "B"), ("stop", "A"), ("failover", "A"), ("start", "B"))
-    assert found["a follower is restarted; the leader is away"] == 1
+    assert found["a follower is restarted; the leader is unavailable"] == 1
 
 
-def test_what_a_leader_missed_may_be_lacking_elsewhere() -> None:
+def test_a_follower_may_be_missing_entries_that_the_leader_caught_up_on() -> None:
     """E goes down, B restarts after that, and B is then one of three candidates for leader."""
     steps = (("stop", "E"), ("stop", "B"), ("start", "B"), ("stop", "A"), ("failover", "A"))
-    assert 0 < chance_of("lacks what", states(*steps, ("start", "E"), nodes=5)) <= 1
-    assert chance_of("lacks what", states(*steps[1:], ("stop", "E"), nodes=5)) == 0
+    assert 0 < chance_of("without entries", states(*steps, ("start", "E"), nodes=5)) <= 1
+    assert chance_of("without entries", states(*steps[1:], ("stop", "E"), nodes=5)) == 0
 
 
-def test_the_leader_of_the_moment_is_struck_whoever_it_is() -> None:
+def test_a_leader_step_targets_the_current_leader() -> None:
     moved = (("stop", "A"), ("failover", "A"), ("start", "A"))
-    assert states(*moved, ("freeze", LEADER))["the one that took over is cut off"] == 1
-    assert states(*moved, ("freeze", "B"))["the one that took over is cut off"] == 0.5
+    assert states(*moved, ("freeze", LEADER))["a new leader is isolated"] == 1
+    assert states(*moved, ("freeze", "B"))["a new leader is isolated"] == 0.5
 
 
 def test_a_node_that_is_cut_off_for_a_moment_is_not_missed() -> None:

@@ -13,13 +13,13 @@ from raftfleet.checks import Finding, Judgement, Severity, Verdict, judge
 from raftfleet.checks.series import SeriesRun
 from raftfleet.errors import ExitCode
 from raftfleet.explore.exploration import Exploration
-from raftfleet.explore.sequences import USUAL_KINDS, Limits, Step
+from raftfleet.explore.sequences import DEFAULT_KINDS, Limits, Step
 from raftfleet.explore.shrinking import _evidence
-from raftfleet.explore.trials import OutOfTime, Plan, Trials, Tried, begin_exploration
+from raftfleet.explore.trials import OutOfTime, Plan, Trial, Trials, begin_exploration
 from raftfleet.journal import read_journal
 
 if TYPE_CHECKING:
-    from raftfleet.explore.shrinking import Found
+    from raftfleet.explore.shrinking import Counterexample
 
 JOURNAL = read_journal(Path(__file__).parents[1] / "compatibility/run")
 PASSED = judge(JOURNAL)
@@ -30,7 +30,9 @@ LIMITS = Limits(nodes=3, away=3, faults=("stop", "kill", "freeze"))
 def judged(severity: Severity | None, *checks: str) -> Judgement:
     """Return a judgement with findings of that severity."""
     named = checks or (LOST,)
-    found = tuple(Finding(one, severity, "3 writes are gone") for one in named) if severity else ()
+    found = (
+        tuple(Finding(check, severity, "3 writes are gone") for check in named) if severity else ()
+    )
     drill = replace(PASSED.drills[0], findings=found, verdict=Verdict.of(found))
     return replace(PASSED, drills=(drill,))
 
@@ -67,10 +69,10 @@ class Cluster:
         states = frozenset({str(len(down))})
         return SeriesRun(judged(self.severity if fails else None), None), states
 
-    def tried(self, number: int, tried: Tried, new_states: int) -> None:
+    def tried(self, number: int, tried: Trial, new_states: int) -> None:
         self.lines.append(f"{number} {tried.verdict} {new_states}")
 
-    def found(self, found: Found) -> None:
+    def found(self, found: Counterexample) -> None:
         self.lines.append(f"found {len(found.sequence)}")
 
 
@@ -92,9 +94,9 @@ def exploration(folder: Path, cluster: Cluster, runs: int) -> Exploration:
     )
 
 
-def test_what_fails_now_and_then_is_found_and_shortened(folder: Path) -> None:
+def test_an_intermittent_failure_is_found_and_shrunk(folder: Path) -> None:
     made = exploration(folder, Cluster(), 500)
-    found = made.go_on()
+    found = made.find_failure()
     assert sorted(step.node for step in found.sequence) == ["A", "B"]
     assert {step.what for step in found.sequence} == {"stop"}
     assert 0 < found.failed < found.runs
@@ -113,12 +115,12 @@ def test_a_found_drill_needs_the_failovers_that_it_waits_for_and_that_every_fail
     seen: tuple[int, ...], needed: int | None
 ) -> None:
     sequence = (Step("kill", "A"), Step("failover", "A", 5))
-    failed = [Tried(sequence, "", Verdict.FAIL, {}, frozenset(), "", count) for count in seen]
+    failed = [Trial(sequence, "", Verdict.FAIL, {}, frozenset(), "", count) for count in seen]
     assert _evidence(sequence, failed).get("failovers") == needed
 
 
-def test_it_goes_on_as_if_it_had_never_ended(folder: Path) -> None:
-    whole = exploration(folder, Cluster(), 500).go_on()
+def test_a_resumed_exploration_matches_an_uninterrupted_one(folder: Path) -> None:
+    whole = exploration(folder, Cluster(), 500).find_failure()
     log = folder / "tried.jsonl"
     lines = log.read_bytes()
     log.unlink()
@@ -126,19 +128,19 @@ def test_it_goes_on_as_if_it_had_never_ended(folder: Path) -> None:
     cluster, found = Cluster(), None
     while found is None:
         try:
-            found = exploration(folder, cluster, 7).go_on()
+            found = exploration(folder, cluster, 7).find_failure()
         except OutOfTime:
             continue
     assert found == whole
     assert log.read_bytes() == lines
 
 
-def test_what_told_nothing_is_never_found(folder: Path) -> None:
+def test_inconclusive_runs_are_not_failures(folder: Path) -> None:
     made = exploration(folder, Cluster(severity=Severity.GAP), 60)
     with pytest.raises(OutOfTime):
-        made.go_on()
-    assert made.found == []
-    assert made.told < len(made.trials.tried) == 60
+        made.find_failure()
+    assert made.failures == []
+    assert made.conclusive_runs < len(made.trials.tried) == 60
     assert made.exit_code is ExitCode.PASSED
 
 
@@ -146,9 +148,9 @@ def test_lasting_damage_is_not_shortened(folder: Path) -> None:
     cluster = Cluster(lasting=True)
     made = exploration(folder, cluster, 60)
     with pytest.raises(OutOfTime):
-        made.go_on()
-    (found,) = made.found
-    assert (found.lasts, found.runs) == (True, 1)
+        made.find_failure()
+    (found,) = made.failures
+    assert (found.persistent, found.runs) == (True, 1)
     assert made.exit_code is ExitCode.DRILL_FAILED
     assert (folder / "found-1.yml").exists()
 
@@ -163,14 +165,14 @@ class Differing(Cluster):
         return SeriesRun(judged(self.severity if checks else None, *checks), None), states
 
 
-def test_a_sequence_is_shortened_by_what_does_not_last(folder: Path) -> None:
+def test_shrinking_uses_a_check_that_passes_without_faults(folder: Path) -> None:
     made = exploration(folder, Differing(), 300)
-    found = made.go_on()
+    found = made.find_failure()
     assert (found.check, len(found.sequence)) == (LOST, 2)
     more = exploration(folder, Differing(), 10)
     with pytest.raises(OutOfTime):
-        more.go_on()
-    assert len(more.found) == 1, "the other checks saw the same defect"
+        more.find_failure()
+    assert len(more.failures) == 1, "the other checks saw the same defect"
 
 
 class Remembering(Cluster):
@@ -188,7 +190,7 @@ class Remembering(Cluster):
 
 
 def test_what_fails_only_after_the_run_before_is_not_kept(folder: Path) -> None:
-    found = exploration(folder, Remembering(), 300).go_on()
+    found = exploration(folder, Remembering(), 300).find_failure()
     run, _ = Remembering()(found.file)
     assert run.judgement.verdict is Verdict.FAIL
     assert len(found.sequence) == 3
@@ -209,8 +211,8 @@ def test_a_seed_repeats_the_sequences(tmp_path: Path) -> None:
         begin_exploration(tmp_path / name, Plan(seed, LIMITS, beyond_quorum=True, command=""))
         made = exploration(tmp_path / name, Cluster(severity=Severity.NOTE), 3)
         with pytest.raises(OutOfTime):
-            made.go_on()
-        return [one.sequence for one in made.trials.tried]
+            made.find_failure()
+        return [trial.sequence for trial in made.trials.tried]
 
     assert sequences("first", 1) == sequences("again", 1) != sequences("other", 2)
 
@@ -236,9 +238,9 @@ class UnluckyOrder(Cluster):
             if module in {"raft_stop", "raft_kill", "raft_power_off"}:
                 left[name] = now
             elif module in {"raft_start", "raft_heal"}:
-                for one in left.keys() & {name} if name else set(left):
-                    back[one] = now
-                    del left[one]
+                for restarted in left.keys() & {name} if name else set(left):
+                    back[restarted] = now
+                    del left[restarted]
             if leader in left:
                 leader = next(node for node in "EDCBA" if node not in left)
             fails = fails or any(before < back.get(leader, 0) for before in left.values())
@@ -247,9 +249,9 @@ class UnluckyOrder(Cluster):
 
 @pytest.mark.parametrize("seed", range(3))
 def test_ordinary_steps_in_an_unlucky_order_are_soon_tried(tmp_path: Path, seed: int) -> None:
-    limits = Limits(nodes=5, away=2, faults=USUAL_KINDS)
+    limits = Limits(nodes=5, away=2, faults=DEFAULT_KINDS)
     begin_exploration(tmp_path, Plan(seed, limits, beyond_quorum=False, command=""))
     made = exploration(tmp_path, UnluckyOrder(), 100)
-    found = made.go_on()
-    assert [one.verdict for one in made.trials.tried].index(Verdict.FAIL) < 30
+    found = made.find_failure()
+    assert [trial.verdict for trial in made.trials.tried].index(Verdict.FAIL) < 30
     assert len(found.sequence) <= 8

@@ -37,7 +37,7 @@ def test_each_step_is_a_task() -> None:
     ]
 
 
-def test_who_led_is_remembered() -> None:
+def test_the_targeted_leader_is_registered_for_later_steps() -> None:
     assert tasks(Step("kill", LEADER), Step("start", LEADER)) == [
         {"raft_kill": {"node": "leader"}, "register": "led"},
         {"raft_start": LED},

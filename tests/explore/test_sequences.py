@@ -9,7 +9,15 @@ from typing import TYPE_CHECKING
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from raftfleet.explore.sequences import KINDS, LEADER, Limits, Step, in_words, proposed, shorter
+from raftfleet.explore.sequences import (
+    KINDS,
+    LEADER,
+    Limits,
+    Step,
+    describe,
+    random_sequence,
+    shrink,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -24,8 +32,8 @@ def limits(nodes: int, away: int) -> Limits:
 
 def made(seed: int, within: Limits, count: int = 10) -> list[tuple[Step, ...]]:
     """Return random sequences."""
-    chance = Random(seed)
-    return [proposed(chance, within) for _ in range(count)]
+    rng = Random(seed)
+    return [random_sequence(rng, within) for _ in range(count)]
 
 
 @quick
@@ -40,7 +48,7 @@ def test_a_guarded_sequence_leaves_a_majority(seed: int, nodes: int) -> None:
             if step.what in {"stop", "kill", "power", "freeze", "cut off"}:
                 assert down.isdisjoint({step.node, LEADER}), "the leader may be any letter"
                 down.add(step.node)
-                assert len(down) <= (nodes - 1) // 2, in_words(sequence)
+                assert len(down) <= (nodes - 1) // 2, describe(sequence)
             elif step.what == "heal":
                 down -= {step.node} if step.node else set(down)
             elif step.what == "start":
@@ -52,7 +60,7 @@ def test_several_nodes_are_down_at_once_where_that_is_allowed() -> None:
     stops = (Step("stop", "A"), Step("kill", "B"), Step("stop", "C"))
     assert within.allowed(stops) == stops
     assert limits(3, 1).allowed(stops) == stops[:1]
-    assert any(limits(3, 1).allowed(one) != one for one in made(1, within, 20))
+    assert any(limits(3, 1).allowed(steps) != steps for steps in made(1, within, 20))
 
 
 def test_steps_that_would_do_nothing_or_wait_in_vain_are_left_out() -> None:
@@ -66,19 +74,19 @@ def test_steps_that_would_do_nothing_or_wait_in_vain_are_left_out() -> None:
 
 def test_some_restart_all_followers_in_turn() -> None:
     rolling = ", ".join(f"kill {node}, start {node}" for node in "BCDE")
-    assert any(rolling in in_words(one) for one in made(1, Limits(5, 2, ("kill",)), 20))
+    assert any(rolling in describe(steps) for steps in made(1, Limits(5, 2, ("kill",)), 20))
 
 
-def test_plainer_faults_take_the_place_of_others_where_they_do() -> None:
+def test_simpler_fault_kinds_are_substituted_if_the_sequence_still_fails() -> None:
     sequence = (Step("power", "A"), Step("start", "A"), Step("deaf", "B"))
-    (last,) = shorter(sequence, limits(3, 1), lambda part: len(part) == 3)
-    assert in_words(last) == "kill A, start A, cut off B"
-    assert list(shorter(sequence, limits(3, 1), lambda part: part == sequence)) == []
+    (last,) = shrink(sequence, limits(3, 1), lambda part: len(part) == 3)
+    assert describe(last) == "kill A, start A, cut off B"
+    assert list(shrink(sequence, limits(3, 1), lambda part: part == sequence)) == []
 
 
 def test_a_beginning_is_kept() -> None:
     beginning = (Step("stop", "A"), Step("failover", "A", 5))
-    ends = {proposed(Random(seed), limits(3, 1), beginning) for seed in range(10)}
+    ends = {random_sequence(Random(seed), limits(3, 1), beginning) for seed in range(10)}
     assert len(ends) == 10
     assert {sequence[:2] for sequence in ends} == {beginning}
 
@@ -98,7 +106,7 @@ def contains(sequence: Sequence[Step], wanted: Sequence[Step]) -> bool:
 
 @quick
 @given(seeds, st.data())
-def test_what_is_left_fails_and_no_step_of_it_can_be_spared(seed: int, data: st.DataObject) -> None:
+def test_a_shrunk_sequence_fails_and_is_minimal(seed: int, data: st.DataObject) -> None:
     within = limits(5, 5)
     sequence = made(seed, within)[-1]
     chosen = data.draw(st.sets(st.sampled_from(range(len(sequence))), min_size=1))
@@ -109,15 +117,15 @@ def test_what_is_left_fails_and_no_step_of_it_can_be_spared(seed: int, data: st.
         tried.append(part)
         return contains(part, needed)
 
-    (*_, last) = [sequence, *shorter(sequence, within, fails)]
+    (*_, last) = [sequence, *shrink(sequence, within, fails)]
     assert last == sequence or last in tried
     assert contains(last, needed)
     for place in range(len(last)):
         assert not contains(within.allowed(last[:place] + last[place + 1 :]), needed)
 
 
-def test_a_fault_that_lasts_beyond_what_is_cut_away_stays() -> None:
+def test_active_faults_are_kept_when_the_beginning_is_removed() -> None:
     restarts = [Step(what, node) for node in "CDE" for what in ("stop", "start")]
     sequence = [Step("stop", "B"), *restarts, Step("stop", "A")]
-    first = next(shorter(sequence, limits(5, 2), lambda _: True))
-    assert in_words(first) == "stop B, stop D, start D, stop E, start E, stop A"
+    first = next(shrink(sequence, limits(5, 2), lambda _: True))
+    assert describe(first) == "stop B, stop D, start D, stop E, start E, stop A"
