@@ -30,7 +30,7 @@ if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
 fi
 
 enabled_services() {
-  find /etc/systemd/system /etc/rc2.d -type l \( -path '*.wants/*' -o -path '*/rc2.d/S*' \) 2>/dev/null || :
+  find /etc/systemd/system /etc/rc2.d -type l ! -lname /dev/null ! -path '/etc/rc2.d/K*' 2>/dev/null || :
 }
 
 disable_new_services() {
