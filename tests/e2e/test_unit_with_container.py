@@ -29,6 +29,7 @@ ExecStart=/usr/local/bin/run-etcd
 ExecStop=/usr/bin/podman stop etcd
 Restart=always
 RestartSec=15s
+TimeoutStopSec=5s
 [Install]
 WantedBy=multi-user.target
 """
@@ -85,7 +86,7 @@ def test_the_node_is_stopped_and_started_through_its_unit(
     fleet: Fleet, task: str, host: str, exit_class: str
 ) -> None:
     before = on(fleet, host, CONTAINER_ID)
-    stays_down = "{shell: '! systemctl is-active etcd | grep activating', delegate_to: HOST}"
+    stays_down = "{shell: '! systemctl is-active etcd | grep -x activating', delegate_to: HOST}"
     tasks = [f"{task}: {{node: {host}}}", stays_down.replace("HOST", host)]
     output = drill(fleet, tasks, expects="starts, exits-graceful, bystanders-alive")
     assert output.code == 0, output.text

@@ -22,7 +22,9 @@ __all__ = ["ExternalUnitContainer"]
 class ExternalUnitContainer(ExternalUnit):
     """A node's container and the unit that runs it."""
 
-    starts_within = 30.0  # the unit first removes the old container and creates a new one
+    starts_within = (
+        120.0  # the client of the previous container may last until the stop timeout, 90 s
+    )
     functions = (
         ExternalContainer.functions
         + ExternalUnit.functions
