@@ -55,10 +55,16 @@ def upgrades(window: Window, outages: Sequence[Outage]) -> Upgrades:
     begun = window.of(ev.UpgradeBegan)
     ends = [*(one.t for one in begun[1:]), window.end][: len(begun)]
     steps = tuple(
-        _upgrade(window, one, until, [o for o in outages if not o.via and one.t <= o.start < until])
+        _upgrade(window, one, until, [o for o in outages if _began_during(o, one.t, until)])
         for one, until in zip(begun, ends, strict=True)
     )
     return Upgrades(steps, *_mixed_versions(window))
+
+
+def _began_during(outage: Outage, lo: float, hi: float) -> bool:
+    """Return whether an outage of the whole cluster began in this time, or may have."""
+    latest_start = outage.end if outage.gaps else outage.start
+    return not outage.via and outage.start < hi and latest_start >= lo
 
 
 def _upgrade(

@@ -138,4 +138,7 @@ def test_ranges_contain_the_true_values_and_a_pass_never_becomes_a_fail(
             if same and seen.elected and failover.elected and not drill.damaged:
                 assert contains(seen.elected, failover.elected), (seen, failover)
     if elected:
+        slowest = drill.longest["failover"]
+        assert slowest is not None
+        assert contains(slowest, true.longest["failover"] or slowest)
         assert not lines["failover"].text.startswith("none"), lines["failover"]
