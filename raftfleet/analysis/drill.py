@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.journal.cluster_state import ClusterState
 from raftfleet.journal.fold import fold
+from raftfleet.journal.values import Interval
 
 from .allowed_losses import AllowedLosses
 from .data_resets import Emptied, emptied, unrecorded_generations
@@ -19,6 +20,7 @@ from .observation_gaps import ObservationGaps
 from .outages import Outage, outages
 from .rejoins import catch_ups
 from .replica_reads import ReadRound, rounds
+from .spans import joined, within
 from .takeovers import Takeover, takeovers
 from .upgrades import Upgrades, upgrades
 from .window import Window
@@ -27,7 +29,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from raftfleet.journal.reader import Span
-    from raftfleet.journal.values import Interval
 
     from .failovers import LeadershipChanges
     from .run import Run
@@ -53,10 +54,17 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
         """The DCS outages during which the leader had to keep accepting writes."""
         return tuple(failsafe_outages(self, self.blind_spots))
 
-    def excluded_from_limits(self, lo: float, hi: float) -> float:
-        """Return how many seconds between two moments do not count against a time limit."""
+    def excluded_from_limits(self, lo: float, hi: float) -> Interval:
+        """Return how many seconds between two moments do not count against a time limit.
+
+        It is a range if a node may have returned earlier than could be observed.
+        """
         tolerated = [outage.fault for outage in self.failsafe_outages]
-        return self.without_quorum(lo, hi, tolerated=tolerated)
+        late = [span for spans in self.blind_spots.late_returns.values() for span in spans]
+        at_most = self.without_quorum(lo, hi, tolerated=tolerated)
+        doubtful = joined(within(late, lo, hi))
+        in_doubt = sum(self.without_quorum(*span, tolerated=tolerated) for span in doubtful)
+        return Interval(0.0 if self.holes else max(0.0, at_most - in_doubt), at_most)
 
     @cached_property
     def applied_changes(self) -> tuple[AppliedChanges, ...]:

@@ -368,7 +368,11 @@ class _Tracker:
         if term > one.term + 1:
             nodes = self._blind_spots.nodes
             others = nodes.keys() - {event.node, one.departure.node}
-            gaps = [*gaps, *(span for name in others for span in nodes[name])]
+            gaps = [
+                *gaps,
+                *self._blind_spots.stalls(_POLL_GAP),
+                *(span for name in others for span in nodes[name]),
+            ]
         return min([event.since, *(lo for lo, _ in within(gaps, one.departure.gone.lo, event.t))])
 
     def _went_on(self, one: _PendingFailover, until: float) -> bool:
@@ -399,7 +403,8 @@ class _Tracker:
         longest = predicted.hi if predicted else reaction_of(None)
         hidden = bool(unseen or within(self._holes, gone.lo, event.t))
         if away <= longest or hidden:
-            unobserved = hidden and term > one.term
+            # An isolated leader does not learn of a successor at once, so its term proves nothing.
+            unobserved = hidden and (term > one.term or departure.isolated)
             return replace(self._record(one, Outcome.NOT_EXERCISED), unobserved=unobserved)
         elected = Interval(away, float("inf"))
         return replace(self._record(one, Outcome.CENSORED), elected=elected, predicted=predicted)

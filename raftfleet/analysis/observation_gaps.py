@@ -19,7 +19,7 @@ from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.values import WriteRequest, majority
 
-from .spans import TimeSpan, joined, longer, overlapping, without
+from .spans import TimeSpan, joined, longer, overlapping, within, without
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -63,7 +63,32 @@ class ObservationGaps:
     @cached_property
     def hosts(self) -> Mapping[str, list[TimeSpan]]:
         """Of that, when its host said nothing of its process either: it may be our own link."""
-        return self._unexplained(self._silent_hosts, self._window.after.silence)
+        silent = self._unexplained(self._silent_hosts, self._window.after.silence)
+        return {
+            name: joined([*spans, *self.late_returns.get(name, ())])
+            for name, spans in silent.items()
+        }
+
+    @cached_property
+    def late_returns(self) -> Mapping[str, list[TimeSpan]]:
+        """When a restarted node may have been ready already, but that could not be observed."""
+        window, late = self._window, dict[str, list[TimeSpan]]()
+        lost = window.of(ev.HostLost)
+        for absence in window.returns if lost or self.late_ticks else ():
+            if absence.isolated:
+                continue
+            back, ready = max(absence.back, window.start), absence.hi
+            spans = within(self.late_ticks, back, ready)
+            times = [event.t for event in lost if event.host == absence.node and event.t <= ready]
+            silences = within(self._silent.get(absence.node, ()), back, ready)
+            spans += [(lo, hi) for lo, hi in silences if any(lo <= t <= hi for t in times)]
+            if times and not any(
+                sample.node == absence.node and max(times) < sample.t < ready
+                for sample in window.of(ev.NodeBusy)
+            ):
+                spans = [(back, ready)]
+            late.setdefault(absence.node, []).extend(spans)
+        return late
 
     def silent(self, lo: float, hi: float, *, least: float = 0.0) -> list[str]:
         """Return the running nodes that missed polls for more than ``least`` seconds around this time.
@@ -171,7 +196,10 @@ class ObservationGaps:
             return self._unsent(via)
         whole = [(self._window.start, self._window.end)]
         vias = self._window.writes_via
-        there = {name: without(whole, self._away.get(name, ())) for name in vias}
+        there = {
+            name: without(whole, without(self._away.get(name, ()), self.late_returns.get(name, ())))
+            for name in vias
+        }
         tried = {name: without(there[name], self._unsent(name)) for name in vias}
         size, votes = len(self._window.after.nodes), self._window.after.votes
         enough = max(majority(size), size + 1 - votes.to_go_on(size))  # the others alone took none

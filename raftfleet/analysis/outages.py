@@ -213,7 +213,7 @@ def _without_recorded_start(window: Window, via: str) -> list[Writing]:
     first_sent: dict[str, float] = {}
     for write in window.of(ev.WriteEnded):
         if write.writer not in started and via in {"", write.via}:
-            first_sent.setdefault(write.writer, write.sent)
+            first_sent.setdefault(write.writer, min(write.sent, window.holes[0].lo))
     return [Writing(sent, window.last_written[writer], 0.0) for writer, sent in first_sent.items()]
 
 

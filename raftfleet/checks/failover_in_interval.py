@@ -88,19 +88,19 @@ def _held_to_limit(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
         return
     severity, hint = Severity.GAP if failover.unseen else Severity.VIOLATION, ""
     share = _own_share(window, failover)
-    if took.lo - share > limit:
+    if took.lo - share.hi > limit:
         who = f"{failover.new_leader} led {took.lo:.2f}-{took.hi:.2f} s"
         if failover.outcome is Outcome.CENSORED:
             who = f"nobody led within {took.lo:.2f} s"
         after = f"after the {failover.counts_from} of {failover.victim}"
         hint = "compare with what the timing promises, above"
         text = f"{who} {after}, over the limit ({said})"
-        if share:
-            text += f"; {took.lo - share:.1f} s count, without the time in which the drill left no quorum"
+        if share.hi:
+            text += f"; {took.lo - share.hi:.1f} s count, without the time in which the drill left no quorum"
     elif failover.outcome is Outcome.CENSORED:
         text = f"watched for only {took.lo:.2f} s of the time that a failover may take ({said})"
         severity = Severity.GAP
-    elif took.hi - share > limit:
+    elif took.hi - share.lo > limit:
         text = (
             f"{failover.new_leader} was elected {took.lo:.2f}-{took.hi:.2f} s after the "
             f"{failover.counts_from} of {failover.victim}, which may or may not be within the "
@@ -112,7 +112,7 @@ def _held_to_limit(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
     yield replace(_finding(failover, severity, f"{group}: {text}"), stated=True, hint=hint)
 
 
-def _own_share(window: DrillFacts, failover: Failover) -> float:
+def _own_share(window: DrillFacts, failover: Failover) -> Interval:
     """Return for how many seconds of a failover the drill itself left no quorum."""
     end = window.end if failover.t is None else failover.t
     return window.excluded_from_limits(failover.counted_from.hi, end)
@@ -122,8 +122,8 @@ def slowest_failover(window: DrillFacts) -> Interval | None:
     """Return how long the slowest failover took as a limit counts it, None without any."""
     took = [
         Interval(
-            0.0 if one.unseen else max(0.0, one.elected.lo - share),
-            max(0.0, one.elected.hi - share),
+            0.0 if one.unseen or window.holes else max(0.0, one.elected.lo - share.hi),
+            max(0.0, one.elected.hi - share.lo),
         )
         for one in window.leadership_changes.failovers
         if one.elected is not None and one.outcome in {Outcome.ELECTED, Outcome.CENSORED}

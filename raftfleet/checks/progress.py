@@ -146,13 +146,15 @@ def _counted(window: DrillFacts, outage: Outage) -> Interval:
         failsafe.silent and failsafe.fault.lo < outage.end and outage.start < failsafe.fault.hi
         for failsafe in window.failsafe_outages
     )
-    at_most = window.without_quorum if excusable else excluded
-    lo = max((end - start - at_most(start, end) for start, end in outage.confirmed), default=0.0)
+    lo = 0.0
+    for start, end in outage.confirmed:
+        at_most = window.without_quorum(start, end) if excusable else excluded(start, end).hi
+        lo = max(lo, end - start - at_most)
     # During an observation gap, the quorum may have returned earlier than the journal shows.
     observed = without([(outage.start, outage.end)], outage.gaps)
-    hi = outage.seconds + outage.hidden - sum(excluded(*span) for span in observed)
-    left_without_quorum = not outage.gaps and excluded(outage.end - _INSTANT, outage.end) > 0
-    return Interval(max(0.0, lo), max(0.0, hi) if outage.ended or left_without_quorum else math.inf)
+    hi = outage.seconds + outage.hidden - sum(excluded(*span).lo for span in observed)
+    left_without_quorum = not outage.gaps and excluded(outage.end - _INSTANT, outage.end).lo > 0
+    return Interval(lo, max(0.0, hi) if outage.ended or left_without_quorum else math.inf)
 
 
 def _demotions(window: DrillFacts) -> Iterator[Finding]:

@@ -34,9 +34,11 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         if failover.t is None or failover.new_leader == failover.victim:
             continue
         victim, group, replaced = failover.victim, failover.group, failover.t
+        # If the election was seen late, the node may have returned and left again in the meantime.
+        away_at = failover.counted_from.hi if failover.unobserved else replaced
         since, until = (
             max(replaced, failover.counted_from.hi),
-            _alone_until(window, victim, replaced),
+            _alone_until(window, victim, away_at),
         )
         requests = acknowledged.get(victim, [])
         first = bisect_right(requests, (since, since))

@@ -12,6 +12,7 @@ import lzma
 import os
 import random
 from functools import cache
+from itertools import product
 from typing import TYPE_CHECKING
 
 import pytest
@@ -38,6 +39,8 @@ if MANY:
     RUNS = sorted(file.name.removesuffix(".jsonl.xz") for file in FOLDER.glob("*.jsonl.xz"))
 TOLERANCE = 0.05
 """Seconds by which a simulated observation may be displaced: one poll."""
+UNDETECTABLE = 1.0
+"""Seconds of a gap that may pass without a missed poll or a late write, and lengthen an outage."""
 
 
 @cache
@@ -97,16 +100,25 @@ def damaged(run: str, chance: random.Random) -> Journal:
 
 
 def contains(reported: Interval, true: Interval, resolution: float = 0.0) -> bool:
-    """The true value is known only as a narrow range itself, so the two have to overlap.
-
-    A gap shorter than the writers' ``resolution`` cannot be detected, and may lengthen an outage.
-    """
+    """The true value is known only as a narrow range itself, so the two have to overlap."""
     return reported.lo - resolution - TOLERANCE <= true.hi and true.lo <= reported.hi + TOLERANCE
 
 
-@pytest.mark.parametrize("seed", range(MANY or 3))
-@pytest.mark.parametrize("degrade", [link_cut, stalled, damaged])
-@pytest.mark.parametrize("run", RUNS)
+CASES = [
+    *product(RUNS, [link_cut, stalled, damaged], range(MANY or 3)),
+    # Longer runs of this test found defects with these seeds.
+    ("e-stress-rounds-1", link_cut, 12),
+    ("one-way-partition", damaged, 1),
+    ("one-way-partition", damaged, 12),
+    ("one-way-partition-direction-in", link_cut, 6),
+    ("power-loss-all", link_cut, 14),
+    ("power-loss-all", link_cut, 17),
+    ("upgrade-same-version-true", link_cut, 0),
+    ("upgrade-same-version-true", link_cut, 12),
+]
+
+
+@pytest.mark.parametrize(("run", "degrade", "seed"), CASES)
 def test_ranges_contain_the_true_values_and_a_pass_never_becomes_a_fail(
     run: str, degrade: Callable[[str, random.Random], Journal], seed: int
 ) -> None:
@@ -127,7 +139,7 @@ def test_ranges_contain_the_true_values_and_a_pass_never_becomes_a_fail(
     for name in ("total outage", "outage"):
         reported, expected = drill.longest[name], true.longest[name] or undetectable
         if reported and expected:
-            assert contains(reported, expected, true.shortest_outage), name
+            assert contains(reported, expected, UNDETECTABLE), name
         elif true.longest[name]:
             assert drill.damaged or true.longest[name].lo < 2 * true.shortest_outage, name
 
