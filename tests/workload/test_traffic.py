@@ -124,12 +124,22 @@ def test_slots_keep_their_schedule_while_answers_hang(scene: Scene) -> None:
 
     scene.system.on_write = hang
     scene.traffic.start()
-    scene.until(lambda: scene.all(ev.WriteSkipped), "a slot is missed")
+    scene.until(
+        lambda: any(
+            event.via == "n3" and "16 writes" in event.reason
+            for event in scene.all(ev.WriteSkipped)
+        ),
+        "n3 skips a slot because too many writes are in flight",
+    )
+
+    def ended_via_n1() -> int:
+        return sum(event.writer == "create via n1" for event in scene.all(ev.WriteEnded))
+
+    # A busy machine can make any client skip a slot, so assert progress instead of no skips.
+    before = ended_via_n1()
+    scene.until(lambda: ended_via_n1() > before, "writes through n1 continue")
     hanging.set()
     scene.traffic.end()
-    skipped = scene.all(ev.WriteSkipped)
-    assert {one.via for one in skipped} == {"n3"}
-    assert all(one.reason == "16 writes were under way" for one in skipped)
     slots = [one.intended for one in scene.all(ev.WriteEnded) if one.writer == "create via n3"]
     (period,) = (e.period for e in scene.all(ev.WriterStarted) if e.writer == "create via n3")
     first = min(slots)

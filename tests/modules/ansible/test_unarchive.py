@@ -14,6 +14,7 @@ import pytest
 from raftfleet.errors import TaskError
 from raftfleet.modules.ansible.archives.archive import read_archive
 from raftfleet.playbook.module import Status
+from tests.requirements import need
 
 if TYPE_CHECKING:
     from typing import Any
@@ -72,6 +73,7 @@ def dest(tmp_path: Path) -> Path:
 class TestUnpacking:
     @pytest.mark.parametrize("suffix", ["tar", "tar.gz", "tar.bz2", "tar.xz"])
     def test_once_and_complete(self, bench: Bench, tmp_path: Path, dest: Path, suffix: str) -> None:
+        need(*{"tar.bz2": ["bzip2"], "tar.xz": ["xz"]}.get(suffix, []))
         pack(tmp_path / f"files/rel.{suffix}", *RELEASE)
         assert bench.changes("unarchive", src=f"rel.{suffix}", dest=str(dest)) == [True, False]
         assert (dest / "rel-1/bin/server").stat().st_mode & 0o777 == 0o755
