@@ -20,6 +20,7 @@ from raftfleet.errors import SandboxError, TaskError, UnreachableError
 from raftfleet.sandbox.tools import require_machine
 from raftfleet.transport import Command, Exited, SshOptions, TimedOut, make_transport
 from raftfleet.transport.probe import concerns, probe
+from tests.requirements import need
 from tests.transport.lab import concurrently
 
 if TYPE_CHECKING:
@@ -121,8 +122,10 @@ def works(transport: Transport, folder: PurePosixPath) -> None:
 
 @pytest.mark.parametrize("shell", ["bash", "dash", "zsh", "fish", "tcsh", "ksh"])
 def test_the_login_shell_does_not_matter(odd: Odd, shell: str) -> None:
+    if shell not in {"bash", "dash"}:
+        need(shell)
     path = shutil.which(shell)
-    assert path, f"{shell} is not installed; .ci/run installs it"
+    assert path
     name = odd.user(path)
     transport = odd.transport(name)
     works(transport, PurePosixPath("/home") / name)
@@ -179,7 +182,7 @@ def test_a_login_shell_that_runs_nothing_is_named(
 @pytest.fixture
 def admin(odd: Odd) -> str:
     """A user with passwordless sudo and Debian 12's use_pty default."""
-    assert shutil.which("sudo"), "sudo is not installed; .ci/run installs it"
+    need("sudo")
     name = odd.user()
     odd.sudoers(f"Defaults use_pty\n{name} ALL=(ALL) NOPASSWD: ALL\n")
     return name
