@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from raftfleet.errors import UsageError
+
 from .options import shared_options
 
 if TYPE_CHECKING:
@@ -31,7 +33,13 @@ def command(shared: SharedOptions, *, broad: bool) -> int:
     from raftfleet.session.privileges import all_missing_privileges
 
     with Session(shared.for_session("sudoers", keep=False, read_only=True)) as session:
-        missing = all_missing_privileges(session.control())
+        control = session.control()
+        if not session.fleet.foreign:
+            raise UsageError(
+                "raftfleet deploys these nodes itself, so no list of single commands is enough",
+                hint="log in as the user that runs the nodes, or let sudo allow every command as that user",
+            )
+        missing = all_missing_privileges(control)
     for line in sudoers_text(missing, broad=broad) or ["# No sudoers lines are missing."]:
         click.echo(line)
     return 0

@@ -88,3 +88,12 @@ def test_the_first_task_of_a_play_sees_the_leader(cluster: Fleet) -> None:
     output = cluster.run("play", play, "-i", cluster.inventory)
     assert output.code == 0, output.text
     assert "changed: [" in output.text
+
+
+def test_a_refused_upgrade_prints_only_the_reason(cluster: Fleet) -> None:
+    output = cluster.run("drill", "upgrade", "-i", cluster.inventory, "-e", "order=n1,n4")
+    assert output.code == 2, output.text
+    verdict, *rest = output.text[output.text.index("verdict: ") :].splitlines()
+    assert verdict.startswith("verdict: INCONCLUSIVE")
+    assert [line.split()[0] for line in rest if not line.startswith(" ")] == ["reason"]
+    assert "no node is called 'n4'" in " ".join(" ".join(rest).split())
