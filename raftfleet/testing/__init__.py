@@ -1,3 +1,3 @@
-"""Fakes for tests, also for users' tests: transports without a host, journals without a run."""
+"""Test helpers for raftfleet and its users: fake hosts, synthetic journals and adapter tests."""
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""The pytest fixture `fleet_project`: ``pytest_plugins = ["raftfleet.testing.fixtures"]``."""
+"""The pytest fixture `fleet_project`.
+
+Enable it with ``pytest_plugins = ["raftfleet.testing.fixtures"]``.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,7 @@ __all__ = ["fleet_project"]
 
 @pytest.fixture
 def fleet_project(tmp_path: Path) -> Callable[[Mapping[str, object]], FleetProject]:
-    """Make a project of files in a folder of its own; `FleetProject.run` runs commands in it."""
+    """Return a function that creates a `FleetProject` from files, in a new temporary directory."""
     numbers = itertools.count(1)
 
     def make(files: Mapping[str, object]) -> FleetProject:

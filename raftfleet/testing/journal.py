@@ -1,7 +1,7 @@
-"""Make journals for tests, as a run would have written them.
+"""Builds synthetic journals for tests, without running a cluster.
 
-A `Story` starts with a healthy cluster and records events on a fake clock. `with_changes` changes
-events of a finished journal.
+A `Story` scripts a scenario and records its events on a fake clock. `with_changes` edits the events
+of a finished journal.
 """
 
 from __future__ import annotations
@@ -79,10 +79,13 @@ __all__ = [
 
 
 class Story:
-    """A made-up cluster of three nodes; time passes only in `let`, `stop` and `start`.
+    """Builds the journal of a scripted scenario on a simulated cluster of three nodes by default.
 
-    ``n1`` leads every group in term 1 until another node is elected. While time passes, every node
-    that is up answers every poll, and this is recorded each second, unless it is in ``silent``.
+    Most methods record events and return the story, so calls can be chained. Time advances only in
+    `let` and in methods for actions that take time, such as `stop` and `start`.
+
+    ``n1`` is the leader of every Raft group in term 1 until `elect` is called. Every running node
+    responds to every status poll, unless it is in ``silent``.
     """
 
     def __init__(
@@ -120,11 +123,11 @@ class Story:
         return self.clock.monotonic()
 
     def record(self, event: Event) -> Event:
-        """Record any event, now."""
+        """Record an event at the current time of the fake clock."""
         return self.recorder.record(event)
 
     def running(self) -> Self:
-        """All nodes were found running; the first leads every group in term 1."""
+        """Record that all nodes are running, with the first as leader of every Raft group in term 1."""
         voters = (self.nodes,)
         for name in self.nodes:
             self.lives[name] = Incarnation(100, 1, 1)
@@ -145,18 +148,21 @@ class Story:
         return self.let(1.0)
 
     def found(self, node: str) -> None:
-        """The host was checked and shows the node's process, or none."""
+        """Record a process check on a node's host, which finds the process if the node is up."""
         shown = self.lives[node] if node in self.up else None
         self.record(NodeFound(node=node, incarnation=shown))
 
     def drill(self, *expects: str, **declared: Any) -> Self:
-        """A drill begins; all nodes were checked just before."""
+        """Record the start of a drill that expects these checks, and advance the clock by 1 s."""
         started = DrillStarted(drill="told", expects=expects)
         self.record(replace(started, **declared))
         return self.let(1.0)
 
     def say(self, node: str, group: str | None = None, **changes: Any) -> Self:
-        """A poll of a node shows its view of one group, or of all, changed so."""
+        """Record a status response from a node, with ``changes`` applied to its previous status.
+
+        The changes apply to the Raft group ``group``, or to all Raft groups if it is None.
+        """
         groups = self.groups if group is None else (group,)
         for name in groups:
             self.views[node, name] = replace(self.views[node, name], **changes)
@@ -165,7 +171,7 @@ class Story:
         return self
 
     def let(self, seconds: float) -> Self:
-        """Let time pass; each second the observer records its coverage."""
+        """Advance the clock, recording polling coverage and CPU usage once per second."""
         while seconds > 1e-9:
             step = min(seconds, 1.0 - self._since_tick)
             self.clock.advance(step)
@@ -177,7 +183,7 @@ class Story:
         return self
 
     def tick(self) -> None:
-        """Record the events of one second."""
+        """Record the polling coverage and CPU usage of the past second."""
         deaf = {name for name in self.nodes if name not in self.up or name in self.silent}
         polls = dict.fromkeys(self.nodes, 50)
         misses = {name: 50 if name in deaf else 0 for name in self.nodes}
@@ -187,7 +193,7 @@ class Story:
             self._sample(name)
 
     def _sample(self, node: str) -> None:
-        """Record a process's use of CPU since the last tick; ``cpu`` and ``waited`` hold the shares."""
+        """Record a node's CPU usage since the last tick, at the rates in ``cpu`` and ``waited``."""
         life = self.lives.get(node)
         before = self._sampled.get(node)
         if life is not None and before is not None and node not in self.silent:
@@ -198,7 +204,7 @@ class Story:
         self._sampled[node] = self.now
 
     def signal(self, node: str, signal: str = "INT", *, grace: float = 25.0) -> Interval:
-        """Signal a node; returns when that was."""
+        """Record that a signal was sent to a node, and return the time of its delivery."""
         self.record(NodeStopIntent(node=node, signal=signal, grace=grace))
         at = Interval(self.now, self.now + 0.001)
         self.record(NodeSignalled(node=node, signal=signal, incarnation=self.lives[node], at=at))
@@ -213,7 +219,7 @@ class Story:
         status: int | None = 0,
         lines: Iterable[str] = GRACEFUL,
     ) -> Self:
-        """Signal a node that exits ``took`` seconds later, with these lines in its log."""
+        """Record that a node is signalled, logs the markers in ``lines`` and exits after ``took`` s."""
         self.signal(node, signal)
         for marker in lines:
             self.log(node, marker)
@@ -224,7 +230,7 @@ class Story:
     def resist(
         self, node: str, signal: str = "INT", *, waited: float = 5.0, sigign: str = ""
     ) -> Self:
-        """Signal a node that does not exit."""
+        """Record that a node is signalled and is still running after ``waited`` seconds."""
         self.signal(node, signal)
         self.let(waited)
         self.record(
@@ -242,7 +248,7 @@ class Story:
         signal: str = "",
         latency: Interval | None = None,
     ) -> Self:
-        """A node's process ended, by our signal or by itself."""
+        """Record that a node's process exited, either after ``signal`` or spontaneously."""
         self.up.discard(node)
         at = Interval(self.now - 0.002, self.now)
         self.record(
@@ -266,7 +272,10 @@ class Story:
         lines: Iterable[str] = ("recovering",),
         **view: Any,
     ) -> Self:
-        """Start a node that is ready ``took`` seconds later, with the view it had last."""
+        """Record that a node starts and is ready after ``took`` seconds.
+
+        It reports its previous status, with the changes in ``view``.
+        """
         self.spawn(node, lines=lines)
         self.let(took)
         self.say(node, **view)
@@ -274,7 +283,7 @@ class Story:
         return self
 
     def spawn(self, node: str, *, lines: Iterable[str] = (), empty: bool | None = None) -> Self:
-        """A node's process begins; it is not known to be ready."""
+        """Record that a node's process has started, without recording that it is ready."""
         self.record(NodeStartIntent(node=node))
         before = self.lives.get(node, Incarnation(99, 0, 0))
         self.lives[node] = Incarnation(before.pid + 1, before.start_time + 1, before.counter + 1)
@@ -286,7 +295,7 @@ class Story:
         return self
 
     def ready(self, node: str, *, listening: tuple[str, ...] = ("raft",)) -> Self:
-        """A started node is up, and every node that is up sees it."""
+        """Record that a started node is ready and that all running nodes list it as a peer."""
         seen_by = tuple(sorted(self.up))
         self.record(
             NodeReady(node=node, incarnation=self.lives[node], listening=listening, seen_by=seen_by)
@@ -294,7 +303,7 @@ class Story:
         return self
 
     def elect(self, node: str, group: str | None = None, *, term: int) -> Self:
-        """A node wins an election; every other node that is up follows a moment later."""
+        """Record that a node wins an election, and that the other running nodes follow one poll later."""
         groups = self.groups if group is None else (group,)
         for name in groups:
             self.say(node, name, role=Role.LEADER, leader=node, term=term)
@@ -316,7 +325,7 @@ class Story:
         last: float = 0.0,
         count: int = 1,
     ) -> Self:
-        """A node wrote lines of one template, from ``first`` to ``last`` seconds from now."""
+        """Add ``count`` identical log lines to a node, from ``first`` to ``last`` seconds from now."""
         spell = LineBurst(self.now + first, self.now + last, count)
         self._tallies.append(
             LogTally(
@@ -333,7 +342,7 @@ class Story:
         return self
 
     def log(self, node: str, marker: str) -> None:
-        """A node writes a line that matches a rule; it is read when logs are collected."""
+        """Add the log line for a lifecycle marker to a node. `collect` records it later."""
         at = Interval(self.now - 0.001, self.now + 0.001)
         line = LogLine(
             node=node, marker=marker, level="INFO", target="told", message=MARKERS[marker], at=at
@@ -341,7 +350,7 @@ class Story:
         self._lines.append(line)
 
     def collect(self, *, missing: Iterable[str] = ()) -> Self:
-        """Collect every node's log, but for those that are missing."""
+        """Record the collection of each node's log, which fails for the nodes in ``missing``."""
         for name in self.nodes:
             if name in missing:
                 path = f"/srv/{name}/server.log"
@@ -370,7 +379,7 @@ class Story:
         return self
 
     def journal(self, *, ended: bool = True) -> Journal:
-        """Return the journal; ``ended`` says whether the run ended."""
+        """Return the journal. With ``ended=False`` it has no `RunEnded`, as after a crash."""
         if ended:
             self.record(RunEnded(exit_code=0))
         written = self.recorder.journal()
@@ -379,9 +388,9 @@ class Story:
     # --- faults --------------------------------------------------------------------------------
 
     def fault(self, kind: str, node: str, *, peers: Sequence[str] = (), **how: Any) -> Story:
-        """Inject a fault at a node: a paused node answers no polls, a partitioned one does.
+        """Record that a fault is injected into a node. After a ``pause``, the node stops responding.
 
-        ``how`` is what else its intent says.
+        ``how`` sets further fields of the `FaultIntent`.
         """
         name = f"{kind}-{node}"
         intent = FaultIntent(fault=name, kind=kind, targets=(node,), peers=tuple(peers))
@@ -393,7 +402,7 @@ class Story:
         return self
 
     def undo(self, kind: str, node: str, *, by: str = "us") -> Story:
-        """Undo a fault; ``by`` is deadman when the host did it."""
+        """Record that a fault is undone. ``by="deadman"`` means that the host's timer undid it."""
         at = Interval(self.now, self.now + 0.001)
         self.record(FaultUndone(fault=f"{kind}-{node}", at=at, by=by))
         if node in self.silent:
@@ -404,20 +413,20 @@ class Story:
     # --- writes and reads ----------------------------------------------------------------------
 
     def writer(self, via: str, *, period: float = 0.1) -> Story:
-        """A writer starts to send writes to a node."""
+        """Record that a writer starts sending writes through the node ``via``."""
         started = WriterStarted(writer=f"w-{via}", kind="register", via=via, period=period)
         self.record(started)
         return self
 
     def writer_stops(self, via: str) -> Story:
-        """The writer stops."""
+        """Record that the writer for the node ``via`` stops."""
         self.record(WriterStopped(writer=f"w-{via}"))
         return self
 
     def write(
         self, key: str, value: str, outcome: str = "ok", *, via: str = "n1", took: float = 0.01
     ) -> Story:
-        """Record a write with this outcome; an acknowledged one is in every store from then on."""
+        """Record a write. If its outcome is ``ok``, it is also added to every replica's data."""
         sent = self.now
         self.let(took)
         written = WriteEnded(
@@ -431,13 +440,16 @@ class Story:
         return self
 
     def writes(self, seconds: float, outcome: str = "ok", *, via: str = "n1") -> Story:
-        """A write every tenth of a second, to one key, each with a higher value."""
+        """Record ten writes per second to a single key, each with a new value."""
         for number in range(round(seconds * 10)):
             self.write(f"key-{via}", f"{self.now:.2f}-{number}", outcome, via=via).let(0.09)
         return self
 
     def read(self, *, missed: Iterable[str] = ()) -> Story:
-        """Read every key from the store of every node that is up, and one as a client."""
+        """Record a read of all keys from each running replica, and a client read of a single key.
+
+        The read fails on the nodes in ``missed``.
+        """
         self._round += 1
         sent = self.now
         self.let(0.01)
@@ -459,7 +471,7 @@ class Story:
         return self
 
     def share(self, via: str) -> Story:
-        """Let a client create a key that others use too, and take a lock and give it back."""
+        """Record a compare-and-swap on a shared key, and the acquisition and release of a lock."""
         sent = self.now
         self.let(0.01)
         used = SharedKeyUsed(
@@ -474,7 +486,7 @@ class Story:
         return self
 
     def listing(self, node: str, *, lacks: Sequence[str] = (), extra: Sequence[str] = ()) -> Story:
-        """A node's API lists the keys of its store, without ``lacks`` and with ``extra``."""
+        """Record a node's key listing, which omits the keys in ``lacks`` and adds those in ``extra``."""
         count = len(self.stored[node]) - len(lacks) + len(extra)
         shown = ListingRead(
             node=node,
@@ -488,21 +500,22 @@ class Story:
         return self
 
     def peers(self, node: str, *peers: str) -> Story:
-        """A node lists these as members."""
+        """Record that a node lists ``peers`` as the members of the cluster."""
         self.record(PeersRead(node=node, since=self.now - POLL, peers=peers))
         return self
 
     def everybody_listed(self) -> Story:
-        """Every node lists all nodes."""
+        """Record that every node lists all nodes as members."""
         for name in self.nodes:
             self.peers(name, *self.nodes)
         return self
 
 
 def with_changes(journal: Journal, change: Callable[[Event], Event | None]) -> Journal:
-    """Return a journal with every event changed; an event is removed if ``change`` returns None.
+    """Return a copy of a journal with ``change`` applied to every event.
 
-    Events are numbered anew, so that checks find nothing but this change.
+    An event is removed if ``change`` returns None. The events are renumbered, so that checks do not
+    report a gap in the sequence numbers.
     """
     kept = [event for event in map(change, journal.events) if event is not None]
     numbered = [replace(event, seq=place) for place, event in enumerate(kept, 1)]
@@ -510,5 +523,5 @@ def with_changes(journal: Journal, change: Callable[[Event], Event | None]) -> J
 
 
 def journal_bytes(journal: Journal) -> bytes:
-    """Return a journal as the bytes of its file."""
+    """Encode a journal as the contents of a `journal.jsonl` file."""
     return b"".join(encode(event) + b"\n" for event in journal.events)

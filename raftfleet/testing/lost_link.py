@@ -1,7 +1,7 @@
-"""Change a journal as if the controller had lost its connection to some hosts.
+"""Rewrites a journal as if the controller had lost its connection to some hosts.
 
-What happened on the hosts is the same; only what was seen of it differs. So if a check reports more
-for this journal than for the whole one, the cause is missing samples.
+The cluster behaves as before, and only the observations differ. A violation that a check reports
+only for the rewritten journal is therefore a false alarm caused by missing samples.
 """
 
 from __future__ import annotations
@@ -27,9 +27,9 @@ _WRITE_TIMEOUT = 5.0
 _HOST_TIMEOUT = 10.0
 _LIST_TIMEOUT = 16.0
 _BACK = 0.05
-"""Seconds after the cut until a host is polled again."""
+"""Seconds from the end of the connection loss until a host is polled again."""
 _RENEWED = 2.0
-"""Seconds until a node's whole view is recorded again although nothing changed."""
+"""Seconds until a node's full status is recorded again even if it has not changed."""
 
 E = TypeVar("E", bound=ev.Event)
 
@@ -41,7 +41,7 @@ _LOGS = (ev.LogCollected, ev.LogLine, ev.LogTally)
 
 
 class Cut(NamedTuple):
-    """No packets between the controller and the hosts of these nodes from ``lo`` to ``hi``."""
+    """A loss of the controller's connection to the hosts of ``nodes``, from time ``lo`` to ``hi``."""
 
     lo: float
     hi: float
@@ -49,14 +49,14 @@ class Cut(NamedTuple):
 
 
 def with_cut(journal: Journal, cut: Cut) -> Journal:
-    """Return the journal that would have been written with this cut."""
+    """Return the journal that the controller would have written with this connection loss."""
     seen = sorted(_Blinded(journal.events, cut).events(), key=lambda event: event.t)
     numbered = [replace(event, seq=place) for place, event in enumerate(seen, 1)]
     return Journal(tuple(numbered), journal.torn)
 
 
 class _Blinded:
-    """Yields a journal's events without those that could not be seen."""
+    """Produces the events of a journal as they would have been observed during a connection loss."""
 
     def __init__(self, events: Sequence[ev.Event], cut: Cut) -> None:
         self._events = events
@@ -115,12 +115,12 @@ class _Blinded:
             self._lists.pop(event.node, None)
 
     def _lost_at(self) -> list[float]:
-        """No drill ends before it has checked every host once more."""
+        """Return the times of `HostLost` events. A drill checks every host again before it ends."""
         first = min(self._cut.lo + _HOST_TIMEOUT, self._cut.hi)
         return sorted({min([first, *self._ends]), *self._ends})
 
     def _outlasts(self, event: ev.Event) -> bool:
-        """Whether the cut hid something that began or ended during it."""
+        """Return whether an event covers a time span on an unreachable host that overlaps the loss."""
         if _about(event) not in self._cut.nodes:
             return False
         since = {ev.NodeBusy: "since", ev.WriteEnded: "sent", ev.StoreRead: "sent"}
@@ -128,9 +128,9 @@ class _Blinded:
         return name is not None and getattr(event, name) < self._cut.hi and event.t >= self._cut.lo
 
     def _unseen(self, event: ev.Event) -> Iterator[ev.Event]:
-        """What a host would have reported is recorded at the next poll, or never."""
+        """Yield the replacement for an event on an unreachable host: a late copy, a miss or nothing."""
         if isinstance(event, ev.NodeStarted):
-            yield ev.NodeStartIntent(node=event.node, t=event.t)  # recordings hold no intents
+            yield ev.NodeStartIntent(node=event.node, t=event.t)  # Recordings contain no intents.
         if isinstance(event, _TOLD_BY_HOST) and self._cut.hi + _BACK < self._end:
             later = (e.t for e in self._events if e.t > self._cut.hi and _tells_of(e, event.node))
             yield replace(event, t=min([self._cut.hi + _BACK, *later]))
@@ -152,7 +152,7 @@ class _Blinded:
             yield event
 
     def _unseen_writes(self) -> Iterator[ev.Event]:
-        """No write is answered, although the hosts' stores show that it arrived."""
+        """Yield the writes that overlap the loss as timed out, although the replicas applied them."""
         for event in self._events:
             if isinstance(event, ev.WriteEnded) and self._outlasts(event):
                 ended = min(event.sent + _WRITE_TIMEOUT, self._end)
@@ -191,7 +191,7 @@ def _tells_of(event: ev.Event, node: str) -> bool:
 
 
 def _about(event: ev.Event) -> str:
-    """Return the node whose host an event was read from."""
+    """Return the node that an event was observed on, or "" if it concerns no single node."""
     if isinstance(event, ev.WriteEnded):
         return event.via
     return getattr(event, "node", "")

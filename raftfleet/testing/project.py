@@ -1,10 +1,10 @@
-"""A folder with inventory and playbooks for a test, in which raftfleet is run.
+"""Runs raftfleet commands from a test, in a directory with an inventory and playbooks.
 
     project = FleetProject(tmp_path, {"inventory/hosts.yml": ..., "play.yml": ...})
     ran = project.run("play", "play.yml").check()
     assert ran.recap["n1"]["changed"] == 1
 
-pytest is not needed; `raftfleet.testing.fixtures` makes a fixture of it.
+This module does not need pytest. `raftfleet.testing.fixtures` provides it as a pytest fixture.
 """
 
 from __future__ import annotations
@@ -43,10 +43,10 @@ _ACTING = frozenset({"play", "drill", "up", "down", "heal", "status"})
 
 @dataclass(frozen=True)
 class Ran:
-    """The result of a command.
+    """The result of a raftfleet command.
 
-    ``out`` and ``err`` are what it printed. ``folder`` is the run folder it left, None for a
-    command that leaves none; ``events`` are those of its journal.
+    ``out`` and ``err`` are its standard output and standard error. ``folder`` is the run directory
+    that it created, or None if it created none. ``events`` are the events of that run's journal.
     """
 
     argv: tuple[str, ...]
@@ -57,7 +57,10 @@ class Ran:
     events: tuple[Event, ...] = ()
 
     def check(self, code: int = 0) -> Self:
-        """Return itself when the exit code is this one; fail with all its output otherwise."""
+        """Assert that the exit code is ``code``, and return this result.
+
+        The `AssertionError` includes the command's full output.
+        """
         if self.code != code:
             line = " ".join(self.argv)
             raise AssertionError(
@@ -67,16 +70,16 @@ class Ran:
 
     @property
     def recap(self) -> dict[str, dict[str, int]]:
-        """The counters of each host: ok, changed, unreachable, failed, skipped, rescued, ignored."""
+        """The play recap per host: ok, changed, unreachable, failed, skipped, rescued and ignored."""
         return Recap.of(self.events).plain()
 
     @property
     def lines(self) -> list[dict[str, Any]]:
-        """What ``--output jsonl`` printed."""
+        """The standard output parsed as JSON lines, for a command run with ``--output jsonl``."""
         return [json.loads(line) for line in self.out.splitlines()]
 
     def results(self, task: str | None = None, host: str | None = None) -> list[TaskResult]:
-        """Return results of tasks, of this name or on this host only; items of loops are left out."""
+        """Return the task results, optionally filtered by task name and host, without loop items."""
         names = {e.task: e.name for e in self.events if isinstance(e, TaskStarted)}
         return [
             event
@@ -90,10 +93,11 @@ class Ran:
 
 @dataclass
 class FleetProject:
-    """A folder with files, in which commands run.
+    """A project directory in which a test runs raftfleet commands.
 
-    ``files`` are made at once: text is dedented, bytes are written as they are, anything else as
-    YAML. Hosts that got a `fake` are not connected to, all others are.
+    ``files`` maps relative paths to contents, and the constructor writes them with `write`.
+    Commands
+    connect to the real hosts of the inventory, except for hosts that were replaced with `fake`.
     """
 
     folder: Path
@@ -106,7 +110,10 @@ class FleetProject:
             self.write(name, content)
 
     def write(self, name: str, content: object) -> Path:
-        """Make a file, and the folders it lies in."""
+        """Write a file in the project, creating its parent directories, and return its path.
+
+        Text is dedented, bytes are written unchanged, and any other value is written as YAML.
+        """
         path = self.folder / name
         path.parent.mkdir(parents=True, exist_ok=True)
         if isinstance(content, bytes):
@@ -118,17 +125,21 @@ class FleetProject:
         return path
 
     def fake(self, host: str) -> FakeTransport:
-        """Return a fake for a host: every command succeeds there until `on` sets another answer."""
+        """Replace a host with a `FakeTransport` and return the fake.
+
+        Every command succeeds on it, unless `FakeTransport.on` sets a different result.
+        """
         if host not in self.fakes:
             self.fakes[host] = FakeTransport(host, clock=SystemClock())
             self.fakes[host].on("*")
         return self.fakes[host]
 
     def run(self, *words: str | Path, env: Mapping[str, str] | None = None) -> Ran:
-        """Run a command of raftfleet in the folder and return its result.
+        """Run a raftfleet command in the project directory and return its result.
 
-        For a command that needs them, the project's inventory (``inventory/``, ``hosts.yml``) and a
-        folder for runs are added unless they are named. Call it from the main thread.
+        If the command needs ``-i`` or ``--runs`` and they are not given, the project's inventory
+        (such as
+        ``inventory/`` or ``hosts.yml``) and ``runs/`` are used. Call this from the main thread.
         """
         argv = self._argv([str(word) for word in words])
         out, err = io.StringIO(), io.StringIO()

@@ -1,4 +1,4 @@
-"""Access to a node that is not there: it answers what was recorded, or what a test says."""
+"""A fake connection to a node's API that returns recorded or scripted responses."""
 
 from __future__ import annotations
 
@@ -16,11 +16,15 @@ __all__ = ["RecordedAccess"]
 
 
 class RecordedAccess:
-    """Answers by (port, path); without an answer the connection is refused.
+    """A fake `Access` that looks up HTTP responses by port name and path.
 
-    An answer may be an error to raise, or a list with one answer for each request. What was asked
-    is kept in ``requests``, ``headers`` and ``timeouts``. ``said`` answers the questions of `ask`
-    and `latest`, which are kept in ``questions``; it may raise an error.
+    A value in ``answers`` is a response, an exception to raise, or a list with one response per
+    request. A request without an entry fails as if the connection were refused. Requests are
+    recorded
+    in ``requests``, ``headers`` and ``timeouts``.
+
+    The function ``said`` handles the queries of `ask` and `latest`, and can raise an exception.
+    Queries are recorded in ``questions``.
     """
 
     def __init__(
@@ -50,7 +54,7 @@ class RecordedAccess:
         body: bytes = b"",
         headers: Mapping[str, str] | None = None,
     ) -> Answer:
-        """Return the answer for this port and path."""
+        """Record the request, and return or raise the response for its port and path."""
         self.headers.append(headers or {})
         self.requests.append((port, method, path, body))
         self.timeouts.append(timeout)
@@ -62,7 +66,7 @@ class RecordedAccess:
         return answer
 
     def ask(self, question: Query, *, timeout: float) -> Response:
-        """Return what ``said`` does."""
+        """Record the query and pass it to ``said``. Without ``said``, the connection is refused."""
         self.questions.append(question)
         self.timeouts.append(timeout)
         if self.said is None:
@@ -70,5 +74,5 @@ class RecordedAccess:
         return self.said(question)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Ask each question."""
+        """Call `ask` for each query and return the responses."""
         return [self.ask(one, timeout=timeout) for one in questions]

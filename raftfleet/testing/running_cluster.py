@@ -1,4 +1,4 @@
-"""Clusters for tests of adapters: started on this machine, or running already."""
+"""Provides the cluster for an adapter's tests: started locally, already running, or recorded."""
 
 from __future__ import annotations
 
@@ -28,10 +28,13 @@ _TIMEOUT = 30.0
 
 @dataclass(frozen=True)
 class RunningCluster:
-    """The nodes of a cluster, and the connections to their APIs by node.
+    """The cluster that the adapter contract tests run against.
 
-    ``cluster`` acts on them, None for a recorded one. ``folder`` is where their run is recorded
-    when their processes are ours to stop, else None.
+    Attributes:
+        system: The adapter under test.
+        accesses: The connection to each node's API, by node name.
+        cluster: Starts and stops the nodes. It is None if the responses are recorded.
+        folder: The run directory if the test started the nodes and may stop them, otherwise None.
     """
 
     system: System
@@ -41,28 +44,28 @@ class RunningCluster:
 
     @classmethod
     def of(cls, cluster: Cluster, folder: Path | None = None) -> Self:
-        """Return the nodes of a cluster that runs."""
+        """Wrap a `Cluster` whose nodes are running."""
         accesses = {name: cluster.access(name) for name in cluster.names}
         return cls(cluster.system, accesses, cluster, folder)
 
     @property
     def nodes(self) -> tuple[Node, ...]:
-        """The nodes."""
+        """The nodes of the cluster, in the order of ``accesses``."""
         return tuple(at.node for at in self.accesses.values())
 
 
 @contextlib.contextmanager
 def recorded(system: System, accesses: Iterable[Access]) -> Iterator[RunningCluster]:
-    """Take nodes that are not there: each access answers what its node said at rest."""
+    """Provide a cluster whose ``accesses`` replay responses recorded from healthy, idle nodes."""
     yield RunningCluster(system, {at.node.name: at for at in accesses})
 
 
 @contextlib.contextmanager
 def reached(system: System, hosts: Mapping[str, Mapping[str, object]]) -> Iterator[RunningCluster]:
-    """Connect to a cluster that runs already; the contract writes to it, and stops none of it.
+    """Connect to a cluster that is already running. The tests write to it but stop no node.
 
-    ``hosts`` are its inventory hosts with their variables. Their API ports must be reachable from
-    this machine: there is no SSH.
+    ``hosts`` maps inventory host names to their variables. The API ports must be directly reachable
+    from this machine, because SSH is not used.
     """
     cluster = _cluster(system, hosts, Recorder(None, SystemClock()))
     try:
@@ -75,10 +78,11 @@ def reached(system: System, hosts: Mapping[str, Mapping[str, object]]) -> Iterat
 def started(
     system: System, hosts: Mapping[str, Mapping[str, object]], folder: Path
 ) -> Iterator[RunningCluster]:
-    """Install and start a cluster on this machine with the part `deploy`, and kill it at the end.
+    """Install and start a cluster on this machine, and kill its nodes on exit.
 
-    ``hosts`` are inventory hosts with their variables; give each a home below ``folder`` and ports
-    of its own (`free_ports`).
+    The adapter must implement ``deploy``. ``hosts`` maps inventory host names to their variables.
+    Give
+    each node a home directory under ``folder`` and separate ports (see `free_ports`).
     """
     local = {
         name: {"ansible_connection": "local", "raft_cluster": "contract", **variables}
@@ -97,7 +101,7 @@ def started(
             yield RunningCluster.of(cluster, folder / "run")
         finally:
             for name in cluster.names:
-                with contextlib.suppress(RaftfleetError):  # each is tried, whatever became of one
+                with contextlib.suppress(RaftfleetError):  # Still kill the remaining nodes.
                     cluster.stop(name, "KILL")
             cluster.close()
 
@@ -116,7 +120,7 @@ def _cluster(
 
 
 def install(system: System, transport: Transport, node: Node, nodes: Sequence[Node]) -> None:
-    """Bring a node to its host: directories with our marker, the program, its configuration."""
+    """Install a node on its host: directories with raftfleet's marker, binary and configuration."""
     deploy = needed(system.deploy, "deploy", system)
     for directory in deploy.directories(node):
         transport.run(Command(f"mkdir -p '{directory}'"), timeout=_TIMEOUT)
@@ -130,7 +134,7 @@ def install(system: System, transport: Transport, node: Node, nodes: Sequence[No
 
 
 def free_ports(count: int) -> list[int]:
-    """Return ports of this machine that are free right now."""
+    """Return ``count`` TCP ports that are currently unused on this machine."""
     with contextlib.ExitStack() as stack:
         servers = [stack.enter_context(socket.create_server(("", 0))) for _ in range(count)]
         return [server.getsockname()[1] for server in servers]

@@ -1,6 +1,6 @@
-"""Change a journal as if the controller had been stalled for a while.
+"""Rewrites a journal as if the controller had been stalled for a while.
 
-The cluster did the same as before, but every observation from that time arrives when the stall ends.
+The cluster behaves as before, but the observations from that period arrive when the stall ends.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ _ANSWER_TIME = 0.01
 
 
 def with_stall(journal: Journal, lo: float, hi: float) -> Journal:
-    """Return the journal that a controller would have written if it had not run from ``lo`` to ``hi``."""
+    """Return the journal that a controller stalled from time ``lo`` to ``hi`` would have written."""
     events = sorted(_delayed(journal.events, lo, hi), key=lambda event: event.t)
     return Journal(tuple(replace(event, seq=seq) for seq, event in enumerate(events, 1)))
 
@@ -30,7 +30,7 @@ def _delayed(events: Sequence[ev.Event], lo: float, hi: float) -> Iterator[ev.Ev
     statuses: dict[str, ev.StatusSeen] = {}
     for event in events:
         if isinstance(event, ev.WriteEnded) and lo < event.sent < hi:
-            # It would have been sent after the stall, and the journal does not show with what result.
+            # The write would have been sent after the stall, so its outcome is unknown.
             t = max(event.t, hi + _ANSWER_TIME)
             yield replace(
                 event,

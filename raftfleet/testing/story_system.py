@@ -1,4 +1,4 @@
-"""The made-up system of test journals: its timing, its log lines and their meaning."""
+"""The fictional product in the journals that `Story` builds: its timing, log markers and rules."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ __all__ = ["GRACEFUL", "MARKERS", "POLL", "RULES", "TIMING", "story_cluster"]
 
 POLL = 0.02
 TIMING = Timing("raft", 0.5, 1.5, 3.0, leader_lease=3.0, tick=0.75)
-"""With these, the prediction for an election is 3.75 to 6.75 s."""
+"""Election settings for which a failover is expected to take 3.75 to 6.75 s."""
 MARKERS = {
     "configured": "this is my configuration",
     "recovering": "found state, recovering",
@@ -37,7 +37,7 @@ RULES = (
     LogRule("start-up", LogVerdict.BENIGN, message="no peer yet", during=(LogWindow.START,)),
     LogRule("late", LogVerdict.NOTE, message="late", why="it had little time"),
 )
-"""Rules for log lines, one of each kind."""
+"""Log rules that cover each verdict: problem, benign and note."""
 
 
 def story_cluster(
@@ -46,7 +46,7 @@ def story_cluster(
     timing: Timing | None,
     vote_order: VoteOrder = VoteOrder.TERM,
 ) -> ClusterDescribed:
-    """Return the description of the cluster, as a run records it."""
+    """Return the `ClusterDescribed` event for a cluster of the fictional product."""
     return ClusterDescribed(
         system="told",
         nodes=tuple(NodeIdentity(name, name[1:], "127.0.0.1", name) for name in nodes),

@@ -1,7 +1,6 @@
-"""A toy system for tests: nodes are real processes with real ports and a status that tests can set.
+"""A toy product for tests, whose nodes are real processes that report a status set by the test.
 
-`FakeSystem` is its adapter, with every part that `raftfleet.systems.protocol` knows; its program is
-`toy_node`, a script of the standard library.
+`FakeSystem` is its adapter. Each node runs `toy_node.py`, which needs only the standard library.
 """
 
 from __future__ import annotations
@@ -44,10 +43,12 @@ _LINE = re.compile(r"^(\S+Z) ([A-Z]+) (\S+): (.*)$", re.MULTILINE)
 
 
 def toy_node(name: str, number: int, home: Path | PurePosixPath, port: int, **more: object) -> Node:
-    """Return a node on this machine that listens on ``port``.
+    """Return the `Node` for a toy process on this machine that listens on ``port``.
 
-    ``more`` are its variables without their prefix: ``exit_delay``, ``exit_status``, ``ignore``,
-    ``dies`` (an exit status), ``extra_ports``, ``status``, ``address``, ``python``.
+    ``more`` sets its variables, without the ``toy_`` prefix: ``exit_delay``, ``exit_status``,
+    ``ignore`` (signal names), ``dies`` (exit with this status at startup), ``extra_ports``,
+    ``status``,
+    ``address`` and ``python``.
     """
     address = str(more.pop("address", "127.0.0.1"))
     identity = NodeIdentity(name, str(number), address, f"{address}:22")
@@ -62,7 +63,7 @@ def toy_node(name: str, number: int, home: Path | PurePosixPath, port: int, **mo
 def toy_status(
     leader: int = 1, term: int = 1, voters: Sequence[int] = (1,), own: int = 1, index: int = 1
 ) -> GroupStatus:
-    """Return a view with the ids the toys use."""
+    """Return the Raft status that the toy node with the ID ``own`` would report."""
     return GroupStatus(
         term=term,
         role=Role.LEADER if own == leader else Role.FOLLOWER,
@@ -75,13 +76,18 @@ def toy_status(
 
 
 class FakeSystem(System):
-    """The adapter of the toys.
+    """The adapter of the toy product. Its data is kept in memory, without real replication.
 
-    ``answers`` maps a node's name to a function that returns its view instead of its status page;
-    it may raise `AccessError`. Writes go to all ``stores`` (one for each node) at once, without
-    replication. The node with the id ``leader`` accepts writes, others refuse and name it.
-    ``on_write(node, kind, key, value)`` can return another outcome. Nodes in ``unreachable`` do not
-    answer reads. A test may remove parts by setting them to None.
+    A test can remove an optional part of the adapter, such as ``writes``, by setting it to None.
+
+    Attributes:
+        answers: Functions, by node name, that replace the node's status page. They can raise
+            `AccessError`.
+        stores: Each node's data. A write updates all nodes immediately.
+        leader: The ID of the node that accepts writes. Other nodes refuse them and return this ID.
+        on_write: Called with ``(node, kind, key, value)``. It can return an outcome that replaces
+            the write.
+        unreachable: The nodes on which reads fail.
     """
 
     name = "toy"
@@ -103,7 +109,7 @@ class FakeSystem(System):
         self.deploy = ToyDeploy(groups)
 
     def ports(self, node: Node) -> Sequence[Port]:
-        """The status page, and `toy_extra_ports`."""
+        """Return the port of the status page and the ports in `toy_extra_ports`."""
         number = node.variables["toy_port"]
         extra = node.variables.get("toy_extra_ports", ())
         assert isinstance(number, int)  # noqa: S101 - `toy_node` made it
@@ -128,14 +134,14 @@ class FakeSystem(System):
         return text.replace(b"secret-of-the-toy", b"***")
 
     def store_of(self, at: Access) -> dict[str, str]:
-        """Return a node's own store; raise `AccessError` while it is unreachable."""
+        """Return a node's local data. Raise `AccessError` if the node is in ``unreachable``."""
         if at.node.name in self.unreachable:
             raise AccessError("connection refused")
         return self.stores.setdefault(at.node.name, {})
 
 
 class ToyWrites:
-    """Writes that reach every store at once."""
+    """The toy's write API, which updates the data of all nodes immediately."""
 
     kinds: tuple[str, ...] = ("register", "create")
     log_keeps: int | None = 1000
@@ -144,7 +150,7 @@ class ToyWrites:
         self._system = system
 
     def write(self, at: Access, kind: str, key: str, value: str, *, timeout: float) -> WriteOutcome:
-        """Let the leader write to every store, and anybody else refuse."""
+        """Write a key to all nodes if ``at`` is the leader, and refuse the write otherwise."""
         del timeout
         one = self._system
         decided = one.on_write(at.node.name, kind, key, value) if one.on_write else None
@@ -157,7 +163,7 @@ class ToyWrites:
         return Ack()
 
     def remove(self, at: Access, kind: str, key: str, *, timeout: float) -> WriteOutcome:
-        """Remove a key from every store."""
+        """Remove a key from all nodes if ``at`` is the leader, and refuse otherwise."""
         del kind, timeout
         if at.node.identity.id != self._system.leader:
             return Refused("this node does not lead", self._system.leader)
@@ -166,26 +172,26 @@ class ToyWrites:
         return Ack()
 
     def read(self, at: Access, keys: Sequence[str], *, timeout: float) -> Mapping[str, str | None]:
-        """Read a node's own store."""
+        """Read keys from a node's local data."""
         del timeout
         store = self._system.store_of(at)
         return {key: store.get(key) for key in keys}
 
 
 class ToyKeys:
-    """The keys of a node's own store, which its API lists as they are: there is no cache."""
+    """Lists the keys in a toy node's local data. The toy has no cache that could be stale."""
 
     def __init__(self, system: FakeSystem) -> None:
         self._system = system
 
     def keys(self, at: Access, prefix: str, *, timeout: float) -> Sequence[str]:
-        """Return them in order."""
+        """Return the node's keys that start with ``prefix``, sorted."""
         del timeout
         return sorted(key for key in self._system.store_of(at) if key.startswith(prefix))
 
 
 class ToyPeers:
-    """Node lists with the voters of the status page."""
+    """Derives a toy node's peer list from the voters on its status page."""
 
     def __init__(self, system: FakeSystem) -> None:
         self._system = system
@@ -205,15 +211,15 @@ class ToyMembership:
         self._system = system
 
     def add_learner(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
-        """Show a node as a learner."""
+        """Make the status page of ``at`` list ``node`` as a learner."""
         return self._show(at, node, timeout, voter=False, learner=True)
 
     def promote(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
-        """Show it as a voter."""
+        """Make the status page of ``at`` list ``node`` as a voter."""
         return self._show(at, node, timeout, voter=True, learner=False)
 
     def remove(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
-        """Show it no more."""
+        """Remove ``node`` from the voters and learners on the status page of ``at``."""
         return self._show(at, node, timeout, voter=False, learner=False)
 
     def _show(
@@ -235,7 +241,7 @@ class ToyMembership:
 
 
 class ToyLogs:
-    """One log that is appended to."""
+    """Describes and parses the toy's single log file."""
 
     markers: Mapping[str, str] = {
         "ready": "toy node is ready",
@@ -246,16 +252,16 @@ class ToyLogs:
     }
 
     def files(self, node: Node) -> Sequence[str]:
-        """Return where it lies."""
+        """Return the glob pattern of the log file, relative to the node's home directory."""
         del node
         return ("logs/toy*.log",)
 
     def rules(self) -> Sequence[LogRule]:
-        """One rule: a toy that says oops has a problem."""
+        """Return a single rule, which reports any line that contains "oops" as a problem."""
         return (LogRule("oops", LogVerdict.PROBLEM, message="oops"),)
 
     def parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:
-        """Return its records."""
+        """Parse a log into (time, level, target, message) records."""
         return [
             (datetime.fromisoformat(stamp).timestamp(), level, target, message)
             for stamp, level, target, message in _LINE.findall(text.decode("utf-8", "replace"))
@@ -263,24 +269,24 @@ class ToyLogs:
 
 
 class ToyTimings:
-    """Elections within a quarter of a second, exits within ``bound`` seconds."""
+    """The toy's timing: an election timeout of 0.1 to 0.2 s, and exits within ``bound`` seconds."""
 
     def __init__(self, bound: float) -> None:
         self._bound = bound
 
     def elections(self, node: Node) -> Timing | None:
-        """Promise the same of every toy."""
+        """Return the election timing, which is the same for every node."""
         del node
         return Timing("toy", 0.05, 0.1, 0.2)
 
     def exits(self, node: Node) -> ExitTimes:
-        """Promise the same of every toy; none ends itself by force."""
+        """Return the time limit for a graceful exit. The toy has no shutdown watchdog."""
         del node
         return ExitTimes(bound=self._bound, watchdog=None)
 
 
 class ToyDeploy:
-    """A script and its configuration."""
+    """Deploys a toy node, which consists of a script and a JSON configuration file."""
 
     def __init__(self, groups: tuple[str, ...]) -> None:
         self._groups = groups
@@ -290,17 +296,17 @@ class ToyDeploy:
         return PurePosixPath(str(variables.get("toy_home", f"/opt/toy-{name}")))
 
     def host_check(self, node: Node) -> Command:
-        """Ask nothing."""
+        """Return a command that does nothing: the toy has no host requirements."""
         del node
         return Command("true")
 
     def judge_host(self, node: Node, output: str, *, running: bool = False) -> Sequence[Problem]:
-        """Find nothing."""
+        """Return no problems: the toy runs on any host."""
         del node, output, running
         return ()
 
     def artifacts(self, node: Node) -> Sequence[Artifact]:
-        """The script, made to run under `toy_python`."""
+        """Return the toy's script, with `toy_python` as its interpreter."""
         python = node.variables.get("toy_python", "/usr/bin/python3")
         text = f"#!{python}\n".encode() + PROGRAM.read_bytes()
         digest = hashlib.sha256(text).hexdigest()
@@ -308,7 +314,7 @@ class ToyDeploy:
         return (Artifact(text, target, 0o755, len(text), digest, interpreted=True),)
 
     def files(self, node: Node, nodes: Sequence[Node]) -> Mapping[PurePosixPath, str]:
-        """toy.json; the first node leads unless `toy_status` says otherwise."""
+        """Return `toy.json`. The node with the lowest ID is leader, unless `toy_status` is set."""
         own = int(node.identity.id)
         ids = sorted(int(one.identity.id) for one in nodes)
         view = toy_status(ids[0], 1, ids, own)
@@ -331,18 +337,18 @@ class ToyDeploy:
         return {PurePosixPath("toy.json"): json.dumps(config)}
 
     def command(self, node: Node) -> Command:
-        """The script in the foreground."""
+        """Return the command that runs the script in the foreground."""
         return Command("exec ./toy_node", cwd=node.home)
 
     def as_started(self, node: Node, environment: Mapping[str, str]) -> Node:
-        """The same: a toy reads nothing from its environment."""
+        """Return the node unchanged, because the toy reads no environment variables."""
         del environment
         return node
 
     def directories(self, node: Node) -> Sequence[PurePosixPath]:
-        """The home and the data."""
+        """Return the node's home directory and data directory."""
         return (node.home, *self.data_paths(node))
 
     def data_paths(self, node: Node) -> Sequence[PurePosixPath]:
-        """One directory."""
+        """Return the node's data directory."""
         return (node.home / "data",)

@@ -1,9 +1,14 @@
-"""A node for tests: a process with ports and a status page that tests can set.
+"""A fake node for tests: a process that listens on ports and serves a status set by the test.
 
-Reads ``toy.json`` in its directory. GET /status answers the groups as JSON; POST /status replaces
-them; POST /stall makes every later request wait for so many seconds (body). SIGINT and SIGTERM end
-it after ``exit_delay`` seconds with ``exit_status``, unless listed in ``ignore``. Standard library
-only.
+It reads ``toy.json`` from its working directory, and needs only the standard library.
+
+- ``GET /status`` returns the status of the Raft groups as JSON.
+- ``POST /status`` replaces that status.
+- ``POST /stall`` delays every later GET by the number of seconds in the body.
+
+On SIGINT or SIGTERM it exits with ``exit_status`` after ``exit_delay`` seconds, unless the signal
+is
+listed in ``ignore``.
 """
 
 from __future__ import annotations
@@ -24,7 +29,7 @@ CONFIG: dict[str, Any] = json.loads(pathlib.Path("toy.json").read_text(encoding=
 
 
 class State:
-    """The content of the status page, and the delay of its answers."""
+    """The content of the status page, and the delay before each response."""
 
     status: str = json.dumps(CONFIG["status"])
     stall: float = 0.0
@@ -43,14 +48,14 @@ def log(level: str, target: str, message: str) -> None:
 
 
 class Page(http.server.BaseHTTPRequestHandler):
-    """The status page; connections are kept."""
+    """Serves the status page over keep-alive connections."""
 
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
     wbufsize = 65536
 
     def do_GET(self) -> None:
-        """Answer the groups."""
+        """Return the status as JSON, after the configured delay."""
         time.sleep(State.stall)
         self._answer(State.status.encode())
 
@@ -70,22 +75,22 @@ class Page(http.server.BaseHTTPRequestHandler):
         self.wfile.write(body)
 
     def log_message(self, *_: object) -> None:
-        """Say nothing about requests."""
+        """Suppress the access log."""
 
 
 class Server(http.server.ThreadingHTTPServer):
-    """The server; its threads end with the process."""
+    """An HTTP server whose threads do not keep the process alive."""
 
     daemon_threads = True
 
     def server_bind(self) -> None:
-        """Bind, and ask no name server who we are."""
+        """Bind without the reverse DNS lookup that `HTTPServer` performs."""
         socketserver.TCPServer.server_bind(self)
         self.server_name, self.server_port = self.server_address[:2]  # type: ignore[assignment]
 
 
 def main() -> int:
-    """Be a node until a signal comes; return the exit status."""
+    """Serve until a signal arrives, and return the exit status."""
     stopping = threading.Event()
 
     def handle(number: int, _frame: object) -> None:

@@ -1,7 +1,7 @@
-"""A transport without a host: tests set the output of commands, and files are in memory.
+"""A fake transport for tests, with scripted command results and an in-memory file system.
 
-It behaves as `raftfleet.transport.protocol` says, on a real or a fake clock. On request it stops
-answering, loses its connection or has a full disk.
+It implements `raftfleet.transport.protocol` on a real or a fake clock. It can simulate an
+unresponsive host, a lost connection and a full disk.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ class FakeFile:
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """One call that was made: its name, and what it was about."""
+    """A recorded call to a `FakeTransport`: the method's name and its main arguments."""
 
     name: str
     command: Command | None = None
@@ -65,7 +65,7 @@ class Call:
 
     @property
     def line(self) -> str:
-        """The command's line, or nothing."""
+        """The command line, or "" if the call ran no command."""
         return self.command.line if self.command else ""
 
 
@@ -76,18 +76,21 @@ class _Rule:
     lasting: float
 
     def answer(self, command: Command, stdin: bytes) -> Outcome:
-        """Return the next answer; the last one is given for ever."""
+        """Return the next scripted result. The last result repeats indefinitely."""
         answer = self.answers[0] if len(self.answers) == 1 else self.answers.popleft()
         return answer(command, stdin) if callable(answer) else answer
 
 
 @dataclass(slots=True, eq=False)
 class FakeTransport:
-    """A host that exists only in memory.
+    """A transport to a simulated host that exists only in memory.
 
-    ``files`` is its disk, of which ``capacity`` bytes (None: no limit) can be used. ``folders``
-    are those that a command's ``cwd`` may name; None lets all exist. ``calls`` records every
-    call in order.
+    Attributes:
+        files: The host's files, by path.
+        folders: The directories that are valid as a command's ``cwd``. None allows any directory.
+        capacity: The size of the disk in bytes, or None for no limit.
+        endpoints: The real address to use for each forwarded host and port.
+        calls: Every call to the transport, in order.
     """
 
     name: str
@@ -110,12 +113,15 @@ class FakeTransport:
         return self.name
 
     def on(self, pattern: str | re.Pattern[str], *answers: Answer, lasting: float = 0.0) -> None:
-        """Set the answer to matching command lines; the latest rule that matches counts.
+        """Set the result of commands that match ``pattern``. The newest matching rule applies.
 
-        A string is a shell pattern for the whole line, a compiled expression is searched for.
-        Several answers are given in this order, then the last one repeats; none means success
-        without output. ``lasting`` is how many seconds the command takes (`math.inf`: it never
-        ends).
+        A string is a glob that must match the whole command line. A compiled regular expression can
+        match
+        any part of it. The ``answers`` are returned in order, and the last one repeats. Without
+        any, the
+        command succeeds with no output. ``lasting`` is the command's duration in seconds, or
+        `math.inf` if
+        it never ends.
         """
         if isinstance(pattern, str):
             wanted = pattern
@@ -131,34 +137,34 @@ class FakeTransport:
         self._rules.insert(0, _Rule(matches, deque(answers or (Exited(status=0),)), lasting))
 
     def freeze(self) -> None:
-        """Stop answering: every call uses up its whole deadline."""
+        """Make the host unresponsive, so that calls wait for their full timeout."""
         self.frozen = True
 
     def thaw(self) -> None:
-        """Answer again."""
+        """Make the host respond again after `freeze`."""
         with self._changed:
             self.frozen = False
             self._changed.notify_all()
 
     def lose(self, reason: str = "the host closed the connection") -> None:
-        """Break the connection: during an open stream, else during the next command or transfer.
+        """Drop the connection of the open streams or, if none is open, of the next command or transfer.
 
-        The call after that works again.
+        Later calls work again.
         """
         for stream in self._streams:
             stream.lose(reason)
         self._loss = None if self._streams else reason
 
     def refuse(self, error: UnreachableError | None) -> None:
-        """Let every call raise this error, as if there were no connection; None ends that."""
+        """Make every call raise ``error``, as for an unreachable host. Pass None to stop that."""
         self._refusal = error
 
     def lines(self, name: str = "run") -> list[str]:
-        """Return the lines of the commands that were asked for by ``run`` (or ``open``)."""
+        """Return the command lines that were passed to the method ``name``: ``run`` or ``open``."""
         return [call.line for call in self.calls if call.name == name]
 
     def connect(self, *, timeout: float) -> None:
-        """Do nothing, unless the host is frozen or refuses."""
+        """Record the call. Raise `UnreachableError` after `freeze` or `refuse`."""
         self.calls.append(Call("connect"))
         self._reach(timeout)
 
@@ -178,7 +184,7 @@ class FakeTransport:
         return reason
 
     def run(self, command: Command, *, timeout: float, stdin: bytes = b"") -> Outcome:
-        """Answer as set by `on`; AssertionError for a line without an answer."""
+        """Return the result that `on` set for a command. Raise `AssertionError` if none matches."""
         self.calls.append(Call("run", command, stdin=stdin))
         began = self.clock.monotonic()
         outcome = self._ran(command, timeout, stdin)
@@ -203,7 +209,7 @@ class FakeTransport:
         return outcome
 
     def answer(self, command: Command, stdin: bytes) -> Outcome:
-        """Return what `on` set as the answer to a command with this input."""
+        """Return the result that `on` set for a command, without recording a call or passing time."""
         return self._answer(command, stdin)[0]
 
     def _answer(self, command: Command, stdin: bytes) -> tuple[Outcome, float]:
@@ -217,7 +223,10 @@ class FakeTransport:
         raise AssertionError(f"{self.name}: no answer was set (on) for: {command.line}")
 
     def open(self, command: Command, *, timeout: float) -> FakeStream:
-        """Answer as set by `on`, line by line; a command that keeps its input answers each `send`."""
+        """Return a stream of the output that `on` set for a command.
+
+        If the command keeps its input open, each `FakeStream.send` produces the next result.
+        """
         self.calls.append(Call("open", command))
         self._reach(timeout)
         if reason := self._break():
@@ -239,7 +248,7 @@ class FakeTransport:
         become: str | None = None,
         progress: Progress | None = None,
     ) -> Transfer:
-        """Keep a file in memory; nothing is sent if its digest is already there."""
+        """Store a file in memory. The result is unchanged if the file already has this content."""
         self.calls.append(Call("put", path=target, become=become))
         what = Source.of(source)
         data = source if isinstance(source, bytes) else source.read_bytes()
@@ -267,7 +276,7 @@ class FakeTransport:
         timeout: float,
         become: str | None = None,
     ) -> Transfer:
-        """Write a file of the fake host from ``offset`` on."""
+        """Copy a file from the fake host to ``target``, starting at byte ``offset``."""
         self.calls.append(Call("get", path=source, become=become))
         self._transferring(source, timeout)
         file = self.files.get(source)
@@ -283,14 +292,14 @@ class FakeTransport:
             raise UnreachableError(f"{self.name}: connection lost, {path} is not there: {reason}")
 
     def forward(self, host: str, port: int, *, timeout: float) -> Endpoint:  # noqa: ARG002
-        """Return what ``endpoints`` says about the port, or the port itself."""
+        """Return the entry in ``endpoints`` for a host and port, or that address itself."""
         self.calls.append(Call("forward"))
         if self._refusal is not None:
             raise self._refusal
         return self.endpoints.get((host, port), Endpoint(host, port, lambda: None))
 
     def tunnel(self, host: str, port: int, *, timeout: float) -> SocketTunnel:
-        """Connect to where ``endpoints`` says the port is, or to the port itself."""
+        """Connect to the entry in ``endpoints`` for a host and port, or to that address itself."""
         self.calls.append(Call("tunnel"))
         if self._refusal is not None:
             raise self._refusal
@@ -298,18 +307,18 @@ class FakeTransport:
         return SocketTunnel(end.host, end.port, timeout=timeout)
 
     def close(self) -> None:
-        """End all streams."""
+        """Close all open streams."""
         self.calls.append(Call("close"))
         for stream in list(self._streams):
             stream.close()
 
     def forget(self, stream: FakeStream) -> None:
-        """Remove a stream that was closed."""
+        """Stop tracking a stream that was closed."""
         if stream in self._streams:
             self._streams.remove(stream)
 
     def wait(self, seconds: float) -> None:
-        """Let time pass on the clock."""
+        """Wait for ``seconds`` on the transport's clock."""
         self._pass(seconds)
 
 
@@ -332,7 +341,7 @@ class FakeStream:
         self._then = outcome
 
     def lines(self, *, timeout: float) -> Iterator[bytes]:
-        """Yield the lines; then use up the timeout if the command never ends."""
+        """Yield the output lines. If the command is still running, then wait for it up to ``timeout``."""
         while True:
             if self._transport.frozen:
                 self._transport.wait(timeout)
@@ -345,7 +354,7 @@ class FakeStream:
             self._settle()
 
     def send(self, data: bytes, *, timeout: float) -> None:
-        """Send input, whose answer is then among the lines."""
+        """Send input to the command, and append the scripted response to its output."""
         if self._final is not None or self._command is None:
             raise BrokenPipeError(errno.EPIPE, "the command does not read its input")
         if self._transport.frozen:
@@ -382,7 +391,7 @@ class FakeStream:
             self._final = Lost(reason=reason)
 
     def close(self) -> None:
-        """End the command if it still runs."""
+        """Close the stream, terminating the command if it is still running."""
         self._settle()
         if self._final is None:
             self._final = Signalled(signal="TERM")

@@ -1,4 +1,4 @@
-"""The tests that every adapter passes, for pytest: what raftfleet relies on.
+"""A pytest suite that checks whether an adapter behaves as raftfleet expects.
 
     from raftfleet.testing.system_contract import SystemContract, started
 
@@ -7,8 +7,8 @@
         def running(cls, folder):
             return started(MyDb(), {"n1": {...}, "n2": {...}, "n3": {...}}, folder)
 
-Instead of `started`, `reached` takes a cluster that runs already, and `recorded` takes answers that
-were recorded. Parts that the adapter lacks are skipped by name.
+`started` starts a cluster on this machine. Use `reached` for a cluster that is already running, or
+`recorded` for recorded responses. Tests of optional parts that the adapter omits are skipped.
 """
 
 from __future__ import annotations
@@ -43,4 +43,4 @@ class SystemContract(
     SettingsContract,
     FailureContract,
 ):
-    """Derive your test class from it, and give it a method ``running``."""
+    """All contract tests for an adapter. Subclass it and implement the class method ``running``."""

@@ -1,4 +1,4 @@
-"""What the tests of the contract share: the cluster, missing parts, and how a breach is told."""
+"""Helpers for the adapter contract tests: the cluster fixture, skipping, waiting and failing."""
 
 from __future__ import annotations
 
@@ -21,16 +21,16 @@ if TYPE_CHECKING:
 __all__ = ["TIMEOUT", "ContractBase", "awake", "breach", "part", "settled", "statuses"]
 
 TIMEOUT = 10.0
-"""Seconds that a call may take; a healthy node answers in a fraction of one."""
+"""The timeout of an adapter call in seconds. A healthy node responds in well under a second."""
 SETTLING = 30.0
-"""Seconds that nodes may take to agree, or to apply what others have."""
+"""How many seconds nodes may take to converge or to apply a write."""
 _PAUSE = 0.02
 
 Part = TypeVar("Part")
 
 
 def breach(rule: str, message: str) -> NoReturn:
-    """Fail the test; ``rule`` is what the protocol's module describes under this name."""
+    """Fail the test, and point to ``rule``, the class or method in `protocol.py` that was violated."""
     pytest.fail(
         f"{message}\n  {rule} in raftfleet/systems/protocol.py says what it should be",
         pytrace=False,
@@ -38,22 +38,22 @@ def breach(rule: str, message: str) -> NoReturn:
 
 
 def part(one: Part | None, name: str, system: System) -> Part:
-    """Return a part of a system, or skip the test, which says which part is missing."""
+    """Return an optional part of an adapter, or skip the test if the adapter omits it."""
     if one is None:
         pytest.skip(f"the adapter of {system.name} has no part {name}")
     return one
 
 
 def awake(cluster: RunningCluster) -> None:
-    """Skip a test that asks more of the nodes than what they once said."""
+    """Skip the test if the cluster consists of recorded responses instead of live nodes."""
     if cluster.cluster is None:
         pytest.skip("the nodes are recorded")
 
 
 def settled(cluster: RunningCluster, lacks: Callable[[], str], rule: str) -> None:
-    """Wait until nothing is missing any more; fail with what was missing last.
+    """Poll ``problem`` until it returns "". After the timeout, fail with its last message.
 
-    Recorded nodes are not waited for: they say the same every time.
+    Recorded nodes are checked only once, because their responses never change.
     """
     until = time.monotonic() + (SETTLING if cluster.cluster else 0.0)
     while message := lacks():
@@ -63,7 +63,7 @@ def settled(cluster: RunningCluster, lacks: Callable[[], str], rule: str) -> Non
 
 
 def statuses(cluster: RunningCluster) -> dict[str, Mapping[str, GroupStatus]]:
-    """Return every node's own view, by node."""
+    """Return the status that each node reports for its Raft groups, by node name."""
     found = {}
     for name, at in cluster.accesses.items():
         try:
@@ -74,17 +74,20 @@ def statuses(cluster: RunningCluster) -> dict[str, Mapping[str, GroupStatus]]:
 
 
 class ContractBase:
-    """Gives the tests the cluster that `SystemContract.running` returns."""
+    """The base class of the contract tests, which provides the ``cluster`` fixture."""
 
     @classmethod
     def running(cls, folder: Path) -> AbstractContextManager[RunningCluster]:
-        """Return the cluster to test with: `started`, `reached` or `recorded`; ``folder`` is empty."""
+        """Return the cluster to test. Override this to call `started`, `reached` or `recorded`.
+
+        ``folder`` is an empty temporary directory.
+        """
         del folder
         pytest.skip(f"{cls.__name__} has no method running")
 
     @pytest.fixture(scope="class")
     @classmethod
     def cluster(cls, tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningCluster]:
-        """The cluster, for all tests of the class."""
+        """Provide the cluster, which all tests of the class share."""
         with cls.running(tmp_path_factory.mktemp("contract")) as cluster:
             yield cluster

@@ -1,4 +1,4 @@
-"""A server on this machine that answers every request wrongly, in place of a node."""
+"""A local server that stands in for a node and sends an invalid response to every request."""
 
 from __future__ import annotations
 
@@ -41,12 +41,12 @@ ANSWERS: Mapping[str, bytes] = {
     "a huge answer": _http("200 OK", b"x" * 4_000_000),
     "another protocol": b"SSH-2.0-OpenSSH_9.2\r\n",
 }
-"""What a node in trouble, or something else on its port, may answer; none of it is usable."""
+"""Unusable responses that a failing node, or another service on its port, could send."""
 
 
 @dataclass(eq=False)
 class MeasuredAccess:
-    """Passes requests on, and remembers the time and the content that each was given."""
+    """Wraps the connection to a node, and records the timeout and content of each request."""
 
     inner: NodeAccess
     node: Node
@@ -55,7 +55,7 @@ class MeasuredAccess:
 
     @property
     def over_loopback(self) -> bool:
-        """Whether the node sees our requests as coming from its own host."""
+        """Whether requests reach the node from its own host."""
         return self.inner.over_loopback
 
     def request(
@@ -68,30 +68,30 @@ class MeasuredAccess:
         body: bytes = b"",
         headers: Mapping[str, str] | None = None,
     ) -> Answer:
-        """Send a request to the server."""
+        """Record an HTTP request and forward it."""
         self.timeouts.append(timeout)
         self.sent.append(path.encode() + body)
         return self.inner.request(port, method, path, timeout=timeout, body=body, headers=headers)
 
     def ask(self, question: Query, *, timeout: float) -> Response:
-        """Ask the server."""
+        """Record a query and forward it."""
         self.timeouts.append(timeout)
         self.sent.append(repr(question).encode())
         return self.inner.ask(question, timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Ask the server, now."""
+        """Call `ask` for each query and return the responses."""
         return [self.ask(one, timeout=timeout) for one in questions]
 
     def carried(self, key: str) -> bool:
-        """Whether a request contained this key: as it is, quoted for a URL, or in base64."""
+        """Return whether any request contained this key, whether plain, URL-encoded or in base64."""
         forms = (key.encode(), quote(key, safe="").encode(), base64.b64encode(key.encode()))
         return any(form in content for content in self.sent for form in forms)
 
 
 @contextlib.contextmanager
 def broken_node(system: System, node: Node, answer: bytes) -> Iterator[MeasuredAccess]:
-    """Give access to a node on whose every port a server of ours gives this answer."""
+    """Provide a connection to a fake node that responds with ``answer`` on all of its ports."""
     over = threading.Event()
     with socket.create_server((_HERE, 0)) as server:
         thread = threading.Thread(target=_serve, args=(server, answer, over), daemon=True)
@@ -110,7 +110,7 @@ def broken_node(system: System, node: Node, answer: bytes) -> Iterator[MeasuredA
 
 
 def _serve(server: socket.socket, answer: bytes, over: threading.Event) -> None:
-    """Answer one connection after another; with `SILENCE` keep them open instead."""
+    """Send ``answer`` to each connection. For `SILENCE`, hold the connections open instead."""
     with contextlib.ExitStack() as kept:
         while True:
             connection, _ = server.accept()

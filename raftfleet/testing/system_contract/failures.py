@@ -1,4 +1,4 @@
-"""What an adapter does when a node does not answer, or answers with something else."""
+"""Contract tests for an adapter's handling of timeouts and invalid responses."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _ROUNDING = 0.01
 
 
 class Call:
-    """A method of the adapter, by its name in the protocol, and what it is given."""
+    """An adapter method with its arguments. ``rule`` is the method's name in `protocol.py`."""
 
     def __init__(self, rule: str, method: Callable[..., Any], *given: object) -> None:
         self.rule = rule
@@ -40,7 +40,7 @@ class Call:
 
 
 def _reads(system: System) -> Iterator[Call]:
-    """Yield every call that reads."""
+    """Yield a call for each read method that the adapter implements."""
     yield Call("System.status", system.status)
     if system.writes:
         yield Call("Writes.read", system.writes.read, [_KEY, "b"])
@@ -58,7 +58,7 @@ def _reads(system: System) -> Iterator[Call]:
 
 
 def _writes(system: System, node: Node) -> Iterator[Call]:
-    """Yield every call that writes, or changes the voters."""
+    """Yield a call for each write, lock and membership method that the adapter implements."""
     if system.writes:
         for kind in system.writes.kinds:
             yield Call("Writes.write", system.writes.write, kind, _KEY, "1")
@@ -76,15 +76,15 @@ def _writes(system: System, node: Node) -> Iterator[Call]:
 
 
 class FailureContract(ContractBase):
-    """Drills break nodes on purpose: whatever then comes must not break the drill.
+    """Tests that an adapter survives the timeouts and invalid responses that faults cause.
 
-    A server on this machine takes the place of a node.
+    A local server stands in for the failing node.
     """
 
     def test_a_node_that_never_answers_takes_no_longer_than_the_timeout(
         self, cluster: RunningCluster
     ) -> None:
-        """All requests of a call share its timeout."""
+        """Check that all requests of an adapter call together stay within the call's timeout."""
         system = cluster.system
         for call in (*_reads(system), *_writes(system, cluster.nodes[0])):
             with broken_node(system, cluster.nodes[0], SILENCE) as at:
@@ -98,7 +98,7 @@ class FailureContract(ContractBase):
                     )
                 if not at.timeouts:
                     breach(call.rule, "it asks the node nothing")
-                # Each request waits in vain for all the time it is given.
+                # The server never responds, so each request uses up its whole timeout.
                 if sum(at.timeouts) > _SHORT + _ROUNDING:
                     breach(
                         call.rule, f"with a timeout of {_SHORT} s, its requests had {at.timeouts} s"
@@ -108,7 +108,10 @@ class FailureContract(ContractBase):
     def test_reading_what_is_no_answer_raises_access_error(
         self, cluster: RunningCluster, answer: str
     ) -> None:
-        """And nothing else; an empty result would be taken for an empty store."""
+        """Check that a read raises `AccessError` on an invalid response.
+
+        An empty result would be mistaken for a replica without data.
+        """
         for call in _reads(cluster.system):
             with broken_node(cluster.system, cluster.nodes[0], ANSWERS[answer]) as at:
                 try:
@@ -123,7 +126,7 @@ class FailureContract(ContractBase):
     def test_a_write_without_an_answer_is_unknown(
         self, cluster: RunningCluster, answer: str
     ) -> None:
-        """It may have been written; only what was never sent is refused."""
+        """Check that a write without a valid response is `Unknown`, because it may have been applied."""
         timeout = _SHORT if answer == "silence" else _FOREVER
         for call in _writes(cluster.system, cluster.nodes[0]):
             with broken_node(cluster.system, cluster.nodes[0], ANSWERS.get(answer, SILENCE)) as at:
@@ -144,6 +147,6 @@ class FailureContract(ContractBase):
 
 
 def _quietly(call: Call, at: Access) -> None:
-    """Make a call whose result another test looks at."""
+    """Make a call and ignore its result and exceptions, which other tests check."""
     with contextlib.suppress(Exception):
         call(at, _SHORT)

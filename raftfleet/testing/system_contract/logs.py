@@ -1,4 +1,4 @@
-"""Logs, their secrets, and what they tell about an exit."""
+"""Contract tests for log parsing, shutdown markers and the masking of secrets."""
 
 from __future__ import annotations
 
@@ -29,19 +29,21 @@ _EARLIEST = 1e9
 
 
 class LogContract(ContractBase):
-    """Drills read from the logs how a node started and exited, and whether it complained.
+    """Tests the log support that drills use to classify starts, exits and logged errors.
 
-    ``secrets`` are texts in your nodes' settings that must not be kept, such as passwords.
+    Set ``secrets`` to the strings in your nodes' configuration that must be masked, such as
+    passwords.
     """
 
     secrets: Sequence[str] = ()
 
     @classmethod
     def exit_log(cls, cluster: RunningCluster) -> bytes:
-        """Return the log of a node that started, and then exited gracefully.
+        """Return the log of a node that started and then exited gracefully.
 
-        A cluster that was started here has a node stopped for it, and started again. For another
-        one, return a log that you kept.
+        With `started`, this stops a node, collects its log and restarts it. With `reached` or
+        `recorded`,
+        override this method to return a saved log.
         """
         part(cluster.system.logs, "logs", cluster.system)
         if cluster.cluster is None or cluster.folder is None:
@@ -56,11 +58,11 @@ class LogContract(ContractBase):
     @pytest.fixture(scope="class")
     @classmethod
     def log(cls, cluster: RunningCluster) -> bytes:
-        """The log, for all tests of the class."""
+        """Provide the result of `exit_log`, which all tests of the class share."""
         return cls.exit_log(cluster)
 
     def test_a_log_is_parsed_into_records(self, cluster: RunningCluster, log: bytes) -> None:
-        """Each with a time, a level that log rules know, and a message of one line."""
+        """Check that each record has a Unix time, a known level and a single-line message."""
         records = _parsed(cluster.system, log)
         if not records:
             breach("Logs.parse", f"there is no record in {log[:200]!r}")
@@ -73,7 +75,7 @@ class LogContract(ContractBase):
                 breach("Logs.parse", f"there are control codes in {target!r}: {message!r:.200}")
 
     def test_half_a_line_does_no_harm(self, cluster: RunningCluster, log: bytes) -> None:
-        """Logs are read while they are written, in whatever encoding."""
+        """Check that truncated lines and invalid bytes do not raise, since live logs contain them."""
         for text in (
             b"",
             b"\n",
@@ -88,7 +90,7 @@ class LogContract(ContractBase):
                 breach("Logs.parse", f"{text[:80]!r} raises {error!r:.200}")
 
     def test_a_graceful_exit_is_marked(self, cluster: RunningCluster, log: bytes) -> None:
-        """Without the markers every exit looks forced."""
+        """Check that a graceful exit logs the shutdown markers. Without them, it counts as forced."""
         system = cluster.system
         markers = part(system.logs, "logs", system).markers
         ends_itself = system.timing and system.timing.exits(cluster.nodes[0]).watchdog is not None
@@ -103,7 +105,7 @@ class LogContract(ContractBase):
             breach("Logs", f"a graceful exit is marked as forced: {markers[_FORCED]!r}")
 
     def test_a_healthy_node_has_no_problem(self, cluster: RunningCluster, log: bytes) -> None:
-        """By the system's own rules."""
+        """Check that the adapter's log rules report no problem in the log of a healthy node."""
         rules = part(cluster.system.logs, "logs", cluster.system).rules()
         problems = {rule.name for rule in rules if rule.judge is LogVerdict.PROBLEM}
         lines = [Line(*record) for record in _parsed(cluster.system, log)]
@@ -113,7 +115,7 @@ class LogContract(ContractBase):
                 breach("Logs.rules", f"{counted.rule} finds a problem: {counted.examples[0]!r}")
 
     def test_secrets_are_masked(self, cluster: RunningCluster, log: bytes) -> None:
-        """In logs and in configuration files, line by line."""
+        """Check that `redact` masks secrets in logs and configuration files, and keeps every line."""
         system, deploy = cluster.system, cluster.system.deploy
         texts = [log]
         if deploy:

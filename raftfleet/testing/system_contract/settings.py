@@ -1,4 +1,4 @@
-"""What an adapter computes from the inventory alone: files, commands and timing."""
+"""Contract tests for the files, commands and timing that an adapter derives from the inventory."""
 
 from __future__ import annotations
 
@@ -27,10 +27,10 @@ __all__ = ["SettingsContract"]
 
 
 class SettingsContract(ContractBase):
-    """Settings are checked, compared and shown before any host is contacted."""
+    """Tests the adapter methods that raftfleet calls before it contacts any host."""
 
     def test_settings_are_pure(self, cluster: RunningCluster) -> None:
-        """The same nodes give the same answer, without a look at any host."""
+        """Check that these methods are deterministic and do not contact a host."""
         system = cluster.system
         for node in cluster.nodes:
             _same_again("System.ports", system.ports, node)
@@ -43,7 +43,7 @@ class SettingsContract(ContractBase):
                     _same_again(f"Deploy.{name}", getattr(deploy, name), node)
 
     def test_a_misspelt_variable_is_refused(self, cluster: RunningCluster) -> None:
-        """Nobody else knows which variables begin with the system's name."""
+        """Check that the adapter rejects an unknown variable with its prefix, as only it can."""
         system = cluster.system
         if type(system).check is System.check:
             pytest.skip(f"the adapter of {system.name} has no method check")
@@ -55,7 +55,7 @@ class SettingsContract(ContractBase):
             breach("System.check", f"the variable {name} is accepted, and means nothing")
 
     def test_timing_is_sane(self, cluster: RunningCluster) -> None:
-        """Drills wait as long as it says, and judge failovers and exits by it."""
+        """Check that the timing is plausible. Drills derive their timeouts and limits from it."""
         timing = part(cluster.system.timing, "timing", cluster.system)
         for node in cluster.nodes:
             exits, elections = timing.exits(node), timing.elections(node)
@@ -70,7 +70,7 @@ class SettingsContract(ContractBase):
                 )
 
     def test_files_lie_where_raftfleet_puts_them(self, cluster: RunningCluster) -> None:
-        """The node's own below its home, directories absolute."""
+        """Check that files are relative to the node's home directory and directories are absolute."""
         deploy = part(cluster.system.deploy, "deploy", cluster.system)
         for node in cluster.nodes:
             artifacts = deploy.artifacts(node)
@@ -84,7 +84,7 @@ class SettingsContract(ContractBase):
                 breach("Deploy.data_paths", f"{sorted(map(str, strange))} are no directories of it")
 
     def test_programs_are_what_they_say(self, cluster: RunningCluster) -> None:
-        """What lies on a host is compared by digest."""
+        """Check each artifact's size and digest, which decide whether a host's copy is up to date."""
         deploy = part(cluster.system.deploy, "deploy", cluster.system)
         for node in cluster.nodes:
             for one in deploy.artifacts(node):
@@ -96,7 +96,7 @@ class SettingsContract(ContractBase):
                     breach("Artifact", f"{one.target} has {len(content)} bytes and digest {digest}")
 
     def test_the_program_replaces_its_shell(self, cluster: RunningCluster) -> None:
-        """Signals go to the process that was started."""
+        """Check that the start command uses ``exec``, so that signals reach the node and not a shell."""
         deploy = part(cluster.system.deploy, "deploy", cluster.system)
         for node in cluster.nodes:
             line = deploy.command(node).line
@@ -104,7 +104,7 @@ class SettingsContract(ContractBase):
                 breach("Deploy.command", f"{line!r} must run the program with exec")
 
     def test_a_running_node_shows_how_it_is_set_up(self, cluster: RunningCluster) -> None:
-        """As somebody would have written it into the inventory."""
+        """Check that discovery derives a running node's ID and ports from its process and files."""
         system = cluster.system
         discovery = part(system.discovery, "discovery", system)
         if cluster.cluster is None or cluster.folder is None:
@@ -121,7 +121,7 @@ class SettingsContract(ContractBase):
                 _words(host / "cmdline"),
                 dict(one.partition("=")[::2] for one in _words(host / "environ")),
             )
-            # Relative ones begin where the node was started.
+            # Relative paths are resolved from the node's working directory.
             paths = {path: host / "cwd" / path for path in discovery.config_files(process)}
             files = {path: file.read_text() for path, file in paths.items()}
             found = discovery.variables(replace(process, files=files))
@@ -145,7 +145,7 @@ def _words(path: Path) -> list[str]:
 
 
 def _same_again(rule: str, ask: Callable[..., Any], *given: object) -> None:
-    """Ask twice, with no way to a host."""
+    """Call a method twice with connections and subprocesses blocked, and compare the results."""
     with _no_host(rule):
         first, second = ask(*given), ask(*given)
     if first != second:

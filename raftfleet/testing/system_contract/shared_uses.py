@@ -1,4 +1,4 @@
-"""Keys and locks that several clients use at once: only one of them may win."""
+"""Contract tests for compare-and-swap and locks, where only one of several clients may succeed."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ __all__ = ["SharedUseContract"]
 
 
 class SharedUseContract(ContractBase):
-    """Drills compare what clients were told of them, and count on every answer."""
+    """Tests the compare-and-swap and lock results on which the consistency checks rely."""
 
     entries = WriteContract.entries
 
     def test_of_several_swaps_only_one_wins(self, entries: Entries) -> None:
-        """Whichever nodes they go through; and a value is only replaced by who knows it."""
+        """Check that a compare-and-swap succeeds only with the current value, through any node."""
         system, accesses = entries.cluster.system, entries.cluster.accesses
         swaps, key = part(system.swaps, "swaps", system), f"{entries.prefix}swap"
         entries.made[key] = "register"
@@ -36,7 +36,7 @@ class SharedUseContract(ContractBase):
                 breach("Swaps.swap", f"{won[0]!r} is replaced by who expects it, and no other")
 
     def test_a_lock_has_one_holder_until_it_is_given_back(self, entries: Entries) -> None:
-        """Its lease is renewed through any node."""
+        """Check that a lock has one holder at a time, who can renew and release it through any node."""
         system, accesses = entries.cluster.system, entries.cluster.accesses
         locks = part(system.locks, "locks", system)
         awake(entries.cluster)

@@ -1,4 +1,4 @@
-"""The core of an adapter: ports, and each node's own view of its groups."""
+"""Contract tests for the required methods of an adapter: a node's ports and its Raft status."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ _ROUNDS = 5
 
 
 class StatusContract(ContractBase):
-    """Drills wait for what `System.status` says, and judge by it."""
+    """Tests `System.ports` and `System.status`, on which all waits and checks in a drill rely."""
 
     def test_every_port_is_listened_on(self, cluster: RunningCluster) -> None:
-        """A start waits until all of them are."""
+        """Check that nodes listen on all declared TCP ports, since starting a node waits for them."""
         awake(cluster)
         for node in cluster.nodes:
             ports = cluster.system.ports(node)
@@ -39,7 +39,7 @@ class StatusContract(ContractBase):
                     breach("System.ports", f"{node.name} does not listen on {port}: {error}")
 
     def test_every_group_is_shown_by_every_node(self, cluster: RunningCluster) -> None:
-        """Also the groups that a default installation has."""
+        """Check that every node reports a status for each Raft group in `System.groups`."""
         for name, view in statuses(cluster).items():
             missing = sorted({*cluster.system.groups} - {*view})
             if missing:
@@ -48,11 +48,11 @@ class StatusContract(ContractBase):
                 breach("System.status", f"{name}: each group's value must be a GroupStatus")
 
     def test_the_nodes_agree_at_rest(self, cluster: RunningCluster) -> None:
-        """On term, leader, voters and learners of every group."""
+        """Check that idle nodes agree on the term, leader, voters and learners of each Raft group."""
         settled(cluster, lambda: next(_disagreements(statuses(cluster)), ""), "System.status")
 
     def test_every_group_has_one_leader(self, cluster: RunningCluster) -> None:
-        """One node says that it leads, and all others that they do not."""
+        """Check that exactly one node reports itself as the leader of each Raft group."""
 
         def lacks() -> str:
             for group, views in _by_group(statuses(cluster)).items():
@@ -64,7 +64,7 @@ class StatusContract(ContractBase):
         settled(cluster, lacks, "System.status")
 
     def test_each_status_is_the_nodes_own(self, cluster: RunningCluster) -> None:
-        """Not one that it forwarded: then a node that is cut off would look healthy."""
+        """Check that a node reports its local status. A forwarded status would hide a partition."""
 
         def lacks() -> str:
             for group, views in _by_group(statuses(cluster)).items():
@@ -81,7 +81,7 @@ class StatusContract(ContractBase):
         settled(cluster, lacks, "System.status")
 
     def test_nodes_are_named_by_their_ids(self, cluster: RunningCluster) -> None:
-        """By the ids that `System.node_id` returns, so that they can be told apart."""
+        """Check that a status refers to nodes by the IDs that `System.node_id` returns."""
         known = {node.identity.id for node in cluster.nodes}
         for name, view in statuses(cluster).items():
             for group, one in view.items():
@@ -97,7 +97,7 @@ class StatusContract(ContractBase):
                     breach("System.status", f"{name} shows the voters {sorted(voters)} of {group}")
 
     def test_terms_and_indices_never_fall(self, cluster: RunningCluster) -> None:
-        """While nobody restarts a node, and none is applied that is not in the log."""
+        """Check that terms and indexes never decrease, and that no applied index is beyond the log."""
         before: dict[tuple[str, str, str], int] = {}
         for _ in range(_ROUNDS):
             for name, view in statuses(cluster).items():
@@ -119,7 +119,7 @@ class StatusContract(ContractBase):
 
 
 def _by_group(found: Mapping[str, Mapping[str, GroupStatus]]) -> dict[str, dict[str, GroupStatus]]:
-    """Return the views of each group by node."""
+    """Regroup statuses from node and Raft group to Raft group and node."""
     groups = {group for view in found.values() for group in view}
     return {
         group: {name: view.get(group, GroupStatus()) for name, view in found.items()}

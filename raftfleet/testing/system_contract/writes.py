@@ -1,4 +1,4 @@
-"""Writes, and what the nodes' own stores, lists and APIs hold of them."""
+"""Contract tests for writes, and for reading them back from each replica and its API."""
 
 from __future__ import annotations
 
@@ -35,12 +35,12 @@ ODD = {
 }
 
 _WILD = "*%_."
-"""Characters that stand for others in one kind of pattern or another."""
+"""Characters that are wildcards in globs, SQL patterns or regular expressions."""
 
 
 @dataclass
 class Entries:
-    """Keys of one test, written as drills do it, and removed at its end."""
+    """Writes keys for a test with the client that drills use, and tracks them for cleanup."""
 
     cluster: RunningCluster
     writes: Writes
@@ -54,7 +54,7 @@ class Entries:
 
     @property
     def kinds(self) -> list[str]:
-        """The kinds that can be written and looked up."""
+        """The kinds of writes that the adapter can both perform and read back."""
         kinds, system = self.writes.kinds, self.cluster.system
         if not kinds or {*kinds} - {"register", "create"}:
             breach("Writes", f"kinds are register and create, not {kinds}")
@@ -63,7 +63,7 @@ class Entries:
         return [kind for kind in kinds if kind == "register" or system.store]
 
     def write(self, kind: str, name: str, value: str = "1", via: str = "") -> str:
-        """Write through a node, and the leader that it names; return the key."""
+        """Write a key through a node, following redirects to the leader, and return the full key."""
         key = self.prefix + name
         self.made[key] = kind
         said = self.client.write(
@@ -84,7 +84,7 @@ class Entries:
         return self.client.remove(self.nodes[0], kind, key, timeout=write_timeout(kind)).outcome
 
     def stored(self, at: Access, key: str) -> str | None:
-        """Return what a node's own store has under a key; a created key is its own value."""
+        """Return a key's value in a node's local data. A ``create`` key has its name as its value."""
         try:
             if self.made[key] == "register":
                 return self.writes.read(at, [key], timeout=TIMEOUT)[key]
@@ -94,7 +94,7 @@ class Entries:
             breach("Writes.read", f"{at.node.name} runs, and its store cannot be read: {error}")
 
     def await_everywhere(self, key: str, value: str | None) -> None:
-        """Wait until every node's own store has this value under a key; None: until it is gone."""
+        """Wait until every replica has this value for a key, or no longer has the key if it is None."""
         kind = self.made[key]
         wanted = key if kind == "create" and value is not None else value
 
@@ -109,11 +109,11 @@ class Entries:
 
 
 class WriteContract(ContractBase):
-    """Drills count acknowledged writes, and look for each in every node's own store."""
+    """Tests the writes that drills send and later look for in every replica's data."""
 
     @pytest.fixture
     def entries(self, cluster: RunningCluster) -> Iterator[Entries]:
-        """Entries that are removed afterwards."""
+        """Provide an `Entries`, and remove its keys after the test."""
         awake(cluster)
         made = Entries(cluster, part(cluster.system.writes, "writes", cluster.system))
         yield made
@@ -121,14 +121,14 @@ class WriteContract(ContractBase):
             made.remove(key)
 
     def test_an_acknowledged_write_is_in_every_nodes_own_store(self, entries: Entries) -> None:
-        """Whichever node it was written through."""
+        """Check that a write through any node reaches every replica."""
         for kind in entries.kinds:
             keys = {via: entries.write(kind, f"{kind}-{via}", via, via) for via in entries.nodes}
             for via, key in keys.items():
                 entries.await_everywhere(key, via)
 
     def test_a_register_has_its_last_value(self, entries: Entries) -> None:
-        """One that was never written has none."""
+        """Check that a register holds the last value written, and that an unwritten key is None."""
         if "register" not in entries.kinds:
             pytest.skip("there are no registers")
         for value in ("1", "2", "3"):
@@ -143,7 +143,7 @@ class WriteContract(ContractBase):
                 )
 
     def test_a_refused_write_changed_nothing(self, entries: Entries) -> None:
-        """And names the leader, if it names somebody."""
+        """Check that a write that was reported as `Refused` does not appear on any replica."""
         refused = []
         for kind in entries.kinds:
             for name, at in entries.cluster.accesses.items():
@@ -161,7 +161,7 @@ class WriteContract(ContractBase):
                     breach("Refused", f"{key!r} was refused, and is in the store of {name}")
 
     def test_removing_twice_is_the_same_as_once(self, entries: Entries) -> None:
-        """What is left of a run is removed without asking what is there."""
+        """Check that removal is idempotent, since cleanup removes keys without checking for them."""
         for kind in entries.kinds:
             key = entries.write(kind, f"{kind}-removed")
             entries.await_everywhere(key, "1")
@@ -172,7 +172,7 @@ class WriteContract(ContractBase):
 
     @pytest.mark.parametrize("odd", ODD)
     def test_odd_keys_and_values_come_back_whole(self, entries: Entries, odd: str) -> None:
-        """Or are refused, and then not there."""
+        """Check that unusual keys and values are either stored unchanged or refused and not stored."""
         text = ODD[odd]
         for kind in entries.kinds:
             key = f"{entries.prefix}{text}"
@@ -188,7 +188,7 @@ class WriteContract(ContractBase):
             entries.await_everywhere(key, text if said.outcome == "ok" else None)
 
     def test_indices_rise_with_writes(self, entries: Entries) -> None:
-        """By which drills see whether a node has caught up."""
+        """Check that writes raise the applied index, which shows whether a node has caught up."""
         before = _highest(entries.cluster)
         for number in range(3):
             entries.write(entries.kinds[0], f"index-{number}")
@@ -202,7 +202,7 @@ class WriteContract(ContractBase):
 
 
 def _highest(cluster: RunningCluster) -> dict[str, int]:
-    """Return the sum of the applied indices of every node's groups."""
+    """Return, for each node, the sum of the applied indexes of its Raft groups."""
     return {
         name: sum(one.last_applied or 0 for one in view.values())
         for name, view in statuses(cluster).items()
@@ -210,17 +210,17 @@ def _highest(cluster: RunningCluster) -> dict[str, int]:
 
 
 class StoreContract(ContractBase):
-    """What else a node says that it holds."""
+    """Tests the optional read methods: key listings, client reads, digests and peer lists."""
 
     entries = WriteContract.entries
 
     def test_stored_keys_are_found_by_their_prefix(self, entries: Entries) -> None:
-        """By nothing that a pattern would find."""
+        """Check that `Store.keys` treats the prefix literally and not as a pattern."""
         store = part(entries.cluster.system.store, "store", entries.cluster.system)
         self._find_by_prefix(entries, store, "Store.keys")
 
     def test_listed_keys_are_found_by_their_prefix(self, entries: Entries) -> None:
-        """The list may lag behind the store."""
+        """Check that `Listing.keys` eventually returns exactly the keys with a literal prefix."""
         listing = part(entries.cluster.system.listing, "listing", entries.cluster.system)
         self._find_by_prefix(entries, listing, "Listing.keys")
 
@@ -241,7 +241,7 @@ class StoreContract(ContractBase):
         settled(entries.cluster, lacks, rule)
 
     def test_clients_read_what_was_just_acknowledged(self, entries: Entries) -> None:
-        """Through any node, at once; a key that was never written has no value."""
+        """Check that a client read through any node immediately returns an acknowledged write."""
         reads = part(entries.cluster.system.reads, "reads", entries.cluster.system)
         for number, (name, at) in enumerate(entries.cluster.accesses.items()):
             key = entries.write("register", "latest", str(number))
@@ -252,7 +252,7 @@ class StoreContract(ContractBase):
                 )
 
     def test_digests_tell_whether_stores_are_equal(self, entries: Entries) -> None:
-        """Up to a point that all nodes have; every write moves it."""
+        """Check that equal replicas have equal digests, and that a write changes the digest."""
         digests = part(entries.cluster.system.digests, "digests", entries.cluster.system)
         accesses, seen = entries.cluster.accesses, set()
         for value in ("1", "2"):
@@ -270,7 +270,7 @@ class StoreContract(ContractBase):
             breach("Digests.read", f"two different stores have the same digest {seen}")
 
     def test_each_node_lists_all_nodes_by_id(self, cluster: RunningCluster) -> None:
-        """The list that a product has in addition to Raft's voters."""
+        """Check that the product's member list, which is separate from Raft's voters, has all node IDs."""
         awake(cluster)
         peers = part(cluster.system.peers, "peers", cluster.system)
         known = sorted(node.identity.id for node in cluster.nodes)
