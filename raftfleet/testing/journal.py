@@ -184,10 +184,10 @@ class Story:
 
     def tick(self) -> None:
         """Record the polling coverage and CPU usage of the past second."""
-        deaf = {name for name in self.nodes if name not in self.up or name in self.silent}
+        unresponsive = {name for name in self.nodes if name not in self.up or name in self.silent}
         polls = dict.fromkeys(self.nodes, 50)
-        misses = {name: 50 if name in deaf else 0 for name in self.nodes}
-        gap = {name: 1.0 if name in deaf else POLL for name in self.nodes}
+        misses = {name: 50 if name in unresponsive else 0 for name in self.nodes}
+        gap = {name: 1.0 if name in unresponsive else POLL for name in self.nodes}
         self.record(CoverageSampled(polls=polls, misses=misses, gap=gap))
         for name in sorted(self.up):
             self._sample(name)
@@ -197,7 +197,7 @@ class Story:
         life = self.lives.get(node)
         before = self._sampled.get(node)
         if life is not None and before is not None and node not in self.silent:
-            used, waited = (one[node] * (self.now - before) for one in (self.cpu, self.waited))
+            used, waited = (rates[node] * (self.now - before) for rates in (self.cpu, self.waited))
             self.record(
                 NodeBusy(node=node, incarnation=life, since=before, cpu=used, waited=waited)
             )

@@ -33,9 +33,13 @@ _RENEWED = 2.0
 
 E = TypeVar("E", bound=ev.Event)
 
-_TOLD_BY_HOST = (
-    *(ev.NodeExited, ev.NodeStarted, ev.NodeReady, ev.NodeFound),
-    *(ev.NodeSignalled, ev.NodeNotExited),
+_PROCESS_EVENTS = (
+    ev.NodeExited,
+    ev.NodeStarted,
+    ev.NodeReady,
+    ev.NodeFound,
+    ev.NodeSignalled,
+    ev.NodeNotExited,
 )
 _LOGS = (ev.LogCollected, ev.LogLine, ev.LogTally)
 
@@ -50,12 +54,12 @@ class Cut(NamedTuple):
 
 def with_cut(journal: Journal, cut: Cut) -> Journal:
     """Return the journal that the controller would have written with this connection loss."""
-    seen = sorted(_Blinded(journal.events, cut).events(), key=lambda event: event.t)
+    seen = sorted(_Rewriter(journal.events, cut).events(), key=lambda event: event.t)
     numbered = [replace(event, seq=place) for place, event in enumerate(seen, 1)]
     return Journal(tuple(numbered), journal.torn)
 
 
-class _Blinded:
+class _Rewriter:
     """Produces the events of a journal as they would have been observed during a connection loss."""
 
     def __init__(self, events: Sequence[ev.Event], cut: Cut) -> None:
@@ -66,14 +70,14 @@ class _Blinded:
         self._ends = [t for t in ends if cut.lo <= t <= cut.hi]
         self._views: dict[str, dict[str, GroupStatus]] = {}
         self._lists: dict[str, tuple[str, ...]] = {}
-        self._answers: set[str] = set()
+        self._responding: set[str] = set()
         self._unread: dict[str, list[ev.Event]] = {}
 
     def events(self) -> Iterator[ev.Event]:
         before = [event for event in self._events if event.t < self._cut.lo]
         for event in before:
-            self._note(event)
-        yield from (event for event in before if not self._outlasts(event))
+            self._track(event)
+        yield from (event for event in before if not self._overlaps_cut(event))
         yield from self._no_answers()
         for event in self._events[len(before) :]:
             yield from self._visible(event)
@@ -82,7 +86,7 @@ class _Blinded:
             yield from self._seen_again()
 
     def _no_answers(self) -> Iterator[ev.Event]:
-        for name in sorted(self._answers & set(self._cut.nodes)):
+        for name in sorted(self._responding & set(self._cut.nodes)):
             missed = min(self._cut.lo + _POLL_TIMEOUT, self._cut.hi, *self._ends)
             yield ev.StatusMissed(node=name, since=self._cut.lo, t=missed, reason="no answer")
             if self._cut.hi - self._cut.lo > _LIST_TIMEOUT and name in self._lists:
@@ -93,22 +97,24 @@ class _Blinded:
                 yield ev.HostLost(host=name, reason="no answer within 10 s", t=t)
 
     def _visible(self, event: ev.Event) -> Iterator[ev.Event]:
-        if event.t <= self._cut.hi and _about(event) in self._cut.nodes:
-            self._note(event)
+        if event.t <= self._cut.hi and _node_of(event) in self._cut.nodes:
+            self._track(event)
             yield from self._unseen(event)
         elif isinstance(event, ev.CoverageSampled):
             yield self._sampled(event)
-        elif not self._outlasts(event):
+        elif not self._overlaps_cut(event):
             if isinstance(event, _LOGS):  # reading a log continues where it last stopped
-                yield from (replace(one, t=event.t) for one in self._unread.pop(event.node, ()))
+                yield from (
+                    replace(unread, t=event.t) for unread in self._unread.pop(event.node, ())
+                )
             yield event
 
-    def _note(self, event: ev.Event) -> None:
+    def _track(self, event: ev.Event) -> None:
         if isinstance(event, ev.StatusSeen):
             self._views.setdefault(event.node, {}).update(event.groups)
-            self._answers.add(event.node)
+            self._responding.add(event.node)
         elif isinstance(event, ev.StatusMissed):
-            self._answers.discard(event.node)
+            self._responding.discard(event.node)
         elif isinstance(event, ev.PeersRead):
             self._lists[event.node] = event.peers
         elif isinstance(event, ev.ReadMissed) and event.what == "peers":
@@ -119,9 +125,9 @@ class _Blinded:
         first = min(self._cut.lo + _HOST_TIMEOUT, self._cut.hi)
         return sorted({min([first, *self._ends]), *self._ends})
 
-    def _outlasts(self, event: ev.Event) -> bool:
+    def _overlaps_cut(self, event: ev.Event) -> bool:
         """Return whether an event covers a time span on an unreachable host that overlaps the loss."""
-        if _about(event) not in self._cut.nodes:
+        if _node_of(event) not in self._cut.nodes:
             return False
         since = {ev.NodeBusy: "since", ev.WriteEnded: "sent", ev.StoreRead: "sent"}
         name = since.get(type(event))
@@ -131,8 +137,12 @@ class _Blinded:
         """Yield the replacement for an event on an unreachable host: a late copy, a miss or nothing."""
         if isinstance(event, ev.NodeStarted):
             yield ev.NodeStartIntent(node=event.node, t=event.t)  # Recordings contain no intents.
-        if isinstance(event, _TOLD_BY_HOST) and self._cut.hi + _BACK < self._end:
-            later = (e.t for e in self._events if e.t > self._cut.hi and _tells_of(e, event.node))
+        if isinstance(event, _PROCESS_EVENTS) and self._cut.hi + _BACK < self._end:
+            later = (
+                e.t
+                for e in self._events
+                if e.t > self._cut.hi and _is_process_event_of(e, event.node)
+            )
             yield replace(event, t=min([self._cut.hi + _BACK, *later]))
         elif isinstance(event, ev.StoreRead):
             yield ev.ReadMissed(
@@ -145,8 +155,13 @@ class _Blinded:
         elif not isinstance(
             event,
             (
-                *(ev.StatusSeen, ev.StatusMissed, ev.NodeBusy, ev.PeersRead, ev.ListingRead),
-                *(ev.WriteEnded, *_TOLD_BY_HOST),
+                ev.StatusSeen,
+                ev.StatusMissed,
+                ev.NodeBusy,
+                ev.PeersRead,
+                ev.ListingRead,
+                ev.WriteEnded,
+                *_PROCESS_EVENTS,
             ),
         ):
             yield event
@@ -154,7 +169,7 @@ class _Blinded:
     def _unseen_writes(self) -> Iterator[ev.Event]:
         """Yield the writes that overlap the loss as timed out, although the replicas applied them."""
         for event in self._events:
-            if isinstance(event, ev.WriteEnded) and self._outlasts(event):
+            if isinstance(event, ev.WriteEnded) and self._overlaps_cut(event):
                 ended = min(event.sent + _WRITE_TIMEOUT, self._end)
                 yield replace(event, t=ended, outcome="unknown", reason="no answer within 5 s")
 
@@ -171,26 +186,26 @@ class _Blinded:
     def _seen_again(self) -> Iterator[ev.Event]:
         t = self._cut.hi
         yield from self._whole_views(since=self._cut.lo - POLL, t=t)
-        for name in sorted(self._answers & self._lists.keys() & set(self._cut.nodes)):
+        for name in sorted(self._responding & self._lists.keys() & set(self._cut.nodes)):
             if t - self._cut.lo > 1:
                 listed = self._lists[name]
                 yield ev.PeersRead(node=name, since=self._cut.lo, peers=listed, t=t + 0.01)
         for event in self._events:
             if t < event.t <= t + _RENEWED:
-                self._note(event)
+                self._track(event)
         if t + _RENEWED < self._end:
             yield from self._whole_views(since=t + _RENEWED - POLL, t=t + _RENEWED)
 
     def _whole_views(self, since: float, t: float) -> Iterator[ev.Event]:
-        for name in sorted(self._answers & set(self._cut.nodes)):
+        for name in sorted(self._responding & set(self._cut.nodes)):
             yield ev.StatusSeen(node=name, since=since, t=t, groups=dict(self._views[name]))
 
 
-def _tells_of(event: ev.Event, node: str) -> bool:
-    return isinstance(event, _TOLD_BY_HOST) and event.node == node
+def _is_process_event_of(event: ev.Event, node: str) -> bool:
+    return isinstance(event, _PROCESS_EVENTS) and event.node == node
 
 
-def _about(event: ev.Event) -> str:
+def _node_of(event: ev.Event) -> str:
     """Return the node that an event was observed on, or "" if it concerns no single node."""
     if isinstance(event, ev.WriteEnded):
         return event.via

@@ -161,12 +161,12 @@ class FleetProject:
             return words
         given = {word.partition("=")[0] for word in words}
         if not given & {"-i", "--inventory"}:
-            found = (name for name in _INVENTORIES if (self.folder / name).exists())
-            words += ["-i", name] if (name := next(found, None)) else []
+            inventories = (name for name in _INVENTORIES if (self.folder / name).exists())
+            words += ["-i", name] if (name := next(inventories, None)) else []
         if "--runs" not in given:
             words += ["--runs", _RUNS]
         return words
 
     def _runs(self) -> set[Path]:
         folder = self.folder / _RUNS
-        return {one for one in folder.glob("*") if not one.is_symlink()}
+        return {path for path in folder.glob("*") if not path.is_symlink()}

@@ -75,4 +75,4 @@ class RecordedAccess:
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
         """Call `ask` for each query and return the responses."""
-        return [self.ask(one, timeout=timeout) for one in questions]
+        return [self.ask(query, timeout=timeout) for query in questions]

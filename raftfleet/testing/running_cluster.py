@@ -114,7 +114,12 @@ def _cluster(
 ) -> Cluster:
     transports = {name: make_transport(name, LocalOptions()) for name in hosts}
     return Cluster(
-        *("contract", system, make_nodes(system, hosts), transports, recorder, SystemClock()),
+        "contract",
+        system,
+        make_nodes(system, hosts),
+        transports,
+        recorder,
+        SystemClock(),
         root=str(state or ""),
     )
 
@@ -125,7 +130,10 @@ def install(system: System, transport: Transport, node: Node, nodes: Sequence[No
     for directory in deploy.directories(node):
         transport.run(Command(f"mkdir -p '{directory}'"), timeout=_TIMEOUT)
         transport.put(b"", directory / MARKER, mode=0o600, timeout=_TIMEOUT)
-    wanted = {node.home / one.target: (one.source, one.mode) for one in deploy.artifacts(node)}
+    wanted = {
+        node.home / artifact.target: (artifact.source, artifact.mode)
+        for artifact in deploy.artifacts(node)
+    }
     for path, text in deploy.files(node, nodes).items():
         wanted[node.home / path] = text.encode(), 0o600
     for target, (source, mode) in wanted.items():

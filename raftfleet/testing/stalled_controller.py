@@ -52,9 +52,8 @@ def _delayed(events: Sequence[ev.Event], lo: float, hi: float) -> Iterator[ev.Ev
             statuses.pop(event.node, None)
             yield event
         elif isinstance(event, ev.NodeExited | ev.NodeSignalled | ev.NodeStarted):
-            statuses.pop(
-                event.node, None
-            )  # the next poll is answered by another process, or by none
+            # The next poll reaches a different process, or no process.
+            statuses.pop(event.node, None)
             yield event
         elif not isinstance(event, ev.CoverageSampled):
             yield event

@@ -116,7 +116,7 @@ class FakeSystem(System):
         assert isinstance(extra, list | tuple)  # noqa: S101
         return (
             Port("status", number),
-            *(Port(f"extra{place}", one) for place, one in enumerate(extra, 1)),
+            *(Port(f"extra{index}", port) for index, port in enumerate(extra, 1)),
         )
 
     def status(self, at: Access, *, timeout: float) -> Mapping[str, GroupStatus]:
@@ -152,13 +152,13 @@ class ToyWrites:
     def write(self, at: Access, kind: str, key: str, value: str, *, timeout: float) -> WriteOutcome:
         """Write a key to all nodes if ``at`` is the leader, and refuse the write otherwise."""
         del timeout
-        one = self._system
-        decided = one.on_write(at.node.name, kind, key, value) if one.on_write else None
+        system = self._system
+        decided = system.on_write(at.node.name, kind, key, value) if system.on_write else None
         if decided is not None:
             return decided
-        if at.node.identity.id != one.leader:
-            return Refused("this node does not lead", one.leader)
-        for store in [one.stores.setdefault(at.node.name, {}), *one.stores.values()]:
+        if at.node.identity.id != system.leader:
+            return Refused("this node does not lead", system.leader)
+        for store in [system.stores.setdefault(at.node.name, {}), *system.stores.values()]:
             store[key] = value
         return Ack()
 
@@ -200,7 +200,12 @@ class ToyPeers:
         """Return the ids that the node's status shows as voters."""
         view = self._system.status(at, timeout=timeout)
         return sorted(
-            {one for group in view.values() for part in group.voters or () for one in part}
+            {
+                voter
+                for group in view.values()
+                for voter_set in group.voters or ()
+                for voter in voter_set
+            }
         )
 
 
@@ -225,15 +230,15 @@ class ToyMembership:
     def _show(
         self, at: Access, node: Node, timeout: float, *, voter: bool, learner: bool
     ) -> WriteOutcome:
-        own = node.identity.id
+        node_id = node.identity.id
         changed = {}
         for group, view in self._system.status(at, timeout=timeout).items():
-            voters = {one for part in view.voters or () for one in part} - {own}
-            learners = set(view.learners or ()) - {own}
+            voters = {member for voter_set in view.voters or () for member in voter_set} - {node_id}
+            learners = set(view.learners or ()) - {node_id}
             changed[group] = msgspec.structs.replace(
                 view,
-                voters=(tuple(sorted(voters | ({own} if voter else set()))),),
-                learners=tuple(sorted(learners | ({own} if learner else set()))),
+                voters=(tuple(sorted(voters | ({node_id} if voter else set()))),),
+                learners=tuple(sorted(learners | ({node_id} if learner else set()))),
             )
         body = msgspec.json.encode(changed)
         at.request("status", "POST", "/status", timeout=timeout, body=body)
@@ -315,14 +320,14 @@ class ToyDeploy:
 
     def files(self, node: Node, nodes: Sequence[Node]) -> Mapping[PurePosixPath, str]:
         """Return `toy.json`. The node with the lowest ID is leader, unless `toy_status` is set."""
-        own = int(node.identity.id)
-        ids = sorted(int(one.identity.id) for one in nodes)
-        view = toy_status(ids[0], 1, ids, own)
+        node_id = int(node.identity.id)
+        ids = sorted(int(peer.identity.id) for peer in nodes)
+        view = toy_status(ids[0], 1, ids, node_id)
         known: dict[str, Any] = {
             name.removeprefix("toy_"): value for name, value in node.variables.items()
         }
         config = {
-            "id": own,
+            "id": node_id,
             "port": known["port"],
             "log": "logs/toy.log",
             "password": "secret-of-the-toy",

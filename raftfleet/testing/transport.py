@@ -220,7 +220,9 @@ class FakeTransport:
         for rule in self._rules:
             if rule.matches(command.line):
                 return rule.answer(command, stdin), rule.lasting
-        raise AssertionError(f"{self.name}: no answer was set (on) for: {command.line}")
+        raise AssertionError(
+            f"{self.name}: no answer was set with on() for this command: {command.line}"
+        )
 
     def open(self, command: Command, *, timeout: float) -> FakeStream:
         """Return a stream of the output that `on` set for a command.
@@ -253,8 +255,8 @@ class FakeTransport:
         what = Source.of(source)
         data = source if isinstance(source, bytes) else source.read_bytes()
         self._transferring(target, timeout)
-        found = self.files.get(target)
-        changed = found is None or hashlib.sha256(found.data).hexdigest() != what.digest
+        existing = self.files.get(target)
+        changed = existing is None or hashlib.sha256(existing.data).hexdigest() != what.digest
         if changed:
             used = sum(len(file.data) for path, file in self.files.items() if path != target)
             if self.capacity is not None and used + what.size > self.capacity:

@@ -1,4 +1,4 @@
-"""Each defect that is planted in the toys' adapter is found by the test of the contract that names it."""
+"""Each bug planted in the toy adapter is caught by the contract test that is meant to catch it."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ LOG = b"""2026-12-01T10:00:00.000000Z INFO toy::start: toy node is ready, passwo
 
 @pytest.fixture(scope="module")
 def toys(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningCluster]:
-    """Toys that run; each test asks them through an adapter of its own."""
+    """Start toy nodes, which each test accesses through a separate adapter."""
     folder = tmp_path_factory.mktemp("toys")
     with started(WholeToys(), toy_hosts(folder), folder) as cluster:
         yield cluster
@@ -64,9 +64,9 @@ def changed(system: WholeToys, **values: Callable[[Any], Any]) -> None:
         shown = honest(at, timeout=timeout)
         return {
             group: msgspec.structs.replace(
-                one, **{k: f(getattr(one, k)) for k, f in values.items()}
+                group_status, **{k: f(getattr(group_status, k)) for k, f in values.items()}
             )
-            for group, one in shown.items()
+            for group, group_status in shown.items()
         }
 
     system.status = status
@@ -86,7 +86,7 @@ def forwarded(system: WholeToys) -> None:
 
 
 def names_for_ids(system: WholeToys) -> None:
-    changed(system, leader=lambda one: f"n{one}")
+    changed(system, leader=lambda node_id: f"n{node_id}")
 
 
 def falling_term(system: WholeToys) -> None:
@@ -253,8 +253,8 @@ def asks_the_host(system: WholeToys) -> None:
     honest = system.ports
 
     def ports(node: Any) -> Any:
-        with socket.socket() as one:
-            one.connect((node.identity.address, node.variables["toy_port"]))
+        with socket.socket() as connection:
+            connection.connect((node.identity.address, node.variables["toy_port"]))
         return honest(node)
 
     system.ports = ports
@@ -279,7 +279,9 @@ def unmarked_data(system: WholeToys) -> None:
 
 def other_digest(system: WholeToys) -> None:
     honest = system.deploy.artifacts
-    system.deploy.artifacts = lambda node: [replace(one, digest="0" * 64) for one in honest(node)]
+    system.deploy.artifacts = lambda node: [
+        replace(artifact, digest="0" * 64) for artifact in honest(node)
+    ]
 
 
 def under_a_shell(system: WholeToys) -> None:
@@ -325,7 +327,7 @@ def empty_when_in_doubt(system: WholeToys) -> None:
 
 
 def writes_answered(outcome: object) -> Callable[[WholeToys], None]:
-    """Send the write, and say this whatever comes."""
+    """Plant a write method that returns this outcome regardless of the response."""
 
     def plant(system: WholeToys) -> None:
         def write(at: Any, kind: str, key: str, value: str, *, timeout: float) -> Any:
@@ -344,65 +346,69 @@ def writes_answered(outcome: object) -> Callable[[WholeToys], None]:
 @pytest.mark.parametrize(
     ("plant", "test", "words"),
     [
-        (forwarded, "each_status_is_the_nodes_own", "may be another node's view"),
-        (forwarded, "every_group_has_one_leader", "3 nodes say that they lead main"),
-        (names_for_ids, "nodes_are_named_by_their_ids", "names ['n1'] in main"),
+        (forwarded, "each_status_is_the_nodes_own", "forwarded from another node"),
+        (forwarded, "every_group_has_one_leader", "3 nodes report being leader"),
+        (names_for_ids, "nodes_are_named_by_their_ids", "unknown IDs ['n1']"),
         (falling_term, "terms_and_indices_never_fall", "term of main on n1 fell"),
         (applied_past_the_log, "terms_and_indices_never_fall", "and its log ends at"),
         (own_voters, "the_nodes_agree_at_rest", "the nodes disagree on voters"),
         (still_index, "indices_rise_with_writes", "did not rise with three writes"),
-        (other_group, "every_group_is_shown_by_every_node", "n1 shows no group meta"),
+        (other_group, "every_group_is_shown_by_every_node", "no status for the Raft group meta"),
         (closed_port, "every_port_is_listened_on", "n1 does not listen on"),
-        (lost_write, "an_acknowledged_write_is_in_every_nodes_own_store", "in the own store of n1"),
+        (
+            lost_write,
+            "an_acknowledged_write_is_in_every_nodes_own_store",
+            "in the local data of n1",
+        ),
         (
             written_and_refused,
             "a_refused_write_changed_nothing",
-            "was refused, and is in the store",
+            "reported as refused, but is in",
         ),
         (
             leader_by_name,
             "an_acknowledged_write_is_in_every_nodes_own_store",
-            "names the leader by",
+            "with the leader's ID",
         ),
         (
             missing_is_unknown,
             "removing_twice_is_the_same_as_once",
-            "for the second time is unknown",
+            "for the second time had the outcome unknown",
         ),
         (values_read_as(str.strip), "odd_keys_and_values_come_back_whole[spaces]", "not 'a  b '"),
         (
-            values_read_as(lambda one: str(int(one))),
+            values_read_as(lambda value: str(int(value))),
             "odd_keys_and_values_come_back_whole[digits]",
             "is '70' in",
         ),
         (
-            values_read_as(lambda one: one.encode("ascii", "replace").decode()),
+            values_read_as(lambda value: value.encode("ascii", "replace").decode()),
             "odd_keys_and_values_come_back_whole[unicode]",
             "gr??e",
         ),
         (
             reads_that_lag,
             "clients_read_what_was_just_acknowledged",
-            "0 was just acknowledged, and n1",
+            "0 was just acknowledged, but a read through n1",
         ),
-        (no_missing_keys, "a_register_has_its_last_value", "every key is wanted"),
+        (no_missing_keys, "a_register_has_its_last_value", "every requested key"),
         (prefix_is_a_pattern, "stored_keys_are_found_by_their_prefix", "for the prefix"),
         (short_page, "listed_keys_are_found_by_their_prefix", "for the prefix"),
         (
             digests_that_are(lambda name: name),
             "digests_tell_whether_stores_are_equal",
-            "equal stores have different digests",
+            "equal data have different digests",
         ),
         (
             digests_that_are(lambda _: "same"),
             "digests_tell_whether_stores_are_equal",
-            "two different stores have the same digest",
+            "did not change after a write",
         ),
-        (discovered("toy"), "a_running_node_shows_how_it_is_set_up", "programs has no 'toy_node'"),
+        (discovered("toy"), "a_running_node_shows_how_it_is_set_up", "runs the binary 'toy_node'"),
         (
             discovered("toy_node"),
             "a_running_node_shows_how_it_is_set_up",
-            "do not say that n1 is 1",
+            "do not give n1 its ID 1",
         ),
         (
             discovered("toy_node", raft_node_id=1, toy_port=9),
@@ -410,30 +416,30 @@ def writes_answered(outcome: object) -> Callable[[WholeToys], None]:
             "give n1 the ports",
         ),
         (peers_by_name, "each_node_lists_all_nodes_by_id", "n1 lists ['n1', 'n2', 'n3']"),
-        (parsed_as(stamp=1.7e12), "a_log_is_parsed_into_records", "is no Unix time"),
-        (parsed_as(level="info"), "a_log_is_parsed_into_records", "'info' is none of the levels"),
-        (parsed_as(message="\x1b[1mhi"), "a_log_is_parsed_into_records", "control codes"),
+        (parsed_as(stamp=1.7e12), "a_log_is_parsed_into_records", "not a plausible Unix time"),
+        (parsed_as(level="info"), "a_log_is_parsed_into_records", "'info' is not one of"),
+        (parsed_as(message="\x1b[1mhi"), "a_log_is_parsed_into_records", "control characters"),
         (whole_lines_only, "half_a_line_does_no_harm", "raises ZeroDivisionError"),
         (
             marker_of_another_version,
             "a_graceful_exit_is_marked",
-            "contains terminating: 'going down'",
+            "the marker terminating: 'going down'",
         ),
         (marker_missing, "a_graceful_exit_is_marked", "markers has no text for terminating"),
-        (parsed_as(message="oops"), "a_healthy_node_has_no_problem", "oops finds a problem"),
-        (secrets_kept, "secrets_are_masked", "'secret-of-the-toy' is still there"),
-        (lines_dropped, "secrets_are_masked", "lines must stay lines"),
+        (parsed_as(message="oops"), "a_healthy_node_has_no_problem", "oops reports a problem"),
+        (secrets_kept, "secrets_are_masked", "'secret-of-the-toy' was not masked"),
+        (lines_dropped, "secrets_are_masked", "keep the number of lines"),
         (random_file, "settings_are_pure", "Deploy.files in"),
         (asks_the_host, "settings_are_pure", "must not contact a host"),
         (milliseconds, "timing_is_sane", "heartbeat < election_min"),
-        (unmarked_data, "files_lie_where_raftfleet_puts_them", "are no directories of it"),
+        (unmarked_data, "files_lie_where_raftfleet_puts_them", "missing from Deploy.directories"),
         (other_digest, "programs_are_what_they_say", "bytes and digest"),
         (under_a_shell, "the_program_replaces_its_shell", "must run the program with exec"),
-        (accepts_anything, "a_misspelt_variable_is_refused", "toy_no_such_variable is accepted"),
+        (accepts_anything, "a_misspelt_variable_is_refused", "toy_no_such_variable was accepted"),
         (
             asks_again,
             "a_node_that_never_answers_takes_no_longer_than_the_timeout",
-            "with a timeout of 0.2 s, its requests had",
+            "requests add up to more",
         ),
         (
             raises_what_it_gets,
@@ -443,22 +449,22 @@ def writes_answered(outcome: object) -> Callable[[WholeToys], None]:
         (
             empty_when_in_doubt,
             "reading_what_is_no_answer_raises_access_error[an error page]",
-            "an error page is read as []",
+            "returned [] for an invalid",
         ),
         (
             writes_answered(None),
             "a_write_without_an_answer_is_unknown[another protocol]",
-            "a write never raises",
+            "instead of raising",
         ),
         (
             writes_answered(Ack()),
             "a_write_without_an_answer_is_unknown[silence]",
-            "silence is taken for Ack()",
+            "returned Ack() for an invalid",
         ),
         (
             writes_answered(Refused("timeout")),
             "a_write_without_an_answer_is_unknown[silence]",
-            "Writes.write was sent, silence came",
+            "Writes.write sent the write",
         ),
     ],
     ids=lambda value: getattr(value, "__name__", None) if callable(value) else None,

@@ -1,4 +1,4 @@
-"""The toys keep the contract, and each defect that is planted in them is found by its own test."""
+"""The toy adapter passes the contract, and failure messages refer to names that exist."""
 
 from __future__ import annotations
 
@@ -27,7 +27,9 @@ class TestToys(SystemContract):
 def test_what_a_breach_refers_to_is_in_the_protocol() -> None:
     folder = Path(system_contract.__file__).parent
     text = "".join(path.read_text() for path in folder.glob("*.py"))
-    named = set(re.findall(r'(?:breach|Call|_same_again)\(\s*"([\w.]+)"', text)) - {"System.groups"}
+    named = set(re.findall(r'(?:breach|Call|_check_deterministic)\(\s*"([\w.]+)"', text)) - {
+        "System.groups"
+    }
     assert len(named) > 20
     for name in named:
         assert operator.attrgetter(name)(protocol), name

@@ -1,4 +1,4 @@
-"""Toys that keep the whole contract: their stores need a node that answers, and writes are entries."""
+"""A toy adapter that passes the whole contract: it contacts the node, and writes advance the log."""
 
 from __future__ import annotations
 

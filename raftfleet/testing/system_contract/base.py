@@ -18,7 +18,15 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import System
     from raftfleet.testing.running_cluster import RunningCluster
 
-__all__ = ["TIMEOUT", "ContractBase", "awake", "breach", "part", "settled", "statuses"]
+__all__ = [
+    "TIMEOUT",
+    "ContractBase",
+    "breach",
+    "part",
+    "require_live_nodes",
+    "statuses",
+    "wait_until_ok",
+]
 
 TIMEOUT = 10.0
 """The timeout of an adapter call in seconds. A healthy node responds in well under a second."""
@@ -32,31 +40,31 @@ Part = TypeVar("Part")
 def breach(rule: str, message: str) -> NoReturn:
     """Fail the test, and point to ``rule``, the class or method in `protocol.py` that was violated."""
     pytest.fail(
-        f"{message}\n  {rule} in raftfleet/systems/protocol.py says what it should be",
+        f"{message}\n  See {rule} in raftfleet/systems/protocol.py for the required behaviour.",
         pytrace=False,
     )
 
 
-def part(one: Part | None, name: str, system: System) -> Part:
+def part(implementation: Part | None, name: str, system: System) -> Part:
     """Return an optional part of an adapter, or skip the test if the adapter omits it."""
-    if one is None:
-        pytest.skip(f"the adapter of {system.name} has no part {name}")
-    return one
+    if implementation is None:
+        pytest.skip(f"the adapter of {system.name} does not implement `{name}`")
+    return implementation
 
 
-def awake(cluster: RunningCluster) -> None:
+def require_live_nodes(cluster: RunningCluster) -> None:
     """Skip the test if the cluster consists of recorded responses instead of live nodes."""
     if cluster.cluster is None:
-        pytest.skip("the nodes are recorded")
+        pytest.skip("this test needs live nodes, but the responses are recorded")
 
 
-def settled(cluster: RunningCluster, lacks: Callable[[], str], rule: str) -> None:
+def wait_until_ok(cluster: RunningCluster, problem: Callable[[], str], rule: str) -> None:
     """Poll ``problem`` until it returns "". After the timeout, fail with its last message.
 
     Recorded nodes are checked only once, because their responses never change.
     """
     until = time.monotonic() + (SETTLING if cluster.cluster else 0.0)
-    while message := lacks():
+    while message := problem():
         if time.monotonic() >= until:
             breach(rule, message)
         time.sleep(_PAUSE)
@@ -64,13 +72,13 @@ def settled(cluster: RunningCluster, lacks: Callable[[], str], rule: str) -> Non
 
 def statuses(cluster: RunningCluster) -> dict[str, Mapping[str, GroupStatus]]:
     """Return the status that each node reports for its Raft groups, by node name."""
-    found = {}
+    by_node = {}
     for name, at in cluster.accesses.items():
         try:
-            found[name] = cluster.system.status(at, timeout=TIMEOUT)
+            by_node[name] = cluster.system.status(at, timeout=TIMEOUT)
         except AccessError as error:
-            breach("System.status", f"{name} runs, and its status cannot be read: {error}")
-    return found
+            breach("System.status", f"cannot read the status of the running node {name}: {error}")
+    return by_node
 
 
 class ContractBase:
@@ -83,7 +91,7 @@ class ContractBase:
         ``folder`` is an empty temporary directory.
         """
         del folder
-        pytest.skip(f"{cls.__name__} has no method running")
+        pytest.skip(f"{cls.__name__} does not override the method `running`")
 
     @pytest.fixture(scope="class")
     @classmethod

@@ -81,7 +81,7 @@ class MeasuredAccess:
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
         """Call `ask` for each query and return the responses."""
-        return [self.ask(one, timeout=timeout) for one in questions]
+        return [self.ask(query, timeout=timeout) for query in questions]
 
     def carried(self, key: str) -> bool:
         """Return whether any request contained this key, whether plain, URL-encoded or in base64."""

@@ -94,14 +94,15 @@ class FailureContract(ContractBase):
                 if thread.is_alive():
                     breach(
                         call.rule,
-                        f"with a timeout of {_SHORT} s it still waits after {_FOREVER:g} s",
+                        f"the call was still waiting after {_FOREVER:g} s, although its timeout was {_SHORT} s",
                     )
                 if not at.timeouts:
-                    breach(call.rule, "it asks the node nothing")
+                    breach(call.rule, "the call sent no request to the node")
                 # The server never responds, so each request uses up its whole timeout.
                 if sum(at.timeouts) > _SHORT + _ROUNDING:
                     breach(
-                        call.rule, f"with a timeout of {_SHORT} s, its requests had {at.timeouts} s"
+                        call.rule,
+                        f"the call's timeout was {_SHORT} s, but the timeouts of its requests add up to more: {at.timeouts} s",
                     )
 
     @pytest.mark.parametrize("answer", ANSWERS)
@@ -115,12 +116,18 @@ class FailureContract(ContractBase):
         for call in _reads(cluster.system):
             with broken_node(cluster.system, cluster.nodes[0], ANSWERS[answer]) as at:
                 try:
-                    found = call(at, _FOREVER)
+                    result = call(at, _FOREVER)
                 except AccessError:
                     continue
                 except Exception as error:  # noqa: BLE001 - whatever it raises is the finding
-                    breach(call.rule, f"{answer} raises {error!r:.200}, not AccessError")
-                breach(call.rule, f"{answer} is read as {found!r:.200}")
+                    breach(
+                        call.rule,
+                        f"the invalid response ({answer}) raised {error!r:.200}, not AccessError",
+                    )
+                breach(
+                    call.rule,
+                    f"the call returned {result!r:.200} for an invalid response ({answer}); raise AccessError instead",
+                )
 
     @pytest.mark.parametrize("answer", ["silence", *ANSWERS])
     def test_a_write_without_an_answer_is_unknown(
@@ -131,18 +138,28 @@ class FailureContract(ContractBase):
         for call in _writes(cluster.system, cluster.nodes[0]):
             with broken_node(cluster.system, cluster.nodes[0], ANSWERS.get(answer, SILENCE)) as at:
                 try:
-                    said = call(at, timeout)
+                    outcome = call(at, timeout)
                 except AccessError as error:
                     if call.rule.startswith("Membership."):
                         continue
-                    breach(call.rule, f"{answer} raises {error!r:.200}; a write never raises")
-                except Exception as error:  # noqa: BLE001 - whatever it raises is the finding
-                    breach(call.rule, f"{answer} raises {error!r:.200}")
-                if isinstance(said, Ack) or not isinstance(said, Refused | Unknown):
-                    breach(call.rule, f"{answer} is taken for {said!r:.200}")
-                if isinstance(said, Refused) and at.carried(_KEY):
                     breach(
-                        "Unknown", f"{call.rule} was sent, {answer} came, and it is {said!r:.200}"
+                        call.rule,
+                        f"the invalid response ({answer}) raised {error!r:.200}; a write must return Unknown instead of raising",
+                    )
+                except Exception as error:  # noqa: BLE001 - whatever it raises is the finding
+                    breach(
+                        call.rule,
+                        f"the invalid response ({answer}) raised {error!r:.200}; return Unknown instead",
+                    )
+                if isinstance(outcome, Ack) or not isinstance(outcome, Refused | Unknown):
+                    breach(
+                        call.rule,
+                        f"the call returned {outcome!r:.200} for an invalid response ({answer}); return Unknown instead",
+                    )
+                if isinstance(outcome, Refused) and at.carried(_KEY):
+                    breach(
+                        "Unknown",
+                        f"{call.rule} sent the write and got no valid response ({answer}), so it must return Unknown, not {outcome!r:.200}",
                     )
 
 

@@ -47,7 +47,9 @@ class LogContract(ContractBase):
         """
         part(cluster.system.logs, "logs", cluster.system)
         if cluster.cluster is None or cluster.folder is None:
-            pytest.skip(f"the cluster was not started here, and {cls.__name__} has no exit_log")
+            pytest.skip(
+                f"the test did not start this cluster, so override {cls.__name__}.exit_log to return a saved log"
+            )
         name = cluster.nodes[-1].name
         cluster.cluster.stop(name, "TERM")
         cluster.cluster.collect_logs()
@@ -65,14 +67,20 @@ class LogContract(ContractBase):
         """Check that each record has a Unix time, a known level and a single-line message."""
         records = _parsed(cluster.system, log)
         if not records:
-            breach("Logs.parse", f"there is no record in {log[:200]!r}")
+            breach("Logs.parse", f"the parser found no record in {log[:200]!r}")
         for stamp, level, target, message in records:
             if not _EARLIEST < stamp < time.time() + 86400:
-                breach("Logs.parse", f"{stamp!r} is no Unix time of a log: {message!r:.200}")
+                breach(
+                    "Logs.parse",
+                    f"the timestamp {stamp!r} is not a plausible Unix time in seconds: {message!r:.200}",
+                )
             if level not in LEVELS:
-                breach("Logs.parse", f"{level!r} is none of the levels {', '.join(LEVELS)}")
+                breach("Logs.parse", f"the level {level!r} is not one of {', '.join(LEVELS)}")
             if _CONTROL.search(target + message):
-                breach("Logs.parse", f"there are control codes in {target!r}: {message!r:.200}")
+                breach(
+                    "Logs.parse",
+                    f"the record contains control characters: {target!r}: {message!r:.200}",
+                )
 
     def test_half_a_line_does_no_harm(self, cluster: RunningCluster, log: bytes) -> None:
         """Check that truncated lines and invalid bytes do not raise, since live logs contain them."""
@@ -87,7 +95,7 @@ class LogContract(ContractBase):
                 _parsed(cluster.system, text)
                 cluster.system.redact(text)
             except Exception as error:  # noqa: BLE001 - whatever it raises is the finding
-                breach("Logs.parse", f"{text[:80]!r} raises {error!r:.200}")
+                breach("Logs.parse", f"parsing or redacting {text[:80]!r} raised {error!r:.200}")
 
     def test_a_graceful_exit_is_marked(self, cluster: RunningCluster, log: bytes) -> None:
         """Check that a graceful exit logs the shutdown markers. Without them, it counts as forced."""
@@ -100,9 +108,15 @@ class LogContract(ContractBase):
         messages = [message for *_, message in _parsed(system, log)]
         for meaning in _GRACEFUL:
             if not any(markers[meaning] in message for message in messages):
-                breach("Logs", f"no message of the exit contains {meaning}: {markers[meaning]!r}")
+                breach(
+                    "Logs",
+                    f"the log of a graceful exit does not contain the marker {meaning}: {markers[meaning]!r}",
+                )
         if any(markers.get(_FORCED, "\n") in message for message in messages):
-            breach("Logs", f"a graceful exit is marked as forced: {markers[_FORCED]!r}")
+            breach(
+                "Logs",
+                f"the log of a graceful exit contains the marker for a forced exit: {markers[_FORCED]!r}",
+            )
 
     def test_a_healthy_node_has_no_problem(self, cluster: RunningCluster, log: bytes) -> None:
         """Check that the adapter's log rules report no problem in the log of a healthy node."""
@@ -112,7 +126,10 @@ class LogContract(ContractBase):
         identities = [node.identity for node in cluster.nodes]
         for counted in tally("n1", lines, rules, identities):
             if counted.rule in problems:
-                breach("Logs.rules", f"{counted.rule} finds a problem: {counted.examples[0]!r}")
+                breach(
+                    "Logs.rules",
+                    f"the rule {counted.rule} reports a problem in a healthy node's log: {counted.examples[0]!r}",
+                )
 
     def test_secrets_are_masked(self, cluster: RunningCluster, log: bytes) -> None:
         """Check that `redact` masks secrets in logs and configuration files, and keeps every line."""
@@ -120,14 +137,17 @@ class LogContract(ContractBase):
         texts = [log]
         if deploy:
             files = [deploy.files(node, cluster.nodes) for node in cluster.nodes]
-            texts += [text.encode() for one in files for text in one.values()]
+            texts += [text.encode() for node_files in files for text in node_files.values()]
         for text in texts:
             masked = system.redact(text)
             if masked.count(b"\n") != text.count(b"\n") or system.redact(masked) != masked:
-                breach("System.redact", f"lines must stay lines, masked once: {masked[:200]!r}")
+                breach(
+                    "System.redact",
+                    f"redact must keep the number of lines and be idempotent, but returned: {masked[:200]!r}",
+                )
             for secret in self.secrets:
                 if secret.encode() in masked:
-                    breach("System.redact", f"{secret!r} is still there")
+                    breach("System.redact", f"the secret {secret!r} was not masked")
         if self.secrets and not any(secret.encode() in b"".join(texts) for secret in self.secrets):
             pytest.skip(f"no file or log of a node contains any of {self.secrets}")
 

@@ -33,26 +33,30 @@ class SettingsContract(ContractBase):
         """Check that these methods are deterministic and do not contact a host."""
         system = cluster.system
         for node in cluster.nodes:
-            _same_again("System.ports", system.ports, node)
+            _check_deterministic("System.ports", system.ports, node)
             if timing := system.timing:
-                _same_again("Timings.elections", timing.elections, node)
-                _same_again("Timings.exits", timing.exits, node)
+                _check_deterministic("Timings.elections", timing.elections, node)
+                _check_deterministic("Timings.exits", timing.exits, node)
             if deploy := system.deploy:
-                _same_again("Deploy.files", deploy.files, node, cluster.nodes)
+                _check_deterministic("Deploy.files", deploy.files, node, cluster.nodes)
                 for name in ("host_check", "artifacts", "command", "directories", "data_paths"):
-                    _same_again(f"Deploy.{name}", getattr(deploy, name), node)
+                    _check_deterministic(f"Deploy.{name}", getattr(deploy, name), node)
 
     def test_a_misspelt_variable_is_refused(self, cluster: RunningCluster) -> None:
         """Check that the adapter rejects an unknown variable with its prefix, as only it can."""
         system = cluster.system
         if type(system).check is System.check:
-            pytest.skip(f"the adapter of {system.name} has no method check")
+            pytest.skip(f"the adapter of {system.name} does not implement `check`")
         name = f"{system.name.replace('-', '_')}_no_such_variable"
-        wrong = [Node(one.identity, one.home, {**one.variables, name: 1}) for one in cluster.nodes]
+        wrong = [
+            Node(node.identity, node.home, {**node.variables, name: 1}) for node in cluster.nodes
+        ]
         system.check(cluster.nodes)
         with contextlib.suppress(UsageError):
             system.check(wrong)
-            breach("System.check", f"the variable {name} is accepted, and means nothing")
+            breach(
+                "System.check", f"the unknown variable {name} was accepted; raise UsageError for it"
+            )
 
     def test_timing_is_sane(self, cluster: RunningCluster) -> None:
         """Check that the timing is plausible. Drills derive their timeouts and limits from it."""
@@ -60,7 +64,9 @@ class SettingsContract(ContractBase):
         for node in cluster.nodes:
             exits, elections = timing.exits(node), timing.elections(node)
             if not 0 < exits.bound <= (exits.watchdog or exits.bound) < 3600:
-                breach("ExitTimes", f"{exits}: seconds, and no graceful exit outlasts the watchdog")
+                breach(
+                    "ExitTimes", f"{exits} must be in seconds, with 0 < bound <= watchdog < 3600"
+                )
             if elections is None:
                 continue
             heartbeat, shortest = elections.heartbeat, elections.election_min
@@ -74,26 +80,37 @@ class SettingsContract(ContractBase):
         deploy = part(cluster.system.deploy, "deploy", cluster.system)
         for node in cluster.nodes:
             artifacts = deploy.artifacts(node)
-            for path in (*deploy.files(node, cluster.nodes), *(one.target for one in artifacts)):
+            for path in (
+                *deploy.files(node, cluster.nodes),
+                *(artifact.target for artifact in artifacts),
+            ):
                 if path.is_absolute() or ".." in path.parts:
                     breach("Deploy.files", f"{path} must be a path below the node's home")
             made = deploy.directories(node)
-            if not made or made[0] != node.home or not all(one.is_absolute() for one in made):
-                breach("Deploy.directories", f"{list(map(str, made))}: absolute, the home first")
-            if strange := {*deploy.data_paths(node)} - {*made}:
-                breach("Deploy.data_paths", f"{sorted(map(str, strange))} are no directories of it")
+            if not made or made[0] != node.home or not all(path.is_absolute() for path in made):
+                breach(
+                    "Deploy.directories",
+                    f"the directories must be absolute and start with the node's home, but are {list(map(str, made))}",
+                )
+            if unexpected := {*deploy.data_paths(node)} - {*made}:
+                breach(
+                    "Deploy.data_paths",
+                    f"the data paths {sorted(map(str, unexpected))} are missing from Deploy.directories",
+                )
 
     def test_programs_are_what_they_say(self, cluster: RunningCluster) -> None:
         """Check each artifact's size and digest, which decide whether a host's copy is up to date."""
         deploy = part(cluster.system.deploy, "deploy", cluster.system)
         for node in cluster.nodes:
-            for one in deploy.artifacts(node):
-                content = (
-                    one.source if isinstance(one.source, bytes) else Path(one.source).read_bytes()
-                )
+            for artifact in deploy.artifacts(node):
+                source = artifact.source
+                content = source if isinstance(source, bytes) else Path(source).read_bytes()
                 digest = hashlib.sha256(content).hexdigest()
-                if (one.digest, one.size) != (digest, len(content)):
-                    breach("Artifact", f"{one.target} has {len(content)} bytes and digest {digest}")
+                if (artifact.digest, artifact.size) != (digest, len(content)):
+                    breach(
+                        "Artifact",
+                        f"{artifact.target} declares the wrong size or digest: its content has {len(content)} bytes and digest {digest}",
+                    )
 
     def test_the_program_replaces_its_shell(self, cluster: RunningCluster) -> None:
         """Check that the start command uses ``exec``, so that signals reach the node and not a shell."""
@@ -108,35 +125,38 @@ class SettingsContract(ContractBase):
         system = cluster.system
         discovery = part(system.discovery, "discovery", system)
         if cluster.cluster is None or cluster.folder is None:
-            pytest.skip("the nodes were not started here")
+            pytest.skip("this test needs a cluster from `started`")
         for node in cluster.nodes:
             incarnation = cluster.cluster.recorder.cluster_state.node(node.name).incarnation
             if incarnation is None:
-                pytest.skip(f"{node.name} does not run")
+                pytest.skip(f"{node.name} is not running")
             host = Path("/proc", str(incarnation.pid))
             program = (host / "comm").read_text().strip()
             if program not in discovery.programs:
-                breach("Discovery", f"programs has no {program!r}, which {node.name} runs")
+                breach(
+                    "Discovery",
+                    f"{node.name} runs the binary {program!r}, which is missing from Discovery.programs",
+                )
             process = RunningProcess(
                 _words(host / "cmdline"),
-                dict(one.partition("=")[::2] for one in _words(host / "environ")),
+                dict(entry.partition("=")[::2] for entry in _words(host / "environ")),
             )
             # Relative paths are resolved from the node's working directory.
             paths = {path: host / "cwd" / path for path in discovery.config_files(process)}
             files = {path: file.read_text() for path, file in paths.items()}
-            found = discovery.variables(replace(process, files=files))
-            own = f"{system.name.replace('-', '_')}_"
-            known = {n: v for n, v in node.variables.items() if not n.startswith((own, "raft_"))}
-            again = replace(node, variables={**known, **found})
+            discovered = discovery.variables(replace(process, files=files))
+            prefix = f"{system.name.replace('-', '_')}_"
+            known = {n: v for n, v in node.variables.items() if not n.startswith((prefix, "raft_"))}
+            again = replace(node, variables={**known, **discovered})
             if system.node_id(node.name, again.variables) != node.identity.id:
                 breach(
                     "Discovery.variables",
-                    f"{found} do not say that {node.name} is {node.identity.id}",
+                    f"the discovered variables {discovered} do not give {node.name} its ID {node.identity.id}",
                 )
             if [*system.ports(again)] != [*system.ports(node)]:
                 breach(
                     "Discovery.variables",
-                    f"{found} give {node.name} the ports {system.ports(again)}",
+                    f"the discovered variables {discovered} give {node.name} the ports {system.ports(again)}, not {system.ports(node)}",
                 )
 
 
@@ -144,18 +164,21 @@ def _words(path: Path) -> list[str]:
     return path.read_text().rstrip("\0").split("\0")
 
 
-def _same_again(rule: str, ask: Callable[..., Any], *given: object) -> None:
+def _check_deterministic(rule: str, ask: Callable[..., Any], *given: object) -> None:
     """Call a method twice with connections and subprocesses blocked, and compare the results."""
     with _no_host(rule):
         first, second = ask(*given), ask(*given)
     if first != second:
-        breach(rule, f"{first!r:.200} became {second!r:.200}")
+        breach(
+            rule,
+            f"two identical calls returned different results: {first!r:.200} and {second!r:.200}",
+        )
 
 
 @contextlib.contextmanager
 def _no_host(rule: str) -> Iterator[None]:
     def refuse(*_: object, **__: object) -> None:
-        breach(rule, "it is computed from the node's settings, and must not contact a host")
+        breach(rule, "this method must use only the node's settings, and must not contact a host")
 
     with (
         mock.patch.object(socket.socket, "connect", refuse),

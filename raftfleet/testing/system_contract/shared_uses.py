@@ -6,7 +6,7 @@ import secrets
 
 from raftfleet.systems.protocol import Ack, CasMismatch
 
-from .base import TIMEOUT, ContractBase, awake, breach, part
+from .base import TIMEOUT, ContractBase, breach, part, require_live_nodes
 from .writes import Entries, WriteContract
 
 __all__ = ["SharedUseContract"]
@@ -22,39 +22,49 @@ class SharedUseContract(ContractBase):
         system, accesses = entries.cluster.system, entries.cluster.accesses
         swaps, key = part(system.swaps, "swaps", system), f"{entries.prefix}swap"
         entries.made[key] = "register"
-        said = {
+        outcomes = {
             name: swaps.swap(at, key, None, name, timeout=TIMEOUT) for name, at in accesses.items()
         }
-        won = [name for name, one in said.items() if isinstance(one, Ack)]
+        won = [name for name, outcome in outcomes.items() if isinstance(outcome, Ack)]
         if won != [entries.nodes[0]]:
-            breach("Swaps.swap", f"a key that is created through each node in turn: {said}")
+            breach(
+                "Swaps.swap",
+                f"the same key was created through each node in turn, and only the first attempt must succeed: {outcomes}",
+            )
         if swaps.replaces:
             at = accesses[entries.nodes[-1]]
             wrong = swaps.swap(at, key, "another", "1", timeout=TIMEOUT)
             right = swaps.swap(at, key, won[0], "2", timeout=TIMEOUT)
             if isinstance(wrong, Ack) or not isinstance(right, Ack):
-                breach("Swaps.swap", f"{won[0]!r} is replaced by who expects it, and no other")
+                breach(
+                    "Swaps.swap",
+                    f"a swap must succeed only if it expects the current value {won[0]!r}; got {wrong} for a wrong value and {right} for the current value",
+                )
 
     def test_a_lock_has_one_holder_until_it_is_given_back(self, entries: Entries) -> None:
         """Check that a lock has one holder at a time, who can renew and release it through any node."""
         system, accesses = entries.cluster.system, entries.cluster.accesses
         locks = part(system.locks, "locks", system)
-        awake(entries.cluster)
+        require_live_nodes(entries.cluster)
         lock, first, second = f"{entries.prefix}lock", *(secrets.randbits(60) + 1 for _ in range(2))
-        one, *_, other = accesses.values()
+        at, *_, other = accesses.values()
         steps = [
-            ("the first client takes it", locks.take(one, lock, first, timeout=TIMEOUT), Ack),
+            ("client 1 takes the free lock", locks.take(at, lock, first, timeout=TIMEOUT), Ack),
             (
-                "another one is refused",
+                "client 2 tries to take the held lock",
                 locks.take(other, lock, second, timeout=TIMEOUT),
                 CasMismatch,
             ),
-            ("the first renews it", locks.renew(other, lock, first, timeout=TIMEOUT), Ack),
-            ("the first gives it back", locks.release(other, lock, first, timeout=TIMEOUT), Ack),
-            ("the other one takes it", locks.take(other, lock, second, timeout=TIMEOUT), Ack),
-            ("the first has lost it", locks.renew(one, lock, first, timeout=TIMEOUT), CasMismatch),
-            ("the other gives it back", locks.release(one, lock, second, timeout=TIMEOUT), Ack),
+            ("client 1 renews the lock", locks.renew(other, lock, first, timeout=TIMEOUT), Ack),
+            ("client 1 releases the lock", locks.release(other, lock, first, timeout=TIMEOUT), Ack),
+            ("client 2 takes the free lock", locks.take(other, lock, second, timeout=TIMEOUT), Ack),
+            (
+                "client 1 tries to renew the lock of client 2",
+                locks.renew(at, lock, first, timeout=TIMEOUT),
+                CasMismatch,
+            ),
+            ("client 2 releases the lock", locks.release(at, lock, second, timeout=TIMEOUT), Ack),
         ]
-        for what, said, wanted in steps:
-            if not isinstance(said, wanted):
-                breach("Locks", f"{what}: {said}")
+        for step, outcome, expected in steps:
+            if not isinstance(outcome, expected):
+                breach("Locks", f"{step}: expected {expected.__name__}, got {outcome}")

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from raftfleet.journal.values import GroupStatus, Role
 
-from .base import TIMEOUT, ContractBase, awake, breach, settled, statuses
+from .base import TIMEOUT, ContractBase, breach, require_live_nodes, statuses, wait_until_ok
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -24,11 +24,14 @@ class StatusContract(ContractBase):
 
     def test_every_port_is_listened_on(self, cluster: RunningCluster) -> None:
         """Check that nodes listen on all declared TCP ports, since starting a node waits for them."""
-        awake(cluster)
+        require_live_nodes(cluster)
         for node in cluster.nodes:
             ports = cluster.system.ports(node)
             if not ports or len({port.name for port in ports}) < len(ports):
-                breach("System.ports", f"{node.name}: there must be ports, each with its own name")
+                breach(
+                    "System.ports",
+                    f"{node.name} must have at least one port, and port names must be unique",
+                )
             for port in ports:
                 if port.protocol != "tcp":
                     continue
@@ -43,93 +46,103 @@ class StatusContract(ContractBase):
         for name, view in statuses(cluster).items():
             missing = sorted({*cluster.system.groups} - {*view})
             if missing:
-                breach("System.groups", f"{name} shows no group {missing[0]}, only {sorted(view)}")
-            if not all(isinstance(one, GroupStatus) for one in view.values()):
+                breach(
+                    "System.groups",
+                    f"{name} reports no status for the Raft group {missing[0]}, only for {sorted(view)}",
+                )
+            if not all(isinstance(status, GroupStatus) for status in view.values()):
                 breach("System.status", f"{name}: each group's value must be a GroupStatus")
 
     def test_the_nodes_agree_at_rest(self, cluster: RunningCluster) -> None:
         """Check that idle nodes agree on the term, leader, voters and learners of each Raft group."""
-        settled(cluster, lambda: next(_disagreements(statuses(cluster)), ""), "System.status")
+        wait_until_ok(cluster, lambda: next(_disagreements(statuses(cluster)), ""), "System.status")
 
     def test_every_group_has_one_leader(self, cluster: RunningCluster) -> None:
         """Check that exactly one node reports itself as the leader of each Raft group."""
 
-        def lacks() -> str:
+        def problem() -> str:
             for group, views in _by_group(statuses(cluster)).items():
                 leaders = [name for name, view in views.items() if view.role is Role.LEADER]
                 if len(leaders) != 1:
-                    return f"{len(leaders)} nodes say that they lead {group}: {leaders}"
+                    return f"{len(leaders)} nodes report being leader of the Raft group {group}, instead of exactly one: {leaders}"
             return ""
 
-        settled(cluster, lacks, "System.status")
+        wait_until_ok(cluster, problem, "System.status")
 
     def test_each_status_is_the_nodes_own(self, cluster: RunningCluster) -> None:
         """Check that a node reports its local status. A forwarded status would hide a partition."""
 
-        def lacks() -> str:
+        def problem() -> str:
             for group, views in _by_group(statuses(cluster)).items():
                 for node in cluster.nodes:
-                    view, own = views[node.name], node.identity.id
-                    unsaid = None in {view.role, view.leader}
-                    if not unsaid and (view.role is Role.LEADER) != (view.leader == own):
+                    view, node_id = views[node.name], node.identity.id
+                    unreported = None in {view.role, view.leader}
+                    if not unreported and (view.role is Role.LEADER) != (view.leader == node_id):
                         return (
-                            f"{node.name} (id {own}) says that it is {view.role} of {group} and "
-                            f"that {view.leader} leads: this may be another node's view"
+                            f"{node.name} (ID {node_id}) reports the role {view.role} in the Raft group {group}, but also "
+                            f"reports {view.leader} as leader. The status may have been forwarded from another node."
                         )
             return ""
 
-        settled(cluster, lacks, "System.status")
+        wait_until_ok(cluster, problem, "System.status")
 
     def test_nodes_are_named_by_their_ids(self, cluster: RunningCluster) -> None:
         """Check that a status refers to nodes by the IDs that `System.node_id` returns."""
         known = {node.identity.id for node in cluster.nodes}
         for name, view in statuses(cluster).items():
-            for group, one in view.items():
-                voters = {voter for part in one.voters or () for voter in part}
-                strange = {one.leader or "", *voters, *(one.learners or ())} - known - {""}
-                if strange:
+            for group, status in view.items():
+                voters = {voter for part in status.voters or () for voter in part}
+                unexpected = {status.leader or "", *voters, *(status.learners or ())} - known - {""}
+                if unexpected:
                     breach(
                         "System.status",
-                        f"{name} names {sorted(strange, key=str)} in {group}, but the ids of the "
+                        f"{name} reports the unknown IDs {sorted(unexpected, key=str)} in the Raft group {group}; the IDs of the "
                         f"nodes are {sorted(known)}",
                     )
-                if one.voters is not None and voters != known:
-                    breach("System.status", f"{name} shows the voters {sorted(voters)} of {group}")
+                if status.voters is not None and voters != known:
+                    breach(
+                        "System.status",
+                        f"{name} reports the voters {sorted(voters)} in the Raft group {group}, but all of {sorted(known)} should be voters",
+                    )
 
     def test_terms_and_indices_never_fall(self, cluster: RunningCluster) -> None:
         """Check that terms and indexes never decrease, and that no applied index is beyond the log."""
         before: dict[tuple[str, str, str], int] = {}
         for _ in range(_ROUNDS):
             for name, view in statuses(cluster).items():
-                for group, one in view.items():
+                for group, status in view.items():
                     for key in ("term", "last_log", "last_applied"):
-                        now, last = getattr(one, key), before.get((name, group, key), 0)
+                        now, last = getattr(status, key), before.get((name, group, key), 0)
                         if now is not None and now < last:
                             breach(
                                 "System.status",
                                 f"{key} of {group} on {name} fell to {now} from {last}",
                             )
                         before[name, group, key] = last if now is None else now
-                    if (one.last_applied or 0) > (one.last_log or 0) and one.last_log is not None:
+                    if (status.last_applied or 0) > (
+                        status.last_log or 0
+                    ) and status.last_log is not None:
                         breach(
                             "System.status",
-                            f"{name} applied entry {one.last_applied} of {group}, and its log ends "
-                            f"at {one.last_log}: read both in the order applied, log",
+                            f"{name} applied entry {status.last_applied} of {group}, and its log ends "
+                            f"at {status.last_log}; read the applied index before the last log index",
                         )
 
 
-def _by_group(found: Mapping[str, Mapping[str, GroupStatus]]) -> dict[str, dict[str, GroupStatus]]:
+def _by_group(
+    by_node: Mapping[str, Mapping[str, GroupStatus]],
+) -> dict[str, dict[str, GroupStatus]]:
     """Regroup statuses from node and Raft group to Raft group and node."""
-    groups = {group for view in found.values() for group in view}
+    groups = {group for view in by_node.values() for group in view}
     return {
-        group: {name: view.get(group, GroupStatus()) for name, view in found.items()}
+        group: {name: view.get(group, GroupStatus()) for name, view in by_node.items()}
         for group in sorted(groups)
     }
 
 
-def _disagreements(found: Mapping[str, Mapping[str, GroupStatus]]) -> Iterator[str]:
-    for group, views in _by_group(found).items():
+def _disagreements(by_node: Mapping[str, Mapping[str, GroupStatus]]) -> Iterator[str]:
+    for group, views in _by_group(by_node).items():
         for key in ("term", "leader", "voters", "learners"):
-            said = {name: getattr(view, key) for name, view in views.items()}
-            if len(set(said.values())) > 1:
-                yield f"the nodes disagree on {key} of {group}: {said}"
+            reported = {name: getattr(view, key) for name, view in views.items()}
+            if len(set(reported.values())) > 1:
+                yield f"the nodes disagree on {key} of {group}: {reported}"

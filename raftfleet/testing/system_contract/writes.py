@@ -12,7 +12,7 @@ from raftfleet.clock import SystemClock
 from raftfleet.systems.protocol import AccessError, Refused
 from raftfleet.workload.client import WriteClient, write_timeout
 
-from .base import TIMEOUT, ContractBase, awake, breach, part, settled, statuses
+from .base import TIMEOUT, ContractBase, breach, part, require_live_nodes, statuses, wait_until_ok
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -57,7 +57,9 @@ class Entries:
         """The kinds of writes that the adapter can both perform and read back."""
         kinds, system = self.writes.kinds, self.cluster.system
         if not kinds or {*kinds} - {"register", "create"}:
-            breach("Writes", f"kinds are register and create, not {kinds}")
+            breach(
+                "Writes", f"Writes.kinds must contain 'register', 'create' or both, but is {kinds}"
+            )
         if "register" not in kinds:
             part(system.store, "store", system)
         return [kind for kind in kinds if kind == "register" or system.store]
@@ -66,15 +68,14 @@ class Entries:
         """Write a key through a node, following redirects to the leader, and return the full key."""
         key = self.prefix + name
         self.made[key] = kind
-        said = self.client.write(
+        result = self.client.write(
             via or self.nodes[0], kind, key, value, timeout=write_timeout(kind)
         )
-        if said.outcome != "ok":
+        if result.outcome != "ok":
             breach(
                 "Writes.write",
-                f"a {kind} {key!r} written through {via or self.nodes[0]} is {said.outcome}: "
-                f"{said.reason}; a node that does not lead forwards a write, or names the leader "
-                "by its id",
+                f"the {kind} write of {key!r} through {via or self.nodes[0]} had the outcome {result.outcome}: "
+                f"{result.reason}. A follower must either forward a write or refuse it with the leader's ID.",
             )
         return key
 
@@ -91,21 +92,26 @@ class Entries:
             store = part(self.cluster.system.store, "store", self.cluster.system)
             return key if key in store.keys(at, key, timeout=TIMEOUT) else None
         except AccessError as error:
-            breach("Writes.read", f"{at.node.name} runs, and its store cannot be read: {error}")
+            breach(
+                "Writes.read",
+                f"cannot read the local data of the running node {at.node.name}: {error}",
+            )
 
     def await_everywhere(self, key: str, value: str | None) -> None:
         """Wait until every replica has this value for a key, or no longer has the key if it is None."""
         kind = self.made[key]
         wanted = key if kind == "create" and value is not None else value
 
-        def lacks() -> str:
+        def problem() -> str:
             for name, at in self.cluster.accesses.items():
-                found = self.stored(at, key)
-                if found != wanted:
-                    return f"{kind} {key!r} is {found!r} in the own store of {name}, not {wanted!r}"
+                actual = self.stored(at, key)
+                if actual != wanted:
+                    return (
+                        f"{kind} {key!r} is {actual!r} in the local data of {name}, not {wanted!r}"
+                    )
             return ""
 
-        settled(self.cluster, lacks, "Writes.read" if kind == "register" else "Store.keys")
+        wait_until_ok(self.cluster, problem, "Writes.read" if kind == "register" else "Store.keys")
 
 
 class WriteContract(ContractBase):
@@ -114,7 +120,7 @@ class WriteContract(ContractBase):
     @pytest.fixture
     def entries(self, cluster: RunningCluster) -> Iterator[Entries]:
         """Provide an `Entries`, and remove its keys after the test."""
-        awake(cluster)
+        require_live_nodes(cluster)
         made = Entries(cluster, part(cluster.system.writes, "writes", cluster.system))
         yield made
         for key in made.made:
@@ -130,16 +136,17 @@ class WriteContract(ContractBase):
     def test_a_register_has_its_last_value(self, entries: Entries) -> None:
         """Check that a register holds the last value written, and that an unwritten key is None."""
         if "register" not in entries.kinds:
-            pytest.skip("there are no registers")
+            pytest.skip("the adapter does not support register writes")
         for value in ("1", "2", "3"):
             key = entries.write("register", "r", value)
         entries.await_everywhere(key, "3")
         missing = entries.prefix + "missing"
         for name, at in entries.cluster.accesses.items():
-            found = entries.writes.read(at, [key, missing], timeout=TIMEOUT)
-            if dict(found) != {key: "3", missing: None}:
+            actual = entries.writes.read(at, [key, missing], timeout=TIMEOUT)
+            if dict(actual) != {key: "3", missing: None}:
                 breach(
-                    "Writes.read", f"{name} has {dict(found)}; every key is wanted, None if missing"
+                    "Writes.read",
+                    f"{name} returned {dict(actual)}; the result must contain every requested key, with None for a missing key",
                 )
 
     def test_a_refused_write_changed_nothing(self, entries: Entries) -> None:
@@ -149,8 +156,8 @@ class WriteContract(ContractBase):
             for name, at in entries.cluster.accesses.items():
                 key = f"{entries.prefix}{kind}-refused-by-{name}"
                 entries.made[key] = kind
-                said = entries.writes.write(at, kind, key, "1", timeout=write_timeout(kind))
-                if isinstance(said, Refused):
+                outcome = entries.writes.write(at, kind, key, "1", timeout=write_timeout(kind))
+                if isinstance(outcome, Refused):
                     refused.append(key)
             entries.await_everywhere(entries.write(kind, f"{kind}-after"), "1")
         if not refused:
@@ -158,7 +165,10 @@ class WriteContract(ContractBase):
         for key in refused:
             for name, at in entries.cluster.accesses.items():
                 if entries.stored(at, key) is not None:
-                    breach("Refused", f"{key!r} was refused, and is in the store of {name}")
+                    breach(
+                        "Refused",
+                        f"{key!r} was reported as refused, but is in the local data of {name}",
+                    )
 
     def test_removing_twice_is_the_same_as_once(self, entries: Entries) -> None:
         """Check that removal is idempotent, since cleanup removes keys without checking for them."""
@@ -166,8 +176,11 @@ class WriteContract(ContractBase):
             key = entries.write(kind, f"{kind}-removed")
             entries.await_everywhere(key, "1")
             for time in ("first", "second"):
-                if (said := entries.remove(key)) != "ok":
-                    breach("Writes.remove", f"removing a {kind} for the {time} time is {said}")
+                if (outcome := entries.remove(key)) != "ok":
+                    breach(
+                        "Writes.remove",
+                        f"removing a {kind} for the {time} time had the outcome {outcome}, not ok",
+                    )
                 entries.await_everywhere(key, None)
 
     @pytest.mark.parametrize("odd", ODD)
@@ -177,15 +190,15 @@ class WriteContract(ContractBase):
         for kind in entries.kinds:
             key = f"{entries.prefix}{text}"
             entries.made[key] = kind
-            said = entries.client.write(
-                *(entries.nodes[0], kind, key, text), timeout=write_timeout(kind)
+            result = entries.client.write(
+                entries.nodes[0], kind, key, text, timeout=write_timeout(kind)
             )
-            if said.outcome == "unknown":
+            if result.outcome == "unknown":
                 breach(
                     "Unknown",
-                    f"a healthy node must take or refuse the {kind} {key!r}: {said.reason}",
+                    f"a healthy node must acknowledge or refuse the {kind} write of {key!r}, but the outcome is unknown: {result.reason}",
                 )
-            entries.await_everywhere(key, text if said.outcome == "ok" else None)
+            entries.await_everywhere(key, text if result.outcome == "ok" else None)
 
     def test_indices_rise_with_writes(self, entries: Entries) -> None:
         """Check that writes raise the applied index, which shows whether a node has caught up."""
@@ -193,18 +206,18 @@ class WriteContract(ContractBase):
         for number in range(3):
             entries.write(entries.kinds[0], f"index-{number}")
 
-        def lacks() -> str:
+        def problem() -> str:
             now = _highest(entries.cluster)
             slow = [name for name in before if now[name] <= before[name]]
             return f"last_applied of {slow} did not rise with three writes: {now}" if slow else ""
 
-        settled(entries.cluster, lacks, "System.status")
+        wait_until_ok(entries.cluster, problem, "System.status")
 
 
 def _highest(cluster: RunningCluster) -> dict[str, int]:
     """Return, for each node, the sum of the applied indexes of its Raft groups."""
     return {
-        name: sum(one.last_applied or 0 for one in view.values())
+        name: sum(status.last_applied or 0 for status in view.values())
         for name, view in statuses(cluster).items()
     }
 
@@ -226,29 +239,30 @@ class StoreContract(ContractBase):
 
     def _find_by_prefix(self, entries: Entries, store: Store, rule: str) -> None:
         if "create" not in entries.kinds:
-            pytest.skip("no keys can be created")
+            pytest.skip("the adapter does not support create writes")
         keys = [entries.write("create", f"a{sign}b") for sign in _WILD + "x"]
         wanted = {entries.prefix: sorted(keys)} | {key: [key] for key in keys}
 
-        def lacks() -> str:
+        def problem() -> str:
             for name, at in entries.cluster.accesses.items():
                 for prefix, held in wanted.items():
-                    found = sorted(store.keys(at, prefix, timeout=TIMEOUT))
-                    if found != held:
-                        return f"{name} finds {found} for the prefix {prefix!r}, not {held}"
+                    actual = sorted(store.keys(at, prefix, timeout=TIMEOUT))
+                    if actual != held:
+                        return f"{name} finds {actual} for the prefix {prefix!r}, not {held}"
             return ""
 
-        settled(entries.cluster, lacks, rule)
+        wait_until_ok(entries.cluster, problem, rule)
 
     def test_clients_read_what_was_just_acknowledged(self, entries: Entries) -> None:
         """Check that a client read through any node immediately returns an acknowledged write."""
         reads = part(entries.cluster.system.reads, "reads", entries.cluster.system)
         for number, (name, at) in enumerate(entries.cluster.accesses.items()):
             key = entries.write("register", "latest", str(number))
-            found = reads.latest(at, [key, f"{key}-other"], timeout=TIMEOUT)
-            if found != {key: str(number), f"{key}-other": None}:
+            actual = reads.latest(at, [key, f"{key}-other"], timeout=TIMEOUT)
+            if actual != {key: str(number), f"{key}-other": None}:
                 breach(
-                    "Reads.latest", f"{number} was just acknowledged, and {name} returns {found}"
+                    "Reads.latest",
+                    f"{number} was just acknowledged, but a read through {name} returned {actual}",
                 )
 
     def test_digests_tell_whether_stores_are_equal(self, entries: Entries) -> None:
@@ -259,27 +273,27 @@ class StoreContract(ContractBase):
             key = entries.write(entries.kinds[0], f"digest-{value}", value)
             entries.await_everywhere(key, value)
             until = min(digests.reached(at, timeout=TIMEOUT) for at in accesses.values())
-            found = {
+            actual = {
                 name: digests.read(at, until, timeout=TIMEOUT) for name, at in accesses.items()
             }
-            spans = {one.since for one in found.values()}
-            if len(set(found.values())) > len(spans):
-                breach("Digests.read", f"equal stores have different digests: {found}")
-            seen.add(found[entries.nodes[0]].digest)
+            spans = {digest.since for digest in actual.values()}
+            if len(set(actual.values())) > len(spans):
+                breach("Digests.read", f"replicas with equal data have different digests: {actual}")
+            seen.add(actual[entries.nodes[0]].digest)
         if len(seen) < 2:
-            breach("Digests.read", f"two different stores have the same digest {seen}")
+            breach("Digests.read", f"the digest did not change after a write: {seen}")
 
     def test_each_node_lists_all_nodes_by_id(self, cluster: RunningCluster) -> None:
         """Check that the product's member list, which is separate from Raft's voters, has all node IDs."""
-        awake(cluster)
+        require_live_nodes(cluster)
         peers = part(cluster.system.peers, "peers", cluster.system)
         known = sorted(node.identity.id for node in cluster.nodes)
 
-        def lacks() -> str:
+        def problem() -> str:
             for name, at in cluster.accesses.items():
-                found = sorted(peers.ids(at, timeout=TIMEOUT))
-                if found != known:
-                    return f"{name} lists {found}, and the ids of the nodes are {known}"
+                actual = sorted(peers.ids(at, timeout=TIMEOUT))
+                if actual != known:
+                    return f"{name} lists {actual}, but the IDs of the nodes are {known}"
             return ""
 
-        settled(cluster, lacks, "Peers.ids")
+        wait_until_ok(cluster, problem, "Peers.ids")
