@@ -1,4 +1,4 @@
-"""The append-only record of a run: event types, writer, reader, and the fold to a picture."""
+"""The journal, an append-only record of a run: its events, writer, reader and derived state."""
 
 from __future__ import annotations
 

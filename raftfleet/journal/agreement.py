@@ -1,4 +1,7 @@
-"""Questions that waits and checks both ask of a picture: whether all agree, and who is behind."""
+"""Decides whether the nodes of a cluster have converged, and which nodes are lagging.
+
+Waits during a run and checks after it both use these functions on a `ClusterState`.
+"""
 
 from __future__ import annotations
 
@@ -35,9 +38,9 @@ V = TypeVar("V")
 
 
 class Disagreement(NamedTuple):
-    """One reason why a cluster does not agree, and the nodes that cause it, if known.
+    """A reason why the cluster has not converged.
 
-    It has been so since ``since`` at the latest.
+    ``nodes`` are the nodes responsible, if known. The problem began no later than ``since``.
     """
 
     text: str
@@ -53,7 +56,7 @@ def disagreement(
     now: float | None = None,
     settles: float = SETTLES,
 ) -> str | None:
-    """Return what keeps these nodes from agreeing, or None when all do; see `disagreements`."""
+    """Return all `disagreements` as one message, or None if the nodes have converged."""
     found = disagreements(cluster_state, nodes=nodes, now=now, settles=settles)
     return "; ".join(one.text for one in found) or None
 
@@ -65,13 +68,17 @@ def disagreements(
     now: float | None = None,
     settles: float = SETTLES,
 ) -> list[Disagreement]:
-    """Return all that keeps these nodes from agreeing.
+    """Return every reason why these nodes have not converged.
 
-    They agree when each of them is alive and, in every group, all name one live node as leader in
-    one term, show the same voters, see all others that could take over, and have applied within
-    ``settles`` seconds what was there to apply. Where there are no leaders, all take writes instead.
-    Entries that existed when a node was first seen may be old, so they must be applied before the
-    nodes agree. ``nodes`` defaults to all that are not known to be down.
+    The nodes have converged if all are alive and, in every Raft group, they:
+
+    - report the same live leader, term and voters (or all accept writes, in a leaderless system),
+    - see every follower as a failover candidate, where the product reports that, and
+    - have applied every entry that some node applied more than ``settles`` seconds ago.
+
+    Entries that existed when a node was first observed are of unknown age, so they get no such
+    grace
+    period. ``nodes`` defaults to all nodes that are not known to be down.
     """
     if nodes is None:
         down = cluster_state.standing_in(ProcessState.DOWN, now=now)
@@ -98,7 +105,7 @@ def disagreements(
 def _unseen(
     cluster_state: ClusterState, group: str, nodes: Sequence[str]
 ) -> Iterator[Disagreement]:
-    """Return who does not see a follower yet: if the leader failed now, that one could not take over."""
+    """Yield each node that does not yet see some follower as a failover candidate."""
     for name in nodes:
         sight = cluster_state.node(name).groups.get(group)
         if sight is None or sight.status.sees is None:
@@ -109,9 +116,9 @@ def _unseen(
 
 
 def lag(cluster_state: ClusterState, nodes: Iterable[str]) -> str | None:
-    """Return what some have not applied yet where that is all that keeps these nodes from agreeing.
+    """Describe the replication lag if it is the only obstacle to convergence, else return None.
 
-    It may only take a moment: look again before you call it a disagreement.
+    Lag is often brief, so check again before reporting it as a problem.
     """
     wanted = list(nodes)
     if disagreements(cluster_state, nodes=wanted, settles=math.inf):
@@ -122,7 +129,7 @@ def lag(cluster_state: ClusterState, nodes: Iterable[str]) -> str | None:
 def standing_still(
     before: ClusterState, now: ClusterState, nodes: Iterable[str]
 ) -> tuple[str, ...]:
-    """Return who lags behind the others and has applied nothing from one picture to the next."""
+    """Return the lagging nodes that applied no entry between two cluster states."""
     wanted = list(nodes)
     if lag(now, wanted) is None:
         return ()
@@ -148,7 +155,7 @@ def group_disagreements(
     now: float | None = None,
     settles: float = SETTLES,
 ) -> list[Disagreement]:
-    """Return what keeps these nodes from agreeing in one group, by the last view of each."""
+    """Return why these nodes have not converged in one Raft group, based on their last statuses."""
     now = cluster_state.t if now is None else now
     sights = {name: cluster_state.node(name).groups.get(group) for name in nodes}
     views = {name: sight.status if sight else None for name, sight in sights.items()}
@@ -181,9 +188,9 @@ def group_disagreements(
     due = next(
         (m for m in reversed(cluster_state.marks.get(group, ())) if now - m.t > settles), None
     )
-    if due and due.index > reached:  # no node has more any more
+    if due and due.index > reached:  # No node has reached this index any more.
         counts_anew = any(sight.status.history for sight in sights.values() if sight)
-        due = None if counts_anew else Mark(reached, due.t)  # the cluster was created again
+        due = None if counts_anew else Mark(reached, due.t)  # The cluster was recreated.
     return [
         Disagreement(f"{group}: {name} {text}", since, group, (name,))
         for name, sight in sights.items()
@@ -237,14 +244,14 @@ def _describe_silence(cluster_state: ClusterState, name: str, now: float) -> str
 
 
 def _follows(status: GroupStatus, leader: Leader) -> bool:
-    """Whether a node follows this leader in its term, or takes writes where there is none."""
+    """Return whether a node follows this leader in its term, or accepts writes if leaderless."""
     if status.role in {Role.PEER, Role.WAITING}:
         return status.role is Role.PEER
     return (status.leader, status.term) == (leader.node, leader.term)
 
 
 def _waits_for_a_copy(cluster_state: ClusterState, node: str, group: str) -> bool:
-    """Whether a node follows its leader and still holds what it had under an earlier one."""
+    """Return whether a node still has an earlier leader's history and has yet to resynchronise."""
     leader, status = cluster_state.leader(group), cluster_state.status(node, group)
     led = cluster_state.status(leader.node, group) if leader else None
     if led is None or status is None or not (led.history and status.history):
@@ -255,7 +262,7 @@ def _waits_for_a_copy(cluster_state: ClusterState, node: str, group: str) -> boo
 def _late(
     sight: Observation, due: Mark | None, now: float, settles: float
 ) -> Iterator[tuple[str, float]]:
-    """Return what a node has not applied though it had the time, and since when that existed."""
+    """Yield a message if a node is overdue in applying entries, with the time since when."""
     applied, last = sight.status.last_applied, sight.status.last_log or 0
     have = "does not show that it has applied any" if applied is None else f"has applied {applied}"
     if due and (applied or 0) < due.index:
@@ -271,7 +278,7 @@ def _describe_all(views: Mapping[str, GroupStatus | None]) -> str:
 
 
 def minority(views: Mapping[str, V]) -> tuple[str, ...]:
-    """Return who sees something else than most do; nobody when no view has a majority."""
+    """Return the nodes whose value differs from the majority's, or () if there is no majority."""
     for common in views.values():
         others = tuple(name for name, view in views.items() if view != common)
         if 2 * len(others) < len(views):
@@ -280,7 +287,7 @@ def minority(views: Mapping[str, V]) -> tuple[str, ...]:
 
 
 def describe_views(views: Mapping[str, V], say: Callable[[V], str]) -> str:
-    """Describe what each node sees, grouped by view; the minority comes first."""
+    """Describe the value that each node reports, grouping equal values, with the minority first."""
     odd = minority(views)
     seen: dict[str, list[str]] = {}
     for name in (*odd, *(name for name in views if name not in odd)):
@@ -292,12 +299,12 @@ def describe_views(views: Mapping[str, V], say: Callable[[V], str]) -> str:
 
 
 def format_voters(voters: tuple[tuple[str, ...], ...] | None) -> str:
-    """Return voter sets as people write them."""
+    """Format voter sets as ``[n1 n2 n3]``, with both sets during a joint consensus."""
     return " and ".join("[" + " ".join(part) + "]" for part in voters or ()) or "no voters"
 
 
 def describe_status(status: GroupStatus | None) -> str:
-    """Return a view in a few words, for people."""
+    """Describe a node's status as a phrase that follows its name, such as ``reports no leader``."""
     if status and status.role in {Role.PEER, Role.WAITING}:
         return "takes writes" if status.role is Role.PEER else "takes no writes"
     if status is None or status.term is None:
@@ -311,9 +318,9 @@ def describe_status(status: GroupStatus | None) -> str:
 
 
 def watermarks(cluster_state: ClusterState, now: float | None = None) -> dict[str, int]:
-    """Return, for each group with a leader, the index its leader has applied: all must reach it.
+    """Return the leader's applied index for each Raft group, as a target for lagging nodes.
 
-    An applied entry is committed, so a mark stays valid under later leaders.
+    An applied entry is committed, so the target remains valid under later leaders.
     """
     marks = {}
     for group in cluster_state.groups:
@@ -327,7 +334,7 @@ def watermarks(cluster_state: ClusterState, now: float | None = None) -> dict[st
 def behind(
     cluster_state: ClusterState, marks: Mapping[str, int], nodes: Iterable[str]
 ) -> dict[str, str]:
-    """Return the nodes that have not applied what the marks ask, each with all that it lacks."""
+    """Return the nodes that have not reached the indexes in ``marks``, each with a description."""
     found: dict[str, str] = {}
     for name in sorted(nodes):
         lacking = []
@@ -345,11 +352,13 @@ def behind(
 
 
 def awaits_quorum(cluster_state: ClusterState, node: str, launched: Collection[str] = ()) -> bool:
-    """Whether a node waits for others: it has a list of voters, and too few of them run.
+    """Return whether a node is waiting for a quorum because too few of its voters are running.
 
-    After a shutdown of all nodes, the first one waits for the second, so the second must be started
-    before the first is up. ``launched`` are the nodes that were started and are not up, for systems
-    whose nodes do not answer without a quorum.
+    After a full shutdown, the first node cannot become ready until a second one starts, so the
+    caller
+    must not wait for it. ``launched`` lists the nodes that were started but are not ready yet. It
+    is
+    needed for products whose nodes do not respond without a quorum.
     """
     live = set(cluster_state.live())
     if node not in live:

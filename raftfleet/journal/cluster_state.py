@@ -1,7 +1,7 @@
-"""The picture: what the events so far say about the cluster right now.
+"""`ClusterState`, an immutable snapshot of the cluster derived from the journal's events.
 
-It is a value. Live waits, the quorum guard and the offline checks all look at pictures made by the
-same fold (`fold.advance`), so what a drill waited for is what its verdict saw.
+Waits, the quorum guard and the checks all derive it with the same function, `fold.advance`. A
+verdict is therefore based on the same state that the running drill saw.
 """
 
 from __future__ import annotations
@@ -28,19 +28,19 @@ __all__ = [
 ]
 
 STANDSTILLS = frozenset({"pause", "hanging-disk", "power-off"})
-"""Kinds of fault under which a node may answer nobody, while its connections stay open."""
+"""Fault kinds under which a node can stop responding while its connections stay open."""
 ISOLATING = STANDSTILLS | frozenset({"partition", "partition-in", "partition-out", "lose-store"})
-"""Kinds of fault under which a node cannot take part in the cluster, though its process lives."""
+"""Fault kinds under which a node's process is alive but cannot take part in the cluster."""
 SETTLES = 5.0
-"""Seconds that a node may take to apply what others have, or to hear of a change of voters."""
+"""Seconds that a node may take to apply an entry or to learn of a membership change."""
 _SILENT_PERIODS = 5
 _SILENT_AT_LEAST = 0.25
 _STALE = 3.0
-"""Seconds without any event, not even the tick of each second, after which a node is unknown."""
+"""A node's state is unknown after this many seconds without a recorded response."""
 
 
 class ProcessState(enum.StrEnum):
-    """How a node is doing; a quorum counts UNKNOWN and STOPPING as down."""
+    """Whether a node's process is running. Quorum counts treat UNKNOWN and STOPPING as down."""
 
     ALIVE = "alive"
     STOPPING = "stopping"
@@ -49,9 +49,9 @@ class ProcessState(enum.StrEnum):
 
 
 class Mark(msgspec.Struct, frozen=True, gc=False):
-    """An index that somebody had applied at ``t``.
+    """A log index that at least one node had applied at time ``t``.
 
-    Minus infinity: it was there at the first look at a node, so nobody knows for how long.
+    ``t`` is minus infinity if the index was already applied when the node was first observed.
     """
 
     index: int
@@ -59,11 +59,15 @@ class Mark(msgspec.Struct, frozen=True, gc=False):
 
 
 class Observation(msgspec.Struct, frozen=True, gc=False):
-    """A node's own view of one group.
+    """The last status that a node reported for one Raft group, with its timing.
 
-    Its term, role, leader or voters last changed somewhere in ``(since, t]``; ``seen`` is when
-    anything of it was last written. ``moved`` is when it last applied something or had applied its
-    whole log, minus infinity when that was not seen yet.
+    Attributes:
+        status: The reported status.
+        since: With ``t``, bounds the last change of term, role, leader or voters to ``(since, t]``.
+        t: When that change was observed.
+        seen: When the status was last recorded.
+        moved: When the node last applied an entry or had applied its whole log. It is minus
+            infinity if neither has been observed.
     """
 
     status: GroupStatus
@@ -74,48 +78,48 @@ class Observation(msgspec.Struct, frozen=True, gc=False):
 
 
 class Leader(msgspec.Struct, frozen=True):
-    """Who leads a group, and in which term."""
+    """The leader of a Raft group and its term."""
 
     node: str
     term: int
 
 
 class Activity(msgspec.Struct, frozen=True):
-    """What a node's log said that it began, at ``at``, and whether it is still under way."""
+    """An operation that a node logged, such as taking a snapshot, which began at ``at``."""
 
     at: Interval
     under_way: bool
 
 
 class NodeState(msgspec.Struct, frozen=True):
-    """What is known of one node."""
+    """The state of one node, derived from the journal's events."""
 
     name: str
     process: ProcessState = ProcessState.UNKNOWN
-    """What its host said of the process."""
+    """The state of the process according to its host."""
     incarnation: Incarnation | None = None
     started: float | None = None
-    """When its process existed at the earliest."""
+    """The earliest time at which the current process can have started."""
     gone: float | None = None
-    """When its process was gone at the latest."""
+    """The latest time at which the process can have exited."""
     ready: bool = False
     stopped_by_us: bool = False
     resisted: bool = False
-    """It was still alive when the grace of its last signal was over."""
+    """Whether the process was still alive after the grace period of its last signal."""
     wiped: bool = False
-    """Its data were removed and it has not run since."""
+    """Whether the node's data was deleted and the node has not run since."""
     heard: float | None = None
-    """When its API last answered."""
+    """When the node's API last responded."""
     silent_since: float | None = None
-    """The last answer before the polls that are missing now."""
+    """When the node last responded, if status polls are currently failing."""
     groups: Mapping[str, Observation] = {}
     activities: Mapping[str, Activity] = {}
-    """The latest of each kind that its process began."""
+    """The most recent logged activity of each kind in the current process."""
     version: str = ""
-    """That of its program, as it said itself."""
+    """The product version that the node reports."""
 
     def process_state(self, now: float, silence: float) -> ProcessState:
-        """Return how the node is doing at ``now``; ``silence`` seconds unheard make it unknown."""
+        """Return the node's state at ``now``, which is UNKNOWN after ``silence`` s of failed polls."""
         if self.process is ProcessState.DOWN:
             return ProcessState.DOWN
         if self.heard is None or now - self.heard > _STALE:
@@ -126,7 +130,7 @@ class NodeState(msgspec.Struct, frozen=True):
 
 
 class ClockJump(msgspec.Struct, frozen=True):
-    """The clock of a node was so many seconds ``ahead`` of the time, at the longest in this one."""
+    """A period from ``lo`` to ``hi`` in which a fault set a node's clock ``ahead`` seconds forward."""
 
     fault: str
     node: str
@@ -136,9 +140,9 @@ class ClockJump(msgspec.Struct, frozen=True):
 
 
 class ClusterState(msgspec.Struct, frozen=True):
-    """The cluster as the events up to ``t`` show it.
+    """The state of the cluster according to all events up to time ``t``.
 
-    Every ``now`` below defaults to ``t``.
+    The ``now`` argument of the methods defaults to ``t``.
     """
 
     t: float = 0.0
@@ -147,94 +151,97 @@ class ClusterState(msgspec.Struct, frozen=True):
     drill: DrillStarted | None = None
     nodes: Mapping[str, NodeState] = {}
     claims: Mapping[str, Mapping[int, tuple[str, ...]]] = {}
-    """For each group and term of this generation, the nodes that said they led it."""
+    """The nodes that reported being leader, by Raft group and term, since the last data reset."""
     terms: Mapping[str, int] = {}
-    """The highest term anybody showed, by group."""
+    """The highest term that any node reported, by Raft group."""
     marks: Mapping[str, tuple[Mark, ...]] = {}
-    """For each group, what had been applied when, for as far back as `SETTLES`."""
+    """The history of the highest applied index over the last `SETTLES` seconds, by Raft group."""
     faults: Mapping[str, FaultIntent] = {}
-    """Those that were meant and are not undone."""
+    """The faults that were announced by a `FaultIntent` and have not ended, by fault ID."""
     removed: tuple[str, ...] = ()
-    """The nodes that we removed from the cluster and that are no voters again."""
+    """The nodes that raftfleet removed from the cluster and that are not yet voters again."""
     clock_jumps: tuple[ClockJump, ...] = ()
-    """Those that faults made, also when they are over."""
+    """All clock jumps caused by faults, including those that have ended."""
     upgraded: tuple[str, ...] = ()
-    """The nodes that we upgraded and that did not go back, in this order."""
+    """The nodes that raftfleet upgraded and did not roll back, in the order of their upgrade."""
 
     @property
     def isolated(self) -> dict[str, float]:
-        """The nodes that are paused or cut off by a fault that is not undone, and since when."""
+        """The nodes that an active fault pauses or partitions, with the time that the fault began."""
         active = [one for one in self.faults.values() if one.kind in ISOLATING]
         active.sort(key=lambda one: -one.t)
         return {name: one.t for one in active for name in one.targets}
 
     @property
     def groups(self) -> tuple[str, ...]:
-        """Every group that a node showed in this generation, sorted.
+        """The sorted names of the Raft groups that nodes have reported since the last data reset.
 
-        Until then, those that the system's adapter names: only the cluster knows how many it has.
+        Until a node reports any, these are the default Raft groups of the adapter.
         """
         shown = set(self.terms).union(*(node.groups for node in self.nodes.values()))
         return tuple(sorted(shown or (self.cluster.groups if self.cluster else ())))
 
     @property
     def silence(self) -> float:
-        """Seconds without an answer after which a node counts as unknown."""
+        """Seconds of failed polls after which a node's state is unknown."""
         period = self.cluster.poll_period if self.cluster else 0.0
         return max(_SILENT_PERIODS * period, _SILENT_AT_LEAST)
 
     @property
     def votes(self) -> Votes:
-        """Who chooses leaders, and what a write needs."""
+        """The cluster's rules for electing a leader and acknowledging a write."""
         return self.cluster.votes if self.cluster else Votes()
 
     @property
     def leaderless(self) -> bool:
-        """Whether every node takes writes, as the nodes' own roles say."""
+        """Whether the nodes report the roles of a leaderless system, where all nodes accept writes."""
         sights = (sight for node in self.nodes.values() for sight in node.groups.values())
         return any(sight.status.role in {Role.PEER, Role.WAITING} for sight in sights)
 
     def node(self, name: str) -> NodeState:
-        """Return what is known of a node, which may be nothing."""
+        """Return a node's state, which is empty if no event has mentioned the node."""
         return self.nodes.get(name) or NodeState(name)
 
     def process_state(self, name: str, now: float | None = None) -> ProcessState:
-        """Return how a node is doing."""
+        """Return whether a node is alive, stopping, down or unknown."""
         return self.node(name).process_state(self.t if now is None else now, self.silence)
 
     def standing_in(self, *wanted: ProcessState, now: float | None = None) -> tuple[str, ...]:
-        """Return the nodes that are doing so, sorted."""
+        """Return the sorted names of the nodes that are in one of the ``wanted`` states."""
         return tuple(name for name in sorted(self.nodes) if self.process_state(name, now) in wanted)
 
     def live(self, now: float | None = None) -> tuple[str, ...]:
-        """Return the nodes that are up and answering, and were not told to stop."""
+        """Return the nodes that are running and responding, and were not signalled to stop."""
         return self.standing_in(ProcessState.ALIVE, now=now)
 
     def answering(self, now: float | None = None) -> tuple[str, ...]:
-        """Return the nodes whose own view counts: those that answer, on their way out or not."""
+        """Return the nodes that respond to status polls, including those that are shutting down."""
         return self.standing_in(ProcessState.ALIVE, ProcessState.STOPPING, now=now)
 
     @property
     def stopped_by_us(self) -> tuple[str, ...]:
-        """The nodes we told to stop and have not started since: what an abort must start again."""
+        """The nodes that raftfleet stopped and has not restarted. An aborted drill restarts them."""
         return tuple(name for name in sorted(self.nodes) if self.nodes[name].stopped_by_us)
 
     def status(self, node: str, group: str) -> GroupStatus | None:
-        """Return a node's own view of a group as last seen."""
+        """Return the last status that a node reported for a Raft group, or None."""
         sight = self.node(node).groups.get(group)
         return sight.status if sight else None
 
     def views(self, group: str, now: float | None = None) -> dict[str, GroupStatus]:
-        """Return the views of a group that all answering nodes have of it."""
+        """Return the status of a Raft group as each responding node reports it."""
         shown = {name: self.status(name, group) for name in self.answering(now)}
         return {name: status for name, status in shown.items() if status is not None}
 
     def vote(self, node: str, term: int) -> tuple[int, int, str]:
-        """Return a node's vote for itself in a term, see `ClusterDescribed.vote`."""
+        """Return the sort key of a node's leadership in a term. See `ClusterDescribed.vote`."""
         return self.cluster.vote(node, term) if self.cluster else (term, 0, "")
 
     def claimant(self, group: str, now: float | None = None) -> Leader | None:
-        """Return the answering node that says it leads a group by the greatest vote."""
+        """Return the responding node that reports being a Raft group's leader in the highest term.
+
+        Unlike `leader`, this does not require that other nodes follow it.
+        """
         claims = [
             Leader(name, status.term)
             for name, status in self.views(group, now).items()
@@ -243,11 +250,17 @@ class ClusterState(msgspec.Struct, frozen=True):
         return max(claims, key=lambda claim: self.vote(claim.node, claim.term), default=None)
 
     def leader(self, group: str, now: float | None = None) -> Leader | None:
-        """Return who leads a group: it says so, and a majority of the live voters names it.
+        """Return the confirmed leader of a Raft group, or None.
 
-        A leader that is gone does not count, though its followers name it until they elect. Where others
-        choose the leader, its own word is enough: the nodes may not even know it yet. Where there is none,
-        a node that takes writes stands for all that do, in no term (0).
+        A leader is confirmed if it reports being leader and a majority of the responding voters
+        follow
+        it. A dead leader does not count, even though its followers report it until the next
+        election.
+
+        If a coordinator elects the leader, the leader's own report suffices, because the other
+        nodes may
+        not know of it yet. In a leaderless system, a node that accepts writes is returned with term
+        0.
         """
         leader, views = self.claimant(group, now), self.views(group, now)
         if leader is None:
@@ -262,20 +275,24 @@ class ClusterState(msgspec.Struct, frozen=True):
         return leader if live and len(naming) >= majority(len(live)) else None
 
     def leaders(self, now: float | None = None) -> dict[str, str]:
-        """Return the leader of each group that has one."""
+        """Return the name of the confirmed leader of each Raft group that has one."""
         found = {group: self.leader(group, now) for group in self.groups}
         return {group: leader.node for group, leader in found.items() if leader}
 
     def leads(self, node: str, now: float | None = None) -> dict[str, int]:
-        """Return the groups that a node itself says it leads, with their terms.
+        """Return the Raft groups that a node reports leading, each with its term.
 
-        A node that has been replaced and does not know it yet leads nothing.
+        A deposed leader that has not noticed its successor yet leads no Raft group.
         """
         found = {group: self.claimant(group, now) for group in self.groups}
         return {g: leader.term for g, leader in found.items() if leader and leader.node == node}
 
     def voters(self, group: str, now: float | None = None) -> tuple[tuple[str, ...], ...] | None:
-        """Return a group's voter sets: the leader's view, else the one that all answering share."""
+        """Return a Raft group's voter sets as the leader reports them.
+
+        Without a leader, return the sets that all responding nodes agree on, or None if they
+        differ.
+        """
         views = self.views(group, now)
         leader = self.leader(group, now)
         if leader is not None and views[leader.node].voters:
@@ -284,9 +301,10 @@ class ClusterState(msgspec.Struct, frozen=True):
         return shown.pop() if len(shown) == 1 else None
 
     def member_state(self, node: str, now: float | None = None) -> MemberState | None:
-        """Return what a node is in every group, as the groups' leaders see it.
+        """Return whether a node is a voter, a learner or absent, according to the leaders.
 
-        None while a group has no leader, is in the middle of a change, or differs from the others.
+        Returns None if a Raft group has no leader or is in joint consensus, or if the Raft groups
+        differ.
         """
         found = set()
         for group in self.groups:

@@ -1,7 +1,7 @@
-"""One event, one line: how events are written as JSON and read without loss.
+"""Encodes and decodes events as lines of JSON.
 
-JSON has no infinity, so an open end of an `Interval` is written as null. Lines of a newer raftfleet
-are read too: unknown fields are ignored, and an event of an unknown kind becomes an `UnknownEvent`.
+JSON has no infinity, so the open end of an `Interval` is written as null. Journals from a newer
+raftfleet are readable: unknown fields are ignored, and an unknown kind becomes an `UnknownEvent`.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from .events import Event, UnknownEvent
 __all__ = ["TRAFFIC", "Stamps", "decode", "decode_lines", "encode", "skim"]
 
 TRAFFIC: tuple[type[Event], ...] = (events.StatusSeen, events.WriteEnded, events.ReadEnded)
-"""The events that make up most of a journal: answers of polls, writes, and reads."""
+"""The high-volume events that make up most of a journal: status polls, writes and reads."""
 
 _KINDS: dict[str, type[Event]] = {
     str(kind.__struct_config__.tag): kind
@@ -30,7 +30,7 @@ _STAMPS = ("seq", "t", "u", "wall")
 
 
 class Stamps(msgspec.Struct, frozen=True, tag_field="event", gc=False):
-    """An event's number and time, without the rest of its line."""
+    """The sequence number and time of an event whose other fields were not decoded."""
 
     seq: int = 0
     t: float = 0.0
@@ -38,7 +38,7 @@ class Stamps(msgspec.Struct, frozen=True, tag_field="event", gc=False):
 
 @functools.cache
 def _decoder() -> msgspec.json.Decoder[Event]:
-    """Return the decoder of all kinds; making it takes as long as reading hundreds of events."""
+    """Return the decoder for all event kinds. It is cached because it is slow to build."""
     every: Any = Union[tuple(_KINDS.values())]  # noqa: UP007 - the kinds are known only here
     return msgspec.json.Decoder(every)
 
@@ -54,7 +54,7 @@ def _skimming_decoder() -> msgspec.json.Decoder[Event | Stamps]:
 
 
 def encode(event: Event) -> bytes:
-    """Return an event as one line of JSON, without the line's end."""
+    """Encode an event as one line of JSON, without the newline."""
     if isinstance(event, UnknownEvent):
         stamps = {name: getattr(event, name) for name in _STAMPS if getattr(event, name)}
         return _ENCODER.encode(_plain({"event": event.kind, **stamps, **event.fields}))
@@ -65,14 +65,14 @@ def encode(event: Event) -> bytes:
 
 
 def _as_text(value: object) -> str:
-    """Return a value that JSON has no kind for; text that knows its place in a file is text too."""
+    """Convert a value that JSON cannot represent, including a subclass of `str`, to plain text."""
     return str(value) if isinstance(value, str) else repr(value)
 
 
 def _plain(value: object) -> object:
-    """Return a value that JSON can hold: what came from a host may be anything.
+    """Make arbitrary data from a host safe to encode as JSON.
 
-    Bytes that were no text (lone surrogates) are shown as escapes, odd keys as text.
+    Undecodable bytes (lone surrogates) become escape sequences, and mapping keys become strings.
     """
     if isinstance(value, str):
         return value.encode("utf-8", "backslashreplace").decode()
@@ -84,7 +84,7 @@ def _plain(value: object) -> object:
 
 
 def decode(raw: bytes) -> Event:
-    """Return the event of a line; raise `msgspec.MsgspecError` when it is none."""
+    """Decode one line. Raise `msgspec.MsgspecError` if it is not a valid event."""
     try:
         return _decoder().decode(raw)
     except msgspec.ValidationError:
@@ -92,17 +92,20 @@ def decode(raw: bytes) -> Event:
 
 
 def decode_lines(raw: bytes) -> list[Event]:
-    """Return the events of many lines at once; raise `msgspec.MsgspecError` when `decode` has to be asked for each."""
+    """Decode many lines quickly. On `msgspec.MsgspecError`, fall back to `decode` for each line."""
     return _decoder().decode_lines(raw)
 
 
 def skim(raw: bytes) -> list[Event | Stamps]:
-    """As `decode_lines`, with only the stamps of `TRAFFIC`, whose JSON is checked all the same."""
+    """Decode lines like `decode_lines`, but reduce `TRAFFIC` events to their `Stamps`.
+
+    The JSON syntax of those lines is still checked.
+    """
     return _skimming_decoder().decode_lines(raw)
 
 
 def _decode_loosely(raw: bytes) -> Event:
-    """Read what the strict decoder refuses: unknown kinds, and open intervals."""
+    """Decode a line that the strict decoder rejects: an unknown kind or an open interval."""
     fields = msgspec.json.decode(raw)
     kind = fields.pop("event", None) if isinstance(fields, dict) else None
     if not isinstance(kind, str):
@@ -115,7 +118,7 @@ def _decode_loosely(raw: bytes) -> Event:
 
 
 def _opened(value: object) -> object:
-    """Give an interval written as ``[lo, null]`` its infinite end back."""
+    """Convert an interval that was written as ``[lo, null]`` back to ``[lo, inf]``."""
     if isinstance(value, list) and len(value) == 2 and value[1] is None:
         return [value[0], math.inf]
     return value

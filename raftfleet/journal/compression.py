@@ -1,4 +1,4 @@
-"""Makes the runs of a long series small: what is large in them is compressed."""
+"""Compresses the large files of a run directory, to keep a long series of runs small."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ __all__ = ["pack"]
 
 
 def pack(folder: Path) -> None:
-    """Compress the journal, the logs and the metrics of a run that has ended; the journal is read as before."""
+    """Gzip the journal, logs and metrics of a finished run. `read_journal` can still read it."""
     metrics = (folder / "metrics.om", folder / "raftfleet.prom")
     for file in (folder / JOURNAL, *metrics, *(folder / "logs").rglob("*")):
         if file.is_file() and file.suffix != ".gz":

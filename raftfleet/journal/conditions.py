@@ -1,6 +1,6 @@
-"""The conditions of nodes that faults can wait for.
+"""The node conditions that can trigger a fault, such as "taking a snapshot".
 
-Live waits and the judging of a journal ask them of the same pictures.
+The running drill and the later analysis of its journal evaluate them with the same code.
 """
 
 from __future__ import annotations
@@ -29,9 +29,9 @@ IN_LOGS: Final[Mapping[str, tuple[str, str]]] = MappingProxyType(
         "shutting down": ("shutdown_requested", ""),
     }
 )
-"""Those that only a node's log shows: the markers of the lines with which it begins and ends.
+"""The conditions that only a node's log reveals, with the markers of their start and end lines.
 
-One without the latter ends with the process.
+A condition without an end marker lasts until the process exits.
 """
 
 CONDITIONS: Final = (
@@ -44,11 +44,12 @@ CONDITIONS: Final = (
 
 
 class Condition:
-    """Tells of which nodes a condition holds, from picture to picture.
+    """Tracks which nodes meet a trigger condition, over successive cluster states.
 
-    It is made when the waiting begins: a node is newly elected if it did not lead its group in this
-    term before. A node is rejoining from its start until it is up and has applied what the leaders
-    had at its start.
+    Create it when the wait begins. A node is "newly elected" if it is leader in a term in which it
+    was
+    not leader at that time. A node is "rejoining" from its start until it is ready and has applied
+    everything that the leaders had applied when it started.
     """
 
     def __init__(self, name: str, cluster_state: ClusterState) -> None:
@@ -58,7 +59,7 @@ class Condition:
         self._marks: dict[tuple[str, float], Mapping[str, int]] = {}
 
     def holds_of(self, cluster_state: ClusterState) -> dict[str, Interval]:
-        """Return the nodes of which it holds, and when it began to."""
+        """Return the nodes that meet the condition now, each with the time that the condition began."""
         if self.name == _ELECTED:
             return dict(self._elected(cluster_state))
         if self.name == _REJOINING:
@@ -70,9 +71,9 @@ class Condition:
         return {name: one.at for name, one in self._activities(cluster_state) if one.under_way}
 
     def came_to(self, cluster_state: ClusterState) -> dict[str, Interval]:
-        """Return also the nodes of which it has held since this was made, and is over already.
+        """Return the nodes that meet the condition now or have met it since the wait began.
 
-        A log may say of a short one that it began and ended in one breath.
+        The start and end lines of a short activity can arrive in the same read of the log.
         """
         came = {
             name: one.at

@@ -1,12 +1,18 @@
-"""The journal's events: this file is the documentation of the format.
+"""The events of a journal. This file is the reference for the format of `journal.jsonl`.
 
-A journal is JSON lines. Each line is one event: ``event`` names its kind, ``seq`` is given by the
-writer, ``t`` is seconds on the controller's monotonic clock and ``u`` how far off it may be;
-``wall`` (Unix time) is for people. Everything else is the event's own. Fields a reader does not
-know are kept, not refused, and so are whole events.
+A journal has one JSON object per line. The key ``event`` holds the kind of event, which is the
+``tag`` of a class below. The other keys are the fields of that class and of `Event`. A field that
+has
+its default value is omitted. A reader ignores unknown fields, and keeps an event of an unknown kind
+as an `UnknownEvent`.
 
-A change that was polled lies in ``(since, t]``; a stamp taken on a host is an `Interval` on the
-controller's clock. Intent is written before an action, the result after.
+Unless stated otherwise, times are seconds on the monotonic clock of the controller (the machine
+that runs raftfleet), and durations are seconds. A change detected by polling happened in the
+interval ``(since, t]``. A timestamp taken on a host is mapped to the controller's clock as an
+`Interval`, whose width is the uncertainty of the mapping.
+
+An intent event is written before each action and a result event after it, so a truncated journal
+still shows which actions may have been in progress.
 """
 
 from __future__ import annotations
@@ -118,9 +124,17 @@ __all__ = [
 class Event(
     msgspec.Struct, frozen=True, kw_only=True, tag_field="event", omit_defaults=True, gc=False
 ):
-    """What every event carries. The writer fills ``seq``; ``t`` is filled when left at 0.
+    """The base class of all events, with the fields that they share.
 
-    There are millions, and none refers to another: the garbage collector need not know of them.
+    Garbage collector tracking is off, because a journal can have millions of events and they form
+    no
+    reference cycles.
+
+    Attributes:
+        seq: The position in the journal, starting at 1. The `Recorder` assigns it.
+        t: The time on the controller's monotonic clock. If it is 0, the `Recorder` sets it to now.
+        u: The uncertainty of ``t`` in seconds.
+        wall: The Unix time, for display only.
     """
 
     seq: int = 0
@@ -133,10 +147,15 @@ class Event(
 
 
 class RunStarted(Event, frozen=True, kw_only=True, tag="run.started"):
-    """The first event: who ran what, from which inventory.
+    """The run started. This is the first event of every journal.
 
-    ``inventory`` maps host names to their addresses; ``versions`` maps packages to versions.
-    ``recording`` is the folder that was imported, empty when raftfleet ran the drill itself.
+    Attributes:
+        run: The name of the run.
+        argv: The command line.
+        versions: The version of each relevant software package.
+        seed: The seed for the run's random choices.
+        inventory: The address of each inventory host.
+        recording: The directory that `raftfleet import` read, or "" if raftfleet ran the drill.
     """
 
     run: str
@@ -148,9 +167,10 @@ class RunStarted(Event, frozen=True, kw_only=True, tag="run.started"):
 
 
 class RunError(Event, frozen=True, kw_only=True, tag="run.error"):
-    """Something other than a task went wrong: a wrong file or request, or a defect of raftfleet.
+    """An error occurred outside any task: an invalid file or argument, or a bug in raftfleet.
 
-    ``exit_code`` is what it alone leads to; ``where`` is ``file:line:column``, where that is known.
+    ``exit_code`` is the exit code that this error alone would cause. ``where`` is its location as
+    ``file:line:column``, if known.
     """
 
     message: str
@@ -160,14 +180,14 @@ class RunError(Event, frozen=True, kw_only=True, tag="run.error"):
 
 
 class RunEnded(Event, frozen=True, kw_only=True, tag="run.ended"):
-    """The last event of a run that was not cut short."""
+    """The run ended. This is the last event, and is missing if the controller was killed."""
 
     exit_code: int
     reason: str = ""
 
 
 class HostConnected(Event, frozen=True, kw_only=True, tag="host.connected"):
-    """A connection was opened; ``seconds`` is what it took, authentication included."""
+    """A connection to a host was opened. It took ``seconds``, including authentication."""
 
     host: str
     address: str
@@ -175,18 +195,18 @@ class HostConnected(Event, frozen=True, kw_only=True, tag="host.connected"):
 
 
 class HostLost(Event, frozen=True, kw_only=True, tag="host.lost"):
-    """A host did not answer, or its connection broke."""
+    """A host did not respond, or the connection to it was lost."""
 
     host: str
     reason: str
 
 
 class HostClockRead(Event, frozen=True, kw_only=True, tag="host.clock"):
-    """A host's clocks, read between ``sent`` and ``received`` on ours.
+    """A host's clocks were read, between ``sent`` and ``received`` on the controller's clock.
 
-    ``monotonic`` is seconds on the host's boot clock (it never steps, and a shell can read it),
-    ``host_wall`` its Unix time: together they map the stamps of its logs even when its wall clock
-    steps between two readings.
+    ``monotonic`` is the host's time since boot, which never jumps and which a shell can read.
+    ``host_wall`` is its Unix time. Together they map the timestamps in the host's logs to the
+    controller's clock, even if the host's wall clock jumps between two readings.
     """
 
     host: str
@@ -200,9 +220,11 @@ class HostClockRead(Event, frozen=True, kw_only=True, tag="host.clock"):
 
 
 class PlayStarted(Event, frozen=True, kw_only=True, tag="play.started"):
-    """A play begins on these hosts; ``unmatched`` parts of its pattern named nobody.
+    """A play started on ``hosts``.
 
-    ``check``: in check mode.
+    ``unmatched`` lists the parts of its host pattern that matched no host. ``check`` is true in
+    check
+    mode.
     """
 
     play: str
@@ -212,17 +234,20 @@ class PlayStarted(Event, frozen=True, kw_only=True, tag="play.started"):
 
 
 class PlayEnded(Event, frozen=True, kw_only=True, tag="play.ended"):
-    """A play ended; ``cut`` when one failure ended it for all (`any_errors_fatal` and the like)."""
+    """A play ended. ``cut`` is true if a failure aborted it on all hosts, as `any_errors_fatal` does."""
 
     play: str
     cut: bool = False
 
 
 class TaskStarted(Event, frozen=True, kw_only=True, tag="task.started"):
-    """A task begins; ``task`` is its number in this run, ``where`` is ``file:line``.
+    """A task started.
 
-    ``check``: in check mode, so it changes nothing. ``through`` names who runs the module when it is
-    not raftfleet itself: ``ansible``.
+    Attributes:
+        task: The task's number in this run, by which later events refer to it.
+        where: Its location as ``file:line``.
+        check: Whether it runs in check mode and therefore changes nothing.
+        through: ``ansible`` if Ansible runs the module, or "" if raftfleet does.
     """
 
     task: int
@@ -235,9 +260,9 @@ class TaskStarted(Event, frozen=True, kw_only=True, tag="task.started"):
 
 
 class TaskProgress(Event, frozen=True, kw_only=True, tag="task.progress"):
-    """Progress of a running task: bytes sent, a retry, what a wait last saw.
+    """A running task reported progress, such as bytes sent, a retry, or the state of a wait.
 
-    ``left`` is how many tries are left when it failed and is tried again.
+    ``left`` is the number of remaining attempts if the task is being retried.
     """
 
     task: int
@@ -249,9 +274,10 @@ class TaskProgress(Event, frozen=True, kw_only=True, tag="task.progress"):
 
 
 class TaskCommand(Event, frozen=True, kw_only=True, tag="task.command"):
-    """A task is about to do this on a host; recorded from ``-vvv`` on.
+    """A task is about to run a command or transfer a file. It is recorded only with ``-vvv``.
 
-    ``what`` is run, open, put or get; ``line`` is the command's line, or the path.
+    ``what`` is ``run``, ``open``, ``put`` or ``get``. ``line`` is the command line or the file's
+    path.
     """
 
     task: int
@@ -262,12 +288,16 @@ class TaskCommand(Event, frozen=True, kw_only=True, tag="task.command"):
 
 
 class TaskResult(Event, frozen=True, kw_only=True, tag="task.result"):
-    """The result of a task on one host.
+    """A task, or one item of its loop, finished on one host.
 
-    ``status`` is one of ok, changed, failed, skipped, unreachable; ``ignored`` and ``rescued``
-    qualify a failure, and ``timed_out`` what is none: it waited for what did not come in time.
-    ``result`` is what `register` sees, without secrets. ``delegated`` is the host that the task
-    acted on instead, or several with commas between. ``quiet``: its result is not worth showing.
+    Attributes:
+        status: ``ok``, ``changed``, ``failed``, ``skipped`` or ``unreachable``.
+        result: The value that `register` stores, with secrets masked.
+        ignored: Whether a failure was ignored.
+        rescued: Whether a `rescue` section handled a failure.
+        delegated: The hosts that the task acted on instead of ``host``, separated by commas.
+        quiet: Whether the result is too unimportant to display.
+        timed_out: Whether the task waited for something in vain, without counting as failed.
     """
 
     task: int
@@ -287,7 +317,7 @@ class TaskResult(Event, frozen=True, kw_only=True, tag="task.result"):
 
 
 class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"):
-    """The cluster under drill, with everything judging needs of the system's adapter."""
+    """Describes the cluster under test, so that checks can run without the product's adapter."""
 
     system: str
     nodes: tuple[NodeIdentity, ...]
@@ -295,42 +325,47 @@ class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"
     timing: Timing | None
     ports: dict[str, tuple[Port, ...]]
     markers: dict[str, str]
-    """By meaning (``recovering``, ``joining``, ``shutdown_requested``, ``terminating``, ``forced``)
-    the text of the log line that says so."""
+    """The text that identifies each lifecycle line in a node's log.
+
+    Keys include ``recovering``, ``joining``, ``shutdown_requested``, ``terminating`` and
+    ``forced``.
+    """
     exit_bound: float
-    """How long a graceful exit may take."""
+    """The longest time that a graceful shutdown may take."""
     watchdog: float | None
-    """After which time the system ends itself by force."""
+    """The time after which the product forces its own exit during a shutdown, if it does."""
     poll_period: float
-    """Seconds between two polls of a node."""
+    """The interval between two status polls of a node."""
     build: str = ""
     cluster: str = ""
-    """What it is called: `raft_cluster` in the inventory, else the group whose nodes these are."""
+    """The cluster's name: the variable `raft_cluster`, or else the name of its inventory group."""
     log_rules: tuple[LogRule, ...] = ()
-    """What the lines of its log mean."""
+    """The rules that classify the lines of a node's log."""
     vote_order: VoteOrder = VoteOrder.TERM
-    """What its votes are ordered by."""
+    """How the product decides which of two leaders is the newer."""
     lacks: tuple[str, ...] = ()
-    """The parts that the system's adapter does not have."""
+    """The optional parts, such as ``writes`` or ``logs``, that the adapter does not implement."""
     inapplicable: tuple[str, ...] = ()
-    """The parts for which the system itself has nothing."""
+    """The optional adapter parts that do not apply because the product has no such feature."""
     exit_status: int = 0
-    """That of a graceful exit."""
+    """The exit status of a graceful shutdown."""
     may_lose: MayLose | None = None
-    """Which acknowledged writes its configuration allows it to lose; None when it may lose none."""
+    """The acknowledged writes that the configuration allows a failover to lose. None means none."""
     may_forget: MayLose | None = None
-    """The same for what a power failure takes."""
+    """The acknowledged writes that the configuration allows a power failure to lose."""
     discards: bool = False
-    """A node may throw away the end of its log to follow another leader, so what it shows as
-    applied is comparable only within a term."""
+    """Whether a node may discard the tail of its log to follow a new leader.
+
+    If so, applied indexes are comparable only within a term.
+    """
     why_lacking: dict[str, str] = {}
-    """Why a part is missing, where somebody wrote that down."""
+    """The reason why each part in ``lacks`` is missing, if the adapter gives one."""
     logs_when_idle: bool = True
-    """A node logs something every minute."""
+    """Whether even an idle node logs at least one line per minute."""
     votes: Votes = Votes()
-    """Who chooses a leader, and what a write needs."""
+    """The cluster's rules for electing a leader and acknowledging a write."""
     log_rules_in: str = ""
-    """Where people write ``log_rules``."""
+    """Where the user can edit ``log_rules``, for use in hints."""
     simulated: tuple[str, ...] = ()
     """The nodes that run a simulator instead of the real product."""
 
@@ -344,7 +379,12 @@ class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"
         return f"{partly}simulated {product}"
 
     def vote(self, node: str, term: int) -> tuple[int, int, str]:
-        """Return a node's vote for itself in a term; the greater of two wins, equal ones are one."""
+        """Return a sort key for a node's leadership in a term, according to ``vote_order``.
+
+        A leader with a greater key supersedes one with a smaller key. Only one node may be leader
+        for
+        any given key.
+        """
         if self.vote_order is VoteOrder.TERM:
             return (term, 0, "")
         node_id = next((one.id for one in self.nodes if one.name == node), node)
@@ -352,13 +392,16 @@ class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"
 
 
 class ClusterGeneration(Event, frozen=True, kw_only=True, tag="cluster.generation"):
-    """All nodes begin with empty data: checks of rising values start over."""
+    """All nodes start over with empty data, so terms and indexes may be lower than before."""
 
     generation: int
 
 
 class WaitBegan(Event, frozen=True, kw_only=True, tag="cluster.wait_began"):
-    """raftfleet begins to wait for the cluster, not longer than ``timeout`` seconds."""
+    """A wait for the condition ``what`` began, and will last at most ``timeout`` seconds.
+
+    ``wait`` is a number that links this event to its `WaitEnded`.
+    """
 
     wait: int
     what: str
@@ -366,7 +409,7 @@ class WaitBegan(Event, frozen=True, kw_only=True, tag="cluster.wait_began"):
 
 
 class WaitEnded(Event, frozen=True, kw_only=True, tag="cluster.wait_ended"):
-    """The wait is over; if it timed out, ``last_seen`` says what was seen instead."""
+    """A wait ended. If its condition was not ``met``, ``last_seen`` describes the last state."""
 
     wait: int
     met: bool
@@ -374,14 +417,14 @@ class WaitEnded(Event, frozen=True, kw_only=True, tag="cluster.wait_ended"):
 
 
 class SettingsDiffer(Event, frozen=True, kw_only=True, tag="cluster.settings_differ"):
-    """These nodes run, and are restarted, with other settings than the inventory says now."""
+    """These nodes run with settings that differ from the inventory, and keep them on a restart."""
 
     nodes: tuple[str, ...]
     text: str
 
 
 class NodeDeployed(Event, frozen=True, kw_only=True, tag="node.deployed"):
-    """The program on a node's host is this one: ``digest`` is its SHA-256."""
+    """The binary at ``path`` on a node's host has the SHA-256 ``digest``."""
 
     node: str
     path: str
@@ -389,43 +432,49 @@ class NodeDeployed(Event, frozen=True, kw_only=True, tag="node.deployed"):
 
 
 class NodeVersion(Event, frozen=True, kw_only=True, tag="node.version"):
-    """A node says that its program is of this version."""
+    """A node reported the product version that it runs."""
 
     node: str
     version: str
 
 
 class UpgradeBegan(Event, frozen=True, kw_only=True, tag="node.upgrade_began"):
-    """We are about to give a node another program or other settings; ``back``: those it had before."""
+    """A node is about to get a new binary or new settings. ``back`` is true for a rollback."""
 
     node: str
     back: bool = False
 
 
 class UpgradeEnded(Event, frozen=True, kw_only=True, tag="node.upgrade_ended"):
-    """The node is up with them. An upgrade that failed has no such event, but the node may begin to go back."""
+    """A node is ready again after its upgrade or rollback.
+
+    A failed upgrade has no such event, although the `UpgradeBegan` of a rollback can follow.
+    """
 
     node: str
     back: bool = False
 
 
 class NodeFound(Event, frozen=True, kw_only=True, tag="node.found"):
-    """Whether a node that we did not just start is running, as its host says."""
+    """A host was checked for a node's process. ``incarnation`` is None if it is not running."""
 
     node: str
     incarnation: Incarnation | None
 
 
 class NodeStartIntent(Event, frozen=True, kw_only=True, tag="node.start_intent"):
-    """We are about to start a node."""
+    """A node is about to be started."""
 
     node: str
 
 
 class NodeStarted(Event, frozen=True, kw_only=True, tag="node.started"):
-    """A node's process exists. ``at`` is when; ``executable`` is the digest of what runs.
+    """A node's process started at ``at``. It is not necessarily ready yet.
 
-    ``empty``: its data directories held nothing before; None when nobody looked.
+    Attributes:
+        executable: The digest of the running binary.
+        sigign: The mask of ignored signals, from ``SigIgn`` in /proc/PID/status.
+        empty: Whether its data directories were empty before the start. None if not checked.
     """
 
     node: str
@@ -437,10 +486,11 @@ class NodeStarted(Event, frozen=True, kw_only=True, tag="node.started"):
 
 
 class NodeReady(Event, frozen=True, kw_only=True, tag="node.ready"):
-    """A started node is up: the same incarnation is alive and holds all its ports.
+    """A started node is ready: its process is still alive and listens on all of its ports.
 
-    ``seen_by`` names the live nodes whose own view lists it as a voter in every group. ``since``
-    is when the last look began that found one of its ports closed, None when none did.
+    ``seen_by`` lists the live nodes that report it as a voter in every Raft group. ``since`` is the
+    start
+    of the last probe that found a port closed, or None if no probe did.
     """
 
     node: str
@@ -451,7 +501,10 @@ class NodeReady(Event, frozen=True, kw_only=True, tag="node.ready"):
 
 
 class NodeStopIntent(Event, frozen=True, kw_only=True, tag="node.stop_intent"):
-    """We are about to signal a node; ``leads`` are the groups it leads right now."""
+    """A node is about to be sent ``signal``, and will have ``grace`` seconds to exit.
+
+    ``leads`` lists the Raft groups of which it is currently leader.
+    """
 
     node: str
     signal: str
@@ -460,7 +513,7 @@ class NodeStopIntent(Event, frozen=True, kw_only=True, tag="node.stop_intent"):
 
 
 class NodeSignalled(Event, frozen=True, kw_only=True, tag="node.signalled"):
-    """The signal was sent to this incarnation, at this time."""
+    """A signal was sent to a node's process at ``at``."""
 
     node: str
     signal: str
@@ -470,11 +523,13 @@ class NodeSignalled(Event, frozen=True, kw_only=True, tag="node.signalled"):
 
 
 class NodeExited(Event, frozen=True, kw_only=True, tag="node.exited"):
-    """A node's process is gone.
+    """A node's process exited at ``at``.
 
-    ``status`` is its exit status, negative for the number of the signal that ended it, None when
-    nobody kept it. ``latency`` is seconds from the signal, measured on the host; None for an exit
-    nobody asked for.
+    ``status`` is its exit status, the negated number of the signal that killed it, or None if
+    unknown.
+    ``latency`` is the time from raftfleet's ``signal`` to the exit, measured on the host. It is
+    None if
+    raftfleet sent no signal.
     """
 
     node: str
@@ -486,7 +541,10 @@ class NodeExited(Event, frozen=True, kw_only=True, tag="node.exited"):
 
 
 class NodeNotExited(Event, frozen=True, kw_only=True, tag="node.not_exited"):
-    """A node was still alive at the end of its grace period (`sigign`: /proc/PID/status)."""
+    """A node was still alive at the end of the grace period of a signal.
+
+    ``sigign`` is the mask of ignored signals, from ``SigIgn`` in /proc/PID/status.
+    """
 
     node: str
     incarnation: Incarnation
@@ -533,21 +591,21 @@ class DependentsChecked(Event, frozen=True, kw_only=True, tag="node.dependents_c
 
 
 class NodeWiped(Event, frozen=True, kw_only=True, tag="node.wiped"):
-    """A node's data were removed: checks of rising values start over for it."""
+    """A node's data was deleted, so its terms and indexes may be lower than before."""
 
     node: str
     paths: tuple[str, ...]
 
 
 class MemberChangeIntent(Event, frozen=True, kw_only=True, tag="member.change_intent"):
-    """We are about to ask the leader to make a node a learner or a voter, or to remove it."""
+    """The leader is about to be asked to make a node a learner or a voter, or to remove it."""
 
     node: str
     to: MemberState
 
 
 class MemberChanged(Event, frozen=True, kw_only=True, tag="member.changed"):
-    """The leader of every group shows the node as this; ``at`` is when the last of them did."""
+    """A membership change took effect. ``at`` is when the last Raft group's leader reported it."""
 
     node: str
     to: MemberState
@@ -555,9 +613,9 @@ class MemberChanged(Event, frozen=True, kw_only=True, tag="member.changed"):
 
 
 class MemberChangeFailed(Event, frozen=True, kw_only=True, tag="member.change_failed"):
-    """The cluster had not made this change when we stopped asking for it.
+    """A membership change had not taken effect when raftfleet stopped retrying it.
 
-    ``refused``: it certainly does not come later either.
+    If ``refused`` is true, the cluster rejected the change, so it cannot take effect later either.
     """
 
     node: str
@@ -567,10 +625,11 @@ class MemberChangeFailed(Event, frozen=True, kw_only=True, tag="member.change_fa
 
 
 class NodeBusy(Event, frozen=True, kw_only=True, tag="node.cpu"):
-    """A node's process used ``cpu`` seconds of processor time (user and system) in ``(since, t]``.
+    """A node's process used ``cpu`` seconds of user and system CPU time in ``(since, t]``.
 
-    Its threads ``waited`` so many seconds for a processor that others had. ``state`` is its state at
-    ``t`` in the kernel's letters: R, S, D, T, Z.
+    ``waited`` is the time that its threads were runnable but waiting for a CPU. ``state`` is the
+    kernel's
+    process state at ``t``: R, S, D, T or Z.
     """
 
     node: str
@@ -582,10 +641,11 @@ class NodeBusy(Event, frozen=True, kw_only=True, tag="node.cpu"):
 
 
 class NodeActivity(Event, frozen=True, kw_only=True, tag="node.activity"):
-    """A node's log says that it began something, such as taking a snapshot, or ended it.
+    """A node logged the start or end of an activity, such as taking a snapshot.
 
-    Only written while a fault waits for that, as the line comes. What is collected of the logs later
-    has the same lines.
+    It is recorded as the line appears, and only while a fault is waiting for that activity. The
+    logs
+    that are collected later contain the same line.
     """
 
     node: str
@@ -598,10 +658,13 @@ class NodeActivity(Event, frozen=True, kw_only=True, tag="node.activity"):
 
 
 class FaultAwaits(Event, frozen=True, kw_only=True, tag="fault.awaits"):
-    """A fault waits for a condition, not longer than ``within`` seconds.
+    """A triggered fault began to wait for its condition, for at most ``within`` seconds.
 
-    ``wait`` is its number, ``fault`` the task's module. ``condition`` is one of `conditions`, and
-    ``who`` the nodes of which it may be, as the task names them.
+    Attributes:
+        wait: A number that links this event to its `FaultDue` and `FaultStruck`.
+        fault: The module that will inject the fault.
+        condition: A name from `conditions.CONDITIONS`.
+        who: The nodes that can meet the condition, as the task specifies them.
     """
 
     wait: int
@@ -612,7 +675,7 @@ class FaultAwaits(Event, frozen=True, kw_only=True, tag="fault.awaits"):
 
 
 class FaultDue(Event, frozen=True, kw_only=True, tag="fault.due"):
-    """The condition was seen: it began to hold of ``node`` at ``at``. The fault follows at once."""
+    """``node`` met a triggered fault's condition at ``at``. The fault is injected immediately."""
 
     wait: int
     node: str
@@ -620,7 +683,7 @@ class FaultDue(Event, frozen=True, kw_only=True, tag="fault.due"):
 
 
 class FaultStruck(Event, frozen=True, kw_only=True, tag="fault.struck"):
-    """What came of a fault that waited: it was done to ``nodes``, or not, for a ``reason``."""
+    """A triggered fault was injected into ``nodes``, or was not injected because of ``reason``."""
 
     wait: int
     nodes: tuple[str, ...] = ()
@@ -628,15 +691,21 @@ class FaultStruck(Event, frozen=True, kw_only=True, tag="fault.struck"):
 
 
 class FaultIntent(Event, frozen=True, kw_only=True, tag="fault.intent"):
-    """We are about to break something; written before any host is touched.
+    """A fault is about to be injected. This is recorded before any host is changed.
 
-    ``fault`` names it in the events that follow. ``kind`` is one of pause, partition (both ways),
-    partition-in, partition-out, lose-store, slow-link, fill-disk, hanging-disk,
-    slow-disk, failing-disk, power-off, cpu-load, clock-jump, kill-process; signals and exits of processes
-    are `node` events. ``targets`` are the nodes it is done to; ``peers`` those a target is cut off from,
-    empty where that means nothing. ``clock_ahead`` is by how many seconds the targets'
-    own time of day is wrong meanwhile, with which they also stamp their logs. ``settings`` say how
-    bad the others are: delay in seconds, loss and percent; earlier versions did not write them.
+    Stopping or killing a node with a signal is recorded as ``node.*`` events instead.
+
+    Attributes:
+        fault: The ID by which later events refer to this fault.
+        kind: One of pause, partition (both directions), partition-in, partition-out, lose-store,
+            slow-link, fill-disk, hanging-disk, slow-disk, failing-disk, power-off, cpu-load,
+            clock-jump and kill-process.
+        targets: The nodes that the fault is injected into.
+        peers: For a network fault, the nodes at the other end of the affected links.
+        clock_ahead: The offset of the targets' wall clocks during the fault, in seconds. It also
+            shifts the timestamps in their logs.
+        settings: The fault's parameters, such as ``delay`` (seconds), ``loss`` and ``percent``.
+            Journals of older versions omit them.
     """
 
     fault: str
@@ -648,9 +717,11 @@ class FaultIntent(Event, frozen=True, kw_only=True, tag="fault.intent"):
 
 
 class FaultConfirmed(Event, frozen=True, kw_only=True, tag="fault.confirmed"):
-    """The fault took effect at ``at``: contact ended then.
+    """A fault took effect at ``at``. For a partition, this is when contact ended.
 
-    ``struck`` is when each node was, by its host's clock, where that was to be the same moment.
+    If the fault was to hit several nodes simultaneously, ``struck`` holds the time for each node,
+    as
+    measured on its host.
     """
 
     fault: str
@@ -659,25 +730,33 @@ class FaultConfirmed(Event, frozen=True, kw_only=True, tag="fault.confirmed"):
 
 
 class FaultFailed(Event, frozen=True, kw_only=True, tag="fault.failed"):
-    """The fault did not take effect, or nothing shows that it did; it was removed again."""
+    """A fault did not take effect, or its effect could not be confirmed. It has been undone."""
 
     fault: str
     reason: str
 
 
 class FaultUndone(Event, frozen=True, kw_only=True, tag="fault.undone"):
-    """The fault ended at ``at``; ``by`` is us, or deadman if the host ended it by itself."""
+    """A fault was undone at ``at``.
+
+    ``by`` is ``us`` if raftfleet undid it, or ``deadman`` if the safety timer on the host did.
+    """
 
     fault: str
     at: Interval
     by: str = "us"
 
 
-# --- what nodes say of themselves ------------------------------------------------------------
+# --- node status -----------------------------------------------------------------------------
 
 
 class StatusSeen(Event, frozen=True, kw_only=True, tag="status.seen"):
-    """A node's own view changed in ``(since, t]``; ``groups`` has the changed groups only."""
+    """A node responded to a status poll. Any change in its status happened in ``(since, t]``.
+
+    ``groups`` has only the Raft groups that changed, except that the full status is repeated every
+    few
+    seconds and after failed polls.
+    """
 
     node: str
     since: float
@@ -685,7 +764,10 @@ class StatusSeen(Event, frozen=True, kw_only=True, tag="status.seen"):
 
 
 class StatusMissed(Event, frozen=True, kw_only=True, tag="status.missed"):
-    """A node stopped answering polls (written once, at the first miss), and why."""
+    """A node stopped responding to status polls. Only the first failure of a streak is recorded.
+
+    ``since`` is the time of its last response.
+    """
 
     node: str
     since: float
@@ -693,9 +775,10 @@ class StatusMissed(Event, frozen=True, kw_only=True, tag="status.missed"):
 
 
 class CoverageSampled(Event, frozen=True, kw_only=True, tag="status.coverage"):
-    """Written every second: how well each node was watched in it.
+    """Summarises the status polls of the past second, per node.
 
-    ``polls`` and ``misses`` count; ``gap`` is the longest time in seconds without an answer.
+    ``polls`` and ``misses`` count all polls and failed polls. ``gap`` is the longest time without a
+    response.
     """
 
     polls: dict[str, int]
@@ -704,10 +787,10 @@ class CoverageSampled(Event, frozen=True, kw_only=True, tag="status.coverage"):
 
 
 class StoreLed(Event, frozen=True, kw_only=True, tag="store.led"):
-    """The store beside the cluster, or the watchers, which choose its leader, have another leader themselves.
+    """The leader of the coordinator (the DCS or the Sentinels) changed in ``(since, t]``.
 
-    That changed in ``(since, t]``. ``leader`` is empty while most of its members name nobody: then
-    nobody is chosen.
+    ``leader`` is "" while most of the coordinator's members report no leader. During that time, the
+    coordinator cannot elect a leader for the cluster under test.
     """
 
     since: float
@@ -718,12 +801,17 @@ class StoreLed(Event, frozen=True, kw_only=True, tag="store.led"):
 
 
 class WriterStarted(Event, frozen=True, kw_only=True, tag="write.writer_started"):
-    """A writer begins to write through one node.
+    """A writer started to send writes through the node ``via``.
 
-    ``kind`` says what it writes: ``register`` (few keys, one writer for each, values that only
-    rise) or ``create`` (every key once). It sends on a fixed schedule, every ``period`` seconds;
-    0 means that it sends the next when the last was answered. All its keys begin with ``prefix``.
-    This is the intent of all its writes: in a run that was cut short one may have been under way.
+    This is the intent event for all of its writes. If the journal is truncated, one more write may
+    have
+    been in flight.
+
+    Attributes:
+        kind: ``register`` overwrites a few keys with increasing values, with one writer per key.
+            ``create`` writes each key once.
+        period: The fixed interval between writes. If 0, each write follows the previous response.
+        prefix: The prefix of all keys that it writes.
     """
 
     writer: str
@@ -734,19 +822,22 @@ class WriterStarted(Event, frozen=True, kw_only=True, tag="write.writer_started"
 
 
 class WriterStopped(Event, frozen=True, kw_only=True, tag="write.writer_stopped"):
-    """A writer has stopped; each of its writes has its `write.ended`."""
+    """A writer stopped. Every write that it sent has a `WriteEnded` event."""
 
     writer: str
 
 
 class WriteEnded(Event, frozen=True, kw_only=True, tag="write.ended"):
-    """A write came to an end at ``t``.
+    """A write through the node ``via`` completed, failed or timed out at ``t``.
 
-    ``intended`` is when its slot was due, ``sent`` when it was really sent: a late write counts
-    from its slot. ``outcome`` is ``ok`` (acknowledged), ``refused`` (with proof that nothing was
-    written) or ``unknown`` (anything else: it may have happened, or happen yet); ``reason`` is
-    the answer or error in words. ``legs`` holds every request it took when it took more than one:
-    whoever follows the hint of a refusal records both.
+    Attributes:
+        sent: When the write was sent.
+        outcome: ``ok`` if it was acknowledged, ``refused`` if it certainly had no effect, and
+    otherwise
+            ``unknown``. An unknown write may have been applied, or may be applied later.
+        intended: When the write was scheduled. A delayed write is measured from this time.
+        reason: The response or error as text.
+        legs: The individual requests, if there were several, as after a redirect to the leader.
     """
 
     writer: str
@@ -761,7 +852,10 @@ class WriteEnded(Event, frozen=True, kw_only=True, tag="write.ended"):
 
 
 class WriteSkipped(Event, frozen=True, kw_only=True, tag="write.skipped"):
-    """Slots between ``intended`` and ``until`` that could not be sent: they count as outage."""
+    """``count`` writes scheduled from ``intended`` to ``until`` could not be sent.
+
+    That period counts as an outage.
+    """
 
     writer: str
     via: str
@@ -772,9 +866,9 @@ class WriteSkipped(Event, frozen=True, kw_only=True, tag="write.skipped"):
 
 
 class WritesRemoved(Event, frozen=True, kw_only=True, tag="write.removed"):
-    """What a drill had written was removed: ``count`` keys that begin with ``prefix``.
+    """A drill's test data was deleted: ``count`` keys that start with ``prefix``.
 
-    ``left`` are those that could not be removed, and may still be there.
+    ``left`` describes the keys whose deletion failed and that may still exist.
     """
 
     prefix: str
@@ -783,10 +877,11 @@ class WritesRemoved(Event, frozen=True, kw_only=True, tag="write.removed"):
 
 
 class ChangeApplied(Event, frozen=True, kw_only=True, tag="kubernetes.applied"):
-    """A change was applied through an API server, as `kubectl apply` does, or was not.
+    """A change was submitted to a Kubernetes API server, as `kubectl apply` would do.
 
-    It was ``sent`` by ``host`` and answered at ``t``. ``server`` is the node beside which the server runs,
-    or the address that clients use. ``reason`` says why it failed, empty if it did not.
+    ``host`` sent it at ``sent``, and the request ended at ``t``. ``server`` is the node on whose
+    host the
+    API server runs, or the address that clients use. ``reason`` is the error, or "" on success.
     """
 
     server: str
@@ -796,10 +891,12 @@ class ChangeApplied(Event, frozen=True, kw_only=True, tag="kubernetes.applied"):
 
 
 class ReadEnded(Event, frozen=True, kw_only=True, tag="read.ended"):
-    """A client's read through one node ended at ``t``; ``values`` is empty when there was no answer.
+    """A client read through the node ``via`` ended at ``t``.
 
-    ``latest``: the system promises that no acknowledged write is missing from the answer. Otherwise the
-    node answers from its own store, which may be a little behind. ``reason`` says why there was none.
+    If ``latest`` is true, the product guarantees that the result includes every acknowledged write.
+    Otherwise the node served it from its local data, which can be stale. If the read failed,
+    ``values``
+    is empty and ``reason`` holds the error.
     """
 
     via: str
@@ -810,48 +907,52 @@ class ReadEnded(Event, frozen=True, kw_only=True, tag="read.ended"):
 
 
 class SharedKeyUsed(Event, frozen=True, kw_only=True, tag="client.key"):
-    """A client read or changed a key that others use at the same time; it asked at ``sent``."""
+    """A client operation on a key that several clients share ran from ``sent`` to ``t``."""
 
     via: str
     key: str
     kind: str
-    """read, write, or swap: write if the key has the expected value."""
+    """``read``, ``write`` or ``swap`` (compare-and-swap against ``expected``)."""
     value: str | None = None
-    """What was read, or to be written; None: there is no such key."""
+    """The value that was read or was to be written. None means that the key does not exist."""
     expected: str | None = None
     outcome: str
-    """ok, differs (a swap found another value), refused (it changed nothing) or unknown."""
+    """``ok``, ``differs`` (a swap found another value), ``refused`` (no effect) or ``unknown``."""
     sent: float
     reason: str = ""
 
 
 class SharedLockUsed(Event, frozen=True, kw_only=True, tag="client.lock"):
-    """A client took, renewed or gave back a lock that others want too; it asked at ``sent``."""
+    """A client operation on a lock that several clients compete for ran from ``sent`` to ``t``."""
 
     via: str
     lock: str
     holder: int
     kind: str
-    """take, renew or release."""
+    """The operation: ``take``, ``renew`` or ``release``."""
     outcome: str
-    """ok, differs (another one has it, or its lease has ended), refused or unknown."""
+    """``ok``, ``differs`` (another holder, or the lease expired), ``refused`` or ``unknown``."""
     sent: float
     seconds: float
-    """How long it is held at least after this."""
+    """The minimum duration of the lease, counted from ``sent``."""
     reason: str = ""
 
 
 class StoreRead(Event, frozen=True, kw_only=True, tag="read.store"):
-    """A node's own store was read, from ``sent`` until ``t``.
+    """A replica's local data was read, from ``sent`` to ``t``.
 
-    Reads that belong together, one of each node, share a ``round``. ``values`` holds the keys
-    asked for by name, None for one that is not there. ``count`` is how many keys below our prefix
-    the store holds, ``digest`` a hash over them and their values in order: either may be unknown.
-    Of ``asked`` acknowledged keys the reader looked for itself it missed those in ``lacks``.
-    ``without_quorum``: too few voters ran, so what the node holds may be outdated.
-
-    ``unread`` is the number of keys that could not be read. If it is not 0, ``values`` holds every key
-    that was read, and a `ReadMissed` event gives the reason.
+    Attributes:
+        round: A number that is shared by the reads, one per node, that are compared with each
+    other.
+        values: The keys that were requested by name, with None for a missing key.
+        count: The number of keys with the drill's prefix, or None if unknown.
+        digest: A hash of those keys and their values in sorted order, or "" if unknown.
+        asked: The number of acknowledged keys that the reader itself checked for.
+        lacks: The keys among those that were missing.
+        without_quorum: Whether too few voters were running, so that the data may be stale.
+        unread: The number of keys that could not be read. If it is not 0, ``values`` holds every
+    key
+            that was read, and a `ReadMissed` event gives the reason.
     """
 
     node: str
@@ -867,9 +968,10 @@ class StoreRead(Event, frozen=True, kw_only=True, tag="read.store"):
 
 
 class StoreDigested(Event, frozen=True, kw_only=True, tag="read.digest"):
-    """A digest of everything in a node's own store, whoever wrote it.
+    """A replica reported a digest of all its local data, including data that the drill did not write.
 
-    It covers what the node holds of its history between the points ``since`` and ``until``.
+    The digest covers the revisions from ``since`` to ``until``. Only digests of the same range are
+    comparable.
     """
 
     node: str
@@ -880,10 +982,11 @@ class StoreDigested(Event, frozen=True, kw_only=True, tag="read.digest"):
 
 
 class ListingRead(Event, frozen=True, kw_only=True, tag="read.listing"):
-    """What a node's API lists, compared with its own store of the same ``round``.
+    """A node's API listed its keys, which were compared with its local data of the same ``round``.
 
-    ``lacks`` are keys of the store that the list has not, ``extra`` the other way round. Only of
-    systems whose API answers from a cache.
+    ``lacks`` are stored keys that are missing from the listing, and ``extra`` are listed keys that
+    are not
+    stored. This is recorded only for products whose API serves listings from a cache.
     """
 
     node: str
@@ -895,9 +998,9 @@ class ListingRead(Event, frozen=True, kw_only=True, tag="read.listing"):
 
 
 class PeersRead(Event, frozen=True, kw_only=True, tag="read.peers"):
-    """The nodes that a node lists as present; written whenever that changed, in ``(since, t]``.
+    """A node's list of live peers changed to ``peers`` in ``(since, t]``.
 
-    Only of systems that keep such a list beside Raft's membership.
+    This is recorded only for products that keep such a list in addition to the Raft membership.
     """
 
     node: str
@@ -906,10 +1009,10 @@ class PeersRead(Event, frozen=True, kw_only=True, tag="read.peers"):
 
 
 class ReadMissed(Event, frozen=True, kw_only=True, tag="read.missed"):
-    """A node did not answer a read; ``what`` is ``store``, ``digest``, ``listing`` or ``peers``.
+    """A read from a node failed. ``what`` is ``store``, ``digest``, ``listing`` or ``peers``.
 
-    It is also written for a ``digest`` that was skipped on purpose.
-    Of ``peers`` only the first miss of a row is written; ``round`` is 0 there.
+    It is also recorded for a ``digest`` that was skipped on purpose. For ``peers``, only the first
+    failure of a streak is recorded, and ``round`` is 0.
     """
 
     node: str
@@ -922,7 +1025,7 @@ class ReadMissed(Event, frozen=True, kw_only=True, tag="read.missed"):
 
 
 class LogLine(Event, frozen=True, kw_only=True, tag="log.line"):
-    """A line of a node's log that a rule names; ``at`` maps its stamp to our clock."""
+    """A line in a node's log matched a marker. ``at`` is its time on the controller's clock."""
 
     node: str
     marker: str
@@ -934,13 +1037,16 @@ class LogLine(Event, frozen=True, kw_only=True, tag="log.line"):
 
 
 class LogTally(Event, frozen=True, kw_only=True, tag="log.tally"):
-    """All lines of one template in a node's log, since its logs were last collected.
+    """Summarises the similar lines that a node logged since its log was last collected.
 
-    ``rule`` is the first rule that names them, empty for none; ``template`` is the message with
-    numbers, addresses and ids masked. ``peer`` is the node that a rule found named in the line.
-    Lines closer together than two seconds are one of ``spells``; ``examples`` holds the first
-    few, without secrets. Of lines below WARN that no rule knows all are one spell, and there are
-    no examples.
+    Lines below WARN that match no rule are counted in a single burst, without examples.
+
+    Attributes:
+        rule: The first log rule that matches the lines, or "" if none does.
+        template: The message with numbers, addresses and IDs masked.
+        spells: The bursts of lines. Lines less than two seconds apart belong to the same burst.
+        peer: The node that the lines refer to, if the rule extracts one.
+        examples: The first few lines, with secrets masked.
     """
 
     node: str
@@ -954,14 +1060,16 @@ class LogTally(Event, frozen=True, kw_only=True, tag="log.tally"):
 
     @property
     def count(self) -> int:
-        """How many lines there were."""
+        """The total number of lines in all bursts."""
         return sum(spell.count for spell in self.spells)
 
 
 class LogCollected(Event, frozen=True, kw_only=True, tag="log.collected"):
-    """A node's log was read from ``start`` to ``end`` (bytes) and kept in the run folder.
+    """A node's log was copied to the run directory, from byte ``start`` to byte ``end``.
 
-    ``newest`` is the stamp of its last record on our clock, where that is known.
+    ``kept`` is the copy's path, relative to the run directory. ``newest`` is the time of the last
+    record on
+    the controller's clock, if known.
     """
 
     node: str
@@ -974,7 +1082,7 @@ class LogCollected(Event, frozen=True, kw_only=True, tag="log.collected"):
 
 
 class LogMissing(Event, frozen=True, kw_only=True, tag="log.missing"):
-    """A node's log could not be read: a gap in evidence."""
+    """A node's log could not be read, so checks that need it have incomplete evidence."""
 
     node: str
     path: str
@@ -985,13 +1093,24 @@ class LogMissing(Event, frozen=True, kw_only=True, tag="log.missing"):
 
 
 class DrillStarted(Event, frozen=True, kw_only=True, tag="drill.started"):
-    """A drill begins: what it expects, forbids and needs as evidence.
+    """A drill started with this declaration. Earlier events are setup and are not checked.
 
-    ``watch`` is how many seconds watching goes on after its last undo. ``budget`` holds limits in
-    seconds: ``outage`` is how long writes may stand still, ``failover`` how long a group may take to
-    have another leader; ``stated`` says how each was said; one that stands there holds whatever
-    the drill expects. ``keep_data``: what is written stays in the cluster; None when a journal does not say. What lies
-    before this event is set-up and is not judged.
+    Attributes:
+        drill: The drill's ID.
+        expects: The checks that must pass.
+        forbids: The checks whose warnings count as violations.
+        evidence: The minimum counts, such as of acknowledged writes, that a pass requires.
+        budget: Limits in seconds. ``outage`` limits how long writes may stall, and ``failover`` how
+    long
+            a Raft group may take to elect a new leader.
+        watch: How long the cluster is observed after the last fault is undone.
+        leaves: Whether the drill leaves the cluster ``running`` or ``down``.
+        allow_quorum_loss: Whether faults are allowed to break the quorum.
+        keep_data: Whether the written keys stay in the cluster. None if the journal does not record
+    it.
+        stated: For each limit that the user set explicitly, how it was set. Such a limit is
+    enforced
+            regardless of ``expects``.
     """
 
     drill: str
@@ -1007,14 +1126,14 @@ class DrillStarted(Event, frozen=True, kw_only=True, tag="drill.started"):
 
 
 class DrillEnded(Event, frozen=True, kw_only=True, tag="drill.ended"):
-    """A drill ends; ``aborted`` says why, if it did not run to its end."""
+    """A drill ended. If it was aborted, ``aborted`` gives the reason."""
 
     drill: str
     aborted: str = ""
 
 
 class FindingMade(Event, frozen=True, kw_only=True, tag="check.finding"):
-    """What a check found, as it was judged at the end of the run."""
+    """A finding that a check reported when the drill was judged at the end of the run."""
 
     drill: str
     check: str
@@ -1027,14 +1146,14 @@ class FindingMade(Event, frozen=True, kw_only=True, tag="check.finding"):
 
 
 class VerdictGiven(Event, frozen=True, kw_only=True, tag="verdict.given"):
-    """The verdict of one drill, as it was judged at the end of the run."""
+    """The verdict that a drill received at the end of the run."""
 
     drill: str
     verdict: str
 
 
 class LeftoverHealed(Event, frozen=True, kw_only=True, tag="cluster.leftover_healed"):
-    """Before a drill began, something that a dead run had left was found or undone."""
+    """Residue of an interrupted run, such as an active fault, was found or undone before a drill."""
 
     text: str
 
@@ -1043,9 +1162,11 @@ class LeftoverHealed(Event, frozen=True, kw_only=True, tag="cluster.leftover_hea
 
 
 class LockAcquired(Event, frozen=True, kw_only=True, tag="cluster.lock.acquired"):
-    """This run holds the cluster lock, on these hosts, in this epoch (it only ever rises).
+    """This run acquired the cluster lock on ``hosts``.
 
-    ``after`` says whose lock it took over, because it had expired or its holder was dead.
+    ``epoch`` is the fencing token, which only increases. ``life`` is the lock's time to live.
+    ``after``
+    describes the previous holder, if the lock was taken over because it expired or its holder died.
     """
 
     epoch: int
@@ -1055,25 +1176,25 @@ class LockAcquired(Event, frozen=True, kw_only=True, tag="cluster.lock.acquired"
 
 
 class LockRenewedLate(Event, frozen=True, kw_only=True, tag="cluster.lock.renewed_late"):
-    """A renewal by a majority came late: this many seconds after the one before."""
+    """The cluster lock was renewed on a majority of hosts late, ``seconds`` after the last renewal."""
 
     seconds: float
 
 
 class LockLost(Event, frozen=True, kw_only=True, tag="cluster.lock.lost"):
-    """This run lost the lock: hosts refuse its commands from now on."""
+    """This run lost the cluster lock, so hosts refuse its commands from now on."""
 
     reason: str
 
 
 class LockReleased(Event, frozen=True, kw_only=True, tag="cluster.lock.released"):
-    """This run released the lock."""
+    """This run released the cluster lock."""
 
     epoch: int
 
 
 class UnknownEvent(Event, frozen=True, kw_only=True, tag="?"):
-    """An event of a kind this version does not know, kept as it was."""
+    """An event of a kind that this version does not define, with its fields preserved."""
 
     kind: str
     fields: dict[str, Any] = {}

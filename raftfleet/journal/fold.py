@@ -1,7 +1,8 @@
-"""The fold: how each event changes the picture. All parts of raftfleet use this one.
+"""Derives the `ClusterState` from events. Every part of raftfleet uses this implementation.
 
-Events are folded in the order they were written. What a host says of a process may be written after
-the node's API has answered. So times decide, not order, to which process a view belongs.
+Events are applied in journal order. A host's report of a start or exit can be recorded after the
+node's API has already responded. Timestamps, not journal order, therefore decide which process a
+status belongs to.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ _MARKED_EVERY = 0.1
 
 
 def fold(events: Iterable[ev.Event], cluster_state: ClusterState | None = None) -> ClusterState:
-    """Return the picture after all of these events."""
+    """Apply events to a cluster state, by default an empty one, and return the resulting state."""
     cluster_state = cluster_state or ClusterState()
     now = cluster_state.t
     for event in events:
@@ -46,7 +47,7 @@ def fold(events: Iterable[ev.Event], cluster_state: ClusterState | None = None) 
 
 
 def advance(cluster_state: ClusterState, event: ev.Event) -> ClusterState:
-    """Return the picture after one more event."""
+    """Return the cluster state that results from applying one event."""
     step = _STEPS.get(type(event))
     if step is not None:
         cluster_state = step(cluster_state, event)
@@ -54,14 +55,14 @@ def advance(cluster_state: ClusterState, event: ev.Event) -> ClusterState:
 
 
 def same_process(one: Incarnation | None, other: Incarnation | None) -> bool:
-    """Whether two incarnations are one process: same pid and start time, whatever their counters."""
+    """Return whether two incarnations have the same PID and start time, ignoring ``counter``."""
     if one is None or other is None:
         return False
     return (one.pid, one.start_time) == (other.pid, other.start_time)
 
 
 def same_but_for_indices(one: GroupStatus, other: GroupStatus) -> bool:
-    """Whether two views agree in the part whose every change counts: all but indices and ages."""
+    """Return whether two statuses are equal, ignoring indexes, history and ``quorum_ack_age``."""
     return (
         one.term == other.term
         and one.role == other.role
@@ -76,7 +77,10 @@ def same_but_for_indices(one: GroupStatus, other: GroupStatus) -> bool:
 
 
 def without_old_terms(cluster_state: ClusterState, keep: int) -> ClusterState:
-    """Return the picture with claims to the newest terms only, between ``keep`` and twice as many."""
+    """Bound the state's memory by dropping the leader history of old terms.
+
+    Once a Raft group has more than ``2 * keep`` terms, each keeps only its newest ``keep``.
+    """
     if all(len(terms) <= 2 * keep for terms in cluster_state.claims.values()):
         return cluster_state
     newest = {
@@ -181,7 +185,7 @@ def _signalled(cluster_state: ClusterState, event: ev.NodeSignalled) -> ClusterS
 
 
 def _not_exited(cluster_state: ClusterState, event: ev.NodeNotExited) -> ClusterState:
-    """Keep it as stopping until its host shows it alive again: it may still be on its way out."""
+    """Note the missed deadline. The node stays STOPPING until its host reports it alive again."""
     return _with(cluster_state, replace(cluster_state.node(event.node), resisted=True))
 
 
@@ -201,7 +205,7 @@ def _activity(cluster_state: ClusterState, event: ev.NodeActivity) -> ClusterSta
 
 
 def _wiped(cluster_state: ClusterState, event: ev.NodeWiped) -> ClusterState:
-    """Take a node whose data were removed for down: nobody removes them under a running process."""
+    """Treat a wiped node as down, because data is never deleted under a running process."""
     node = cluster_state.node(event.node)
     if node.process is not ProcessState.DOWN:
         node = _gone(node, event.t)
@@ -274,14 +278,14 @@ def _fault_over(
     return replace(cluster_state, faults=left, clock_jumps=jumps)
 
 
-# --- what nodes say --------------------------------------------------------------------------
+# --- node status -----------------------------------------------------------------------------
 
 
 def _seen(cluster_state: ClusterState, event: ev.StatusSeen) -> ClusterState:
     node = cluster_state.node(event.node)
     if node.process is ProcessState.DOWN:
         if node.gone is not None and event.since < node.gone:
-            return cluster_state  # an answer that was on its way when the process ended
+            return cluster_state  # The response was in flight when the process exited.
         node = replace(node, process=ProcessState.UNKNOWN, incarnation=None, gone=None)
     groups = dict(node.groups)
     for name, status in event.groups.items():
@@ -308,9 +312,10 @@ def _sight(before: Observation | None, status: GroupStatus, event: ev.StatusSeen
 def _marked(
     marks: Mapping[str, tuple[Mark, ...]], event: ev.StatusSeen, known: Collection[str]
 ) -> Mapping[str, tuple[Mark, ...]]:
-    """Keep when each group had applied how much.
+    """Update the history of each Raft group's highest applied index from a status event.
 
-    What a node shows of a group that was not ``known`` may have been there for long.
+    If a Raft group is not in ``known``, this is its first observation and the index has an unknown
+    age.
     """
     for group, status in event.groups.items():
         before = marks.get(group, ())
@@ -318,7 +323,7 @@ def _marked(
         if index is None or (before and index <= before[-1].index):
             continue
         if status.history is not None and status.role is not Role.LEADER:
-            continue  # it may still count in the history of an earlier leader, and be ahead there
+            continue  # A follower's index may belong to an earlier leader's history, where it can be higher.
         if group not in known:
             marks = {**marks, group: (Mark(index, -math.inf),)}
             continue
@@ -336,7 +341,7 @@ def _marked(
 def _claimed(
     cluster_state: ClusterState, event: ev.StatusSeen
 ) -> tuple[Mapping[str, Mapping[int, tuple[str, ...]]], Mapping[str, int]]:
-    """Return who claimed to lead which term, and the highest term of each group."""
+    """Return the leader history and the highest terms, updated from a status event."""
     claims, terms = cluster_state.claims, cluster_state.terms
     for group, status in event.groups.items():
         if status.term is None:

@@ -1,4 +1,4 @@
-"""What lines of a log mean, as data: rules that people edit, and the runs of lines they sort."""
+"""Data types for the rules that classify a product's log lines, and for bursts of lines."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ __all__ = ["LineBurst", "LogRule", "LogVerdict", "LogWindow"]
 
 
 class LogVerdict(enum.StrEnum):
-    """What a line means: nothing, what may explain a violation, or a defect of the product."""
+    """The significance of a log line: harmless, a possible cause of a violation, or a product bug."""
 
     BENIGN = "benign"
     NOTE = "note"
@@ -18,10 +18,13 @@ class LogVerdict(enum.StrEnum):
 
 
 class LogWindow(enum.StrEnum):
-    """Who has to be away, or slowed down, for a line to mean nothing.
+    """A situation in which a log line is expected, based on which node is affected by a fault.
 
-    `away`, `start`, `stop`: the node that wrote it. `peer-away`, `peer-start`: also the one that it
-    names, or any when it names none. `fault`, `election`: any.
+    `away`, `start` and `stop` refer to the node that logged the line. `peer-away` and `peer-start`
+    also
+    cover the peer that the line mentions, or any node if it mentions none. `fault` and `election`
+    cover
+    any node.
     """
 
     START = "start"
@@ -34,14 +37,21 @@ class LogWindow(enum.StrEnum):
 
 
 class LogRule(msgspec.Struct, frozen=True, omit_defaults=True):
-    """One rule; the first that fits a line names it.
+    """A rule that classifies log lines. The first rule that matches a line applies.
 
-    A line fits by its parsed ``levels``, the beginning of its ``target`` and a search of
-    ``message`` (a regular expression) in its text; what is left out fits any. A group named
-    ``peer`` in the expression holds the id or address of the node the line is about.
+    A line matches if it meets ``levels``, ``target`` and ``message``. An empty field matches any
+    line.
 
-    A line that comes when it does not belong to a fault of ``during`` is unexpected, as one that no
-    rule knows; without ``during`` it may always come. ``why`` is for people.
+    Attributes:
+        judge: The significance of a matching line.
+        levels: The log levels that match.
+        target: A prefix of the name of the logger or module.
+        message: A regular expression that is searched for in the message. A capture group named
+            ``peer`` extracts the ID or address of the node that the line is about.
+        during: The situations in which the line is expected. At other times it is reported like a
+    line
+            that matches no rule. If empty, the line is always expected.
+        why: An explanation for reports.
     """
 
     name: str
@@ -54,9 +64,10 @@ class LogRule(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class LineBurst(msgspec.Struct, frozen=True, array_like=True):
-    """Lines that came close together: the first's and the last's time on our clock, and how many.
+    """A burst of similar log lines: the times of the first and the last, and their number.
 
-    Both are below zero when the stamps could not be placed on our clock.
+    Times are on the controller's clock. Both are negative if the log's timestamps could not be
+    mapped.
     """
 
     first: float

@@ -1,4 +1,4 @@
-"""The reader: reads journals, also those of a controller that was killed."""
+"""Reads journals, including truncated or damaged journals of a controller that was killed."""
 
 from __future__ import annotations
 
@@ -42,19 +42,22 @@ JOURNAL = "journal.jsonl"
 E = TypeVar("E", bound=Event)
 
 _LARGE = 32 * 2**20
-"""Bytes from which on the traffic of a journal is left on the disk until it is asked for."""
+"""From this file size in bytes, `TRAFFIC` events stay on disk until they are accessed."""
 _HEAD = 2**16
 _EVENT_HEAD = re.compile(rb'\{"event":"([a-z_.]+)","seq":(\d{1,12}),')
 _GZIP = b"\x1f\x8b"
 _BLOCK = 8 * 2**20
-"""Bytes of a large journal that are read at once; fewer scatter its events in memory, which slows judging."""
+"""The read size for large journals. Smaller blocks fragment memory, which slows the checks."""
 
 
 class Span(NamedTuple):
-    """Where a drill lies in a journal, as indices of its events.
+    """The position of one drill in a journal, as indexes into its events.
 
-    ``start`` is its `drill.started`, ``end`` its `drill.ended` or None when it has none. Up to
-    ``until`` (exclusive) follows what was collected for it before the next drill began.
+    ``start`` is the index of `DrillStarted`. ``end`` is the index of `DrillEnded`, or None if that
+    is
+    missing. ``until`` is the start of the next drill or the end of the journal, so the span
+    includes
+    data that was collected after the drill ended.
     """
 
     start: int
@@ -63,11 +66,13 @@ class Span(NamedTuple):
 
 
 class Journal(Record, frozen=True, dict=True):
-    """The record of one run.
+    """The events of one run, with any damage that was found while reading them.
 
-    ``events`` are all events in the order they were written. ``torn`` holds the part of a last line
-    that was never finished, ``unreadable`` the numbers of lines before it that were damaged.
-    ``live``: this process is still writing it, so that its missing end means nothing.
+    Attributes:
+        events: All events in the order in which they were written.
+        torn: The incomplete last line, if the writer was interrupted.
+        live: Whether this process is still writing the journal, so that no `RunEnded` is expected.
+        unreadable: The line numbers of damaged lines, other than the last line.
     """
 
     events: Sequence[Event] = ()
@@ -79,12 +84,12 @@ class Journal(Record, frozen=True, dict=True):
 
     @cached_property
     def run(self) -> str:
-        """The run's name, empty when its first event is missing."""
+        """The run's name, or "" if the `RunStarted` event is missing."""
         return next((event.run for event in self.of(RunStarted)), "")
 
     @property
     def cut_short(self) -> bool:
-        """Whether the journal has no end: its controller was killed."""
+        """Whether the journal ends without `RunEnded`, as it does if the controller was killed."""
         return not self.live and not self.of(RunEnded)
 
     @cached_property
@@ -95,18 +100,18 @@ class Journal(Record, frozen=True, dict=True):
 
     @cached_property
     def times(self) -> Sequence[float]:
-        """When each event was, on the controller's clock."""
+        """The time of each event on the controller's clock."""
         events = self.events
         return events.times if isinstance(events, _OnDisk) else [event.t for event in events]
 
     @cached_property
     def in_sequence(self) -> bool:
-        """Whether its events are numbered 1, 2, 3 and so on, as they were written."""
+        """Whether the sequence numbers are 1, 2, 3 and so on, without gaps or reordering."""
         return all(map(eq, self.seqs, count(1)))
 
     @cached_property
     def holes(self) -> tuple[tuple[int, int], ...]:
-        """The sequence numbers that are missing, as (first, last): somebody removed lines."""
+        """The ranges of missing sequence numbers, as (first, last). They indicate lost lines."""
         found, expected = [], 1
         for seq in () if self.in_sequence else self.seqs:
             if seq > expected:
@@ -116,14 +121,14 @@ class Journal(Record, frozen=True, dict=True):
 
     @cached_property
     def notable(self) -> Sequence[tuple[int, Event]]:
-        """All events but `TRAFFIC`, each with its index."""
+        """The (index, event) pairs of all events except the high-volume `TRAFFIC` kinds."""
         events = self.events
         if isinstance(events, _OnDisk):
             return tuple(events.notable.items())
         return tuple((i, event) for i, event in enumerate(events) if type(event) not in TRAFFIC)
 
     def notable_between(self, first: int, until: int) -> Sequence[tuple[int, Event]]:
-        """Return the `notable` events from one index until before another."""
+        """Return the `notable` events whose index is at least ``first`` and less than ``until``."""
         notable, index = self.notable, itemgetter(0)
         return notable[
             bisect_left(notable, first, key=index) : bisect_left(notable, until, key=index)
@@ -144,7 +149,7 @@ class Journal(Record, frozen=True, dict=True):
 
     @cached_property
     def spans(self) -> tuple[Span, ...]:
-        """Where each drill lies, in order."""
+        """The position of each drill in the journal, in order."""
         starts = [index for index, event in self.notable if isinstance(event, DrillStarted)]
         ends = [index for index, event in self.notable if isinstance(event, DrillEnded)]
         found = []
@@ -156,9 +161,11 @@ class Journal(Record, frozen=True, dict=True):
 
 
 class _Block(NamedTuple):
-    """Lines that are read together: the index of their first event, and where they lie in the file.
+    """A range of lines in a large journal that is decoded as a unit.
 
-    ``events`` are theirs if one of the lines is damaged.
+    ``first`` is the index of its first event, and ``start`` and ``size`` are in bytes. ``events``
+    is set
+    only if the block has a damaged line, in which case it stays in memory.
     """
 
     first: int
@@ -168,7 +175,7 @@ class _Block(NamedTuple):
 
 
 class _OnDisk(Sequence[Event]):
-    """The events of a large journal: all but the traffic in memory, that in the file."""
+    """The events of a large journal. `TRAFFIC` events are read from the file on demand."""
 
     def __init__(self, file: BinaryIO, where: Path, lines: _Lines) -> None:
         self.seqs = array("q")
@@ -176,7 +183,10 @@ class _OnDisk(Sequence[Event]):
         self.notable: dict[int, Event] = {}
         self._where = where
         self._blocks: list[_Block] = []
-        self._latest: tuple[int, Sequence[Event]] = (-1, ())  # drills follow each other in a block
+        self._latest: tuple[int, Sequence[Event]] = (
+            -1,
+            (),
+        )  # A cache: consecutive drills often share a block.
         start = 0
         while data := file.read(_BLOCK) + file.readline():
             self._blocks.append(self._added(data, start, lines))
@@ -188,7 +198,7 @@ class _OnDisk(Sequence[Event]):
             os.close(self._file)
 
     def _added(self, data: bytes, start: int, lines: _Lines) -> _Block:
-        """Take the next lines of the file."""
+        """Index the next block of lines, and return its descriptor."""
         first, ends = len(self), data.count(b"\n")
         kept: Sequence[Event] = ()
         try:
@@ -227,7 +237,7 @@ class _OnDisk(Sequence[Event]):
         return chain.from_iterable(self._parts(0, len(self)))
 
     def _parts(self, begin: int, end: int) -> Iterator[Sequence[Event]]:
-        """Yield the events from one index to another, block by block."""
+        """Yield the events from index ``begin`` up to ``end``, one block at a time."""
         if begin >= end:
             return
         at = bisect_right(self._blocks, begin, key=itemgetter(0)) - 1
@@ -261,7 +271,7 @@ class _OnDisk(Sequence[Event]):
 
 
 class _Lines:
-    """Reads the lines of a journal one by one, and notes which are damaged."""
+    """Decodes the lines of a journal individually, and tracks which lines are damaged."""
 
     def __init__(self, file: Path) -> None:
         self._file = file
@@ -271,13 +281,13 @@ class _Lines:
         self._last_is_damaged = False
 
     def skip(self, count: int) -> None:
-        """Take note of lines that were read otherwise, and are whole."""
+        """Count ``count`` intact lines that were decoded elsewhere."""
         self._number += count
         self._whole += count
         self._last_is_damaged = False
 
     def events(self, lines: Iterable[bytes]) -> tuple[Event, ...]:
-        """Return the events of the next lines that are whole."""
+        """Decode the next lines and return their events, skipping damaged lines."""
         return tuple(event for line in lines if (event := self._event(line)) is not None)
 
     def _event(self, line: bytes) -> Event | None:
@@ -300,7 +310,7 @@ class _Lines:
         return event
 
     def journal(self, events: Sequence[Event], *, live: bool) -> Journal:
-        """Return the journal that these lines are, with what is torn or damaged."""
+        """Build a `Journal` from the events and the damage that was found in their lines."""
         if not self._whole and len(self._damaged) > 1:
             raise JournalError(
                 f"{self._file} is no journal: none of its {len(self._damaged)} lines is an event",
@@ -315,10 +325,11 @@ class _Lines:
 
 
 def read_journal(path: Path, *, live: bool = False) -> Journal:
-    """Read the journal of a run folder, or a journal file itself.
+    """Read a journal, given its file or its run directory. The file can be gzipped.
 
-    It may be compressed with gzip. An unfinished last line is tolerated and kept in ``torn``, and so are
-    damaged lines between others. Raises `JournalError`, naming the line, for what is whole and no event.
+    An incomplete last line is returned in ``torn``, and other damaged lines are listed in
+    ``unreadable``.
+    Raises `JournalError` with the line number if a line is valid JSON but not a valid event.
     """
     file = journal_of(path) if path.is_dir() else path
     try:
@@ -340,14 +351,14 @@ def read_journal(path: Path, *, live: bool = False) -> Journal:
 
 
 def journal_of(folder: Path) -> Path:
-    """Return the journal of a run folder, which may be compressed."""
+    """Return the path of a run's journal: the plain file or, if only that exists, the gzipped one."""
     plain = folder / JOURNAL
     packed = folder / f"{JOURNAL}.gz"
     return packed if packed.exists() and not plain.exists() else plain
 
 
 def unpacked(data: bytes, file: Path) -> bytes:
-    """Return the lines of a journal, read from ``file``, whether it was compressed or not."""
+    """Decompress ``data`` if it is gzipped. ``file`` is used only in the error message."""
     if not data.startswith(_GZIP):
         return data
     try:
@@ -359,7 +370,7 @@ def unpacked(data: bytes, file: Path) -> bytes:
 
 
 def parse_journal(data: bytes, file: Path, *, live: bool = False) -> Journal:
-    """Return the journal that ``data`` is, read from ``file``; raises as `read_journal` does."""
+    """Parse the contents of a journal file, with the same error handling as `read_journal`."""
     data = without_editor_marks(data)
     if data.startswith(b"["):
         raise JournalError(
@@ -371,12 +382,12 @@ def parse_journal(data: bytes, file: Path, *, live: bool = False) -> Journal:
 
 
 def _is_plain(head: bytes) -> bool:
-    """Whether a file, by its beginning, is as raftfleet wrote it: one event a line."""
+    """Return whether the start of a file looks like uncompressed, unmodified JSON lines."""
     return not marked_encoding(head) and head.startswith(b"{") and b"\n" in head
 
 
 def without_editor_marks(data: bytes) -> bytes:
-    """Undo what editors and shells do to a file that they save: marks, UTF-16, ends of lines."""
+    """Undo changes that editors and shells make: byte order marks, UTF-16 and CR line endings."""
     if encoding := marked_encoding(data):
         data = data.decode(encoding, "replace").encode()
     return data if b"\n" in data else data.replace(b"\r", b"\n")

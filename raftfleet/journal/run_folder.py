@@ -1,4 +1,4 @@
-"""Run folders: their names, the link to the newest, and the files beside the journal."""
+"""Creates and finds run directories, maintains the `latest` link, and writes files atomically."""
 
 from __future__ import annotations
 
@@ -43,15 +43,16 @@ SUMMARY = "summary.json"
 REPORT = "report.html"
 INDEX = "index.html"
 SERIES = "series.json"
-"""The file that makes a folder that of a series: its runs lie in it."""
+"""The file that marks a series directory, whose subdirectories are the runs of the series."""
 _ATTEMPTS = 100
 
 
 def make_run_folder(runs: Path, what: str, clock: Clock) -> Path:
-    """Make ``runs/<UTC time>-<what>-<short id>/``, readable by its owner only.
+    """Create ``runs/<UTC time>-<what>-<short id>/``, readable only by its owner.
 
-    ``what`` is the drill's id or the command's name. ``runs/latest`` points to it from now on, unless
-    it points to a drill: see `call_latest`.
+    ``what`` is the drill's ID or the command's name. ``runs/latest`` is pointed at the new
+    directory,
+    unless it currently points to a run with a drill. Use `call_latest` to move it in that case.
     """
     stamp = datetime.fromtimestamp(clock.wall(), tz=UTC).strftime("%Y%m%dT%H%M%SZ")
     slug = re.sub(r"[^A-Za-z0-9_.]+", "-", what).strip("-.")[:60] or "run"
@@ -80,7 +81,7 @@ def _fresh(runs: Path, name: str) -> Path:
 
 
 def call_latest(folder: Path) -> None:
-    """Let ``latest`` point to a run, in one step: whoever follows it finds the old one or this."""
+    """Atomically point the ``latest`` symlink at this run directory."""
     link = folder.with_name(LATEST)
     fresh = link.with_name(f".{link.name}-{secrets.token_hex(4)}")
     fresh.symlink_to(folder.name)
@@ -88,13 +89,13 @@ def call_latest(folder: Path) -> None:
 
 
 def has_drill(folder: Path) -> bool:
-    """Whether a drill began in a run; False also when there is no such run."""
+    """Return whether a directory holds a series, or a run in which a drill started."""
     import mmap  # noqa: PLC0415 - few commands need it
 
     if is_series(folder):
         return True
     with (
-        suppress(OSError, ValueError),  # ValueError: it is empty
+        suppress(OSError, ValueError),  # An empty file raises ValueError.
         (folder / JOURNAL).open("rb") as file,
         mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as journal,
     ):
@@ -103,9 +104,9 @@ def has_drill(folder: Path) -> bool:
 
 
 def find_run(name: str | Path, runs: Path) -> Path:
-    """Return the run folder that a path, a folder's name or ``latest`` means, also one of a series.
+    """Resolve a path, a run's name or ``latest`` to a run directory, also searching inside series.
 
-    Raises `JournalError` with the nearest name when there is none.
+    Raises `JournalError`, suggesting the closest name, if there is no such run.
     """
     folders = list_runs(runs)
     of_series = [folder / name for folder in folders if is_series(folder)]
@@ -119,20 +120,21 @@ def find_run(name: str | Path, runs: Path) -> Path:
 
 
 def list_runs(runs: Path) -> list[Path]:
-    """Return the run folders, oldest first."""
+    """Return the run directories in ``runs``, oldest first."""
     if not runs.is_dir():
         return []
-    # Links first: the one that is about to become `latest` may be renamed between the two looks.
+    # Test for a symlink first: the temporary link that becomes `latest` can be renamed between the
+    # two tests.
     return sorted(p for p in runs.iterdir() if not p.is_symlink() and p.is_dir())
 
 
 def is_series(folder: Path) -> bool:
-    """Whether a folder holds the runs of a series."""
+    """Return whether a directory holds a series of runs."""
     return (folder / SERIES).exists()
 
 
 def runs_of(folder: Path) -> list[Path]:
-    """Return the runs of a series, oldest first, or the run that a folder holds itself."""
+    """Return the runs of a series, oldest first. For a single run, return only its directory."""
     return list_runs(folder) if is_series(folder) else [folder]
 
 
@@ -145,10 +147,11 @@ def write_summary(folder: Path, summary: Mapping[str, object]) -> Path:
 def write_file(
     path: Path, content: bytes | Iterable[bytes], *, mode: int = 0o600, durable: bool = False
 ) -> Path:
-    """Write a file in one step: a reader finds the old content or the new, never a part.
+    """Write a file atomically, so that a reader sees either the old or the new content.
 
-    ``content`` may be made piece by piece while it is written. ``durable``: also after the machine
-    lost its power. Raises `JournalError` when it cannot be written.
+    ``content`` can be an iterable of chunks. With ``durable``, the data is synced to disk before
+    the
+    rename. Raises `JournalError` if the file cannot be written.
     """
     part = path.with_name(f".{path.name}-{secrets.token_hex(4)}")
     try:

@@ -1,8 +1,8 @@
-"""Records what polls see in few events: important changes at once, rising indices less often.
+"""Turns status polls into journal events, without recording every poll.
 
-Term, role, leader, voters and anything that goes back are written at once. Indices that only rise
-are held back and written at most five times a second, but always before any other event, so that
-whatever is read from the journal later finds them in their place.
+A change of term, role, leader or voters, or a decreasing index, is recorded immediately. Increasing
+indexes are buffered and recorded at most five times per second. The buffer is flushed before any
+other event, so that the journal preserves the order of observations.
 """
 
 from __future__ import annotations
@@ -29,11 +29,11 @@ __all__ = ["StatusRecorder"]
 
 _HELD_FOR = 0.2
 _RENEWED_AFTER = 2.0
-"""Seconds after which a node's whole view is written again though nothing changed."""
+"""Seconds after which a node's full status is recorded again even if it has not changed."""
 
 
 class _PolledNode(Record):
-    """What was polled of a node last, and the rises among it that are not written yet."""
+    """A node's last polled status, and its index increases that are not yet recorded."""
 
     last: dict[str, GroupStatus] = field(default_factory=dict)
     held: dict[str, GroupStatus] = field(default_factory=dict)
@@ -45,9 +45,11 @@ class _PolledNode(Record):
 
 
 class StatusRecorder:
-    """Writes what polls saw. One serves all nodes and may be called from their threads.
+    """Records the results of status polls for all nodes. It is thread-safe.
 
-    Made by `Recorder.status_recorder`, it shares the journal's lock and is flushed before any other event.
+    Create it with `Recorder.status_recorder`, so that it shares the journal's lock and is flushed
+    before
+    any other event.
     """
 
     def __init__(
@@ -65,9 +67,11 @@ class StatusRecorder:
     def saw(
         self, node: str, groups: Mapping[str, GroupStatus], since: float, t: float | None = None
     ) -> None:
-        """Take an answer: the poll before it was sent at ``since``, this one was over at ``t``.
+        """Handle a node's response to a status poll.
 
-        Both are seconds on our monotonic clock: whatever changed did so in ``(since, t]``.
+        The previous poll was sent at ``since`` and this one ended at ``t``, so any change happened
+        in
+        ``(since, t]``. Both are times on the controller's monotonic clock.
         """
         t = self._clock.monotonic() if t is None else t
         with self._lock:
@@ -84,9 +88,9 @@ class StatusRecorder:
             polled_node.last = dict(groups)
 
     def missed(self, node: str, since: float, t: float | None = None, reason: str = "") -> None:
-        """Take a poll without an answer; only the first of a row is written.
+        """Handle a failed poll. Only the first of consecutive failures is recorded.
 
-        ``since`` is when the last answered poll was over.
+        ``since`` is the time at which the last successful poll ended.
         """
         t = self._clock.monotonic() if t is None else t
         with self._lock:
@@ -97,7 +101,7 @@ class StatusRecorder:
             polled_node.missing = True
 
     def flush(self) -> None:
-        """Write every index that is held back."""
+        """Record all buffered index increases."""
         with self._lock:
             for node, polled_node in self._nodes.items():
                 self._write_held(node, polled_node)
@@ -166,7 +170,7 @@ def _indices(status: GroupStatus) -> tuple[int | None, int | None]:
 
 
 def _went_back(before: GroupStatus, now: GroupStatus) -> bool:
-    """Whether an index went back, or was known on only one side."""
+    """Return whether an index decreased, or is present in only one of the two statuses."""
     return any(
         (old is None) != (new is None) or (old is not None and new is not None and new < old)
         for old, new in zip(_indices(before), _indices(now), strict=True)

@@ -1,4 +1,4 @@
-"""Whether another node would take over from a leader that failed now, as far as the nodes say."""
+"""Determines from the nodes' statuses whether a failover could succeed if the leader failed now."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ __all__ = ["in_the_way", "no_failover", "no_successor"]
 
 
 def in_the_way(cluster_state: ClusterState) -> Iterator[str]:
-    """Yield why nobody would take over from the leaders that there are, or does where there are none."""
+    """Yield the reasons why a failover would not succeed, or why no leader is being elected."""
     if why := no_failover(cluster_state):
         yield f"it would not fail over: {why}"
         return
@@ -34,7 +34,7 @@ def in_the_way(cluster_state: ClusterState) -> Iterator[str]:
 
 
 def _too_few(cluster_state: ClusterState, group: str) -> str:
-    """Say which nodes are missing for an election, nothing if there are enough."""
+    """Return which nodes to start so that an election has a quorum, or "" if it already has one."""
     for voters in cluster_state.voters(group) or (tuple(sorted(cluster_state.nodes)),):
         missing = [name for name in voters if name not in cluster_state.live()]
         needed = cluster_state.votes.to_lead(len(voters))
@@ -44,9 +44,10 @@ def _too_few(cluster_state: ClusterState, group: str) -> str:
 
 
 def no_failover(cluster_state: ClusterState, now: float | None = None) -> str | None:
-    """Return why nobody would take over, whoever failed: the cluster is paused, for one.
+    """Return why automatic failover is disabled, such as Patroni's pause mode, or None.
 
-    One node that sees no reason is enough for None: it may be the one that acts.
+    The result is None if any node reports no such reason, because that node could perform the
+    failover.
     """
     for group in cluster_state.groups:
         views = cluster_state.views(group, now)
@@ -65,9 +66,9 @@ def no_failover(cluster_state: ClusterState, now: float | None = None) -> str | 
 
 
 def no_successor(cluster_state: ClusterState, *nodes: str, now: float | None = None) -> str | None:
-    """Return why nobody could take over from these nodes what they lead; None when somebody could.
+    """Return why no other node could succeed these nodes as leader, or None if one could.
 
-    Where the nodes choose their leader, too few of them are the quorum guard's matter.
+    This does not check whether enough voters remain for an election. The quorum guard does that.
     """
     staying = set(cluster_state.live(now)).difference(nodes, cluster_state.isolated)
     for group, leader in cluster_state.leaders(now).items():
@@ -85,7 +86,7 @@ def no_successor(cluster_state: ClusterState, *nodes: str, now: float | None = N
 
 
 def _unfit(cluster_state: ClusterState, group: str, now: float | None) -> Iterator[tuple[str, str]]:
-    """Yield the answering nodes that would not be made leader of a group, each with the reason."""
+    """Yield the responding nodes that cannot be elected leader of a Raft group, with the reason."""
     views, leader = cluster_state.views(group, now), cluster_state.leader(group, now)
     seeing = {name: status.sees for name, status in views.items() if status.sees is not None}
     reached = views[leader.node].last_applied if leader else None
@@ -106,7 +107,7 @@ def _unfit(cluster_state: ClusterState, group: str, now: float | None) -> Iterat
 
 
 def _away(cluster_state: ClusterState, name: str, now: float | None) -> str:
-    """Say why a node that could lead does not take part."""
+    """Return why a node that is otherwise eligible is currently unavailable."""
     if name in cluster_state.isolated:
         return "paused or cut off"
     process_state = cluster_state.process_state(name, now)

@@ -1,7 +1,7 @@
-"""Values that all packages share: intervals, a node's view of a group, what timing promises.
+"""Value types used in events and by all packages, such as `Interval`, `GroupStatus` and `Timing`.
 
-Node names are inventory names. A system's own ids are mapped to names where they are observed, so
-nothing above an adapter ever sees them; an id the inventory does not know appears as ``#9``.
+Nodes are identified by their inventory names. The product's own node IDs are mapped to these names
+as soon as they are observed. An ID that is not in the inventory appears as, for example, ``#9``.
 """
 
 from __future__ import annotations
@@ -35,9 +35,9 @@ __all__ = [
 
 
 class Interval(msgspec.Struct, frozen=True, array_like=True):
-    """Seconds between which the truth lies, both ends included.
+    """A time or duration in seconds that is known to lie between ``lo`` and ``hi``, inclusive.
 
-    ``hi`` may be infinite: the thing had not happened when watching ended (censored).
+    ``hi`` is infinite if the event had not happened when the observation ended (a censored value).
     """
 
     lo: float
@@ -45,20 +45,20 @@ class Interval(msgspec.Struct, frozen=True, array_like=True):
 
     @property
     def width(self) -> float:
-        """Seconds of uncertainty."""
+        """The length of the interval, which is the uncertainty of the value."""
         return self.hi - self.lo
 
     @property
     def middle(self) -> float:
-        """The point halfway, for sorting and drawing only."""
+        """The midpoint. Use it only for sorting and drawing, not as a measurement."""
         return (self.lo + self.hi) / 2
 
     def minus(self, earlier: Interval) -> Interval:
-        """Return the time that passed since an earlier interval, never negative."""
+        """Return the range of possible durations since an earlier interval, clamped at zero."""
         return Interval(max(0.0, self.lo - earlier.hi), max(0.0, self.hi - earlier.lo))
 
     def overlaps(self, other: Interval) -> bool:
-        """Whether one truth could lie in both."""
+        """Return whether the two intervals have a point in common."""
         return self.lo <= other.hi and other.lo <= self.hi
 
     def __contains__(self, value: float) -> bool:
@@ -66,9 +66,9 @@ class Interval(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Role(enum.StrEnum):
-    """What a node says it is in a group.
+    """The role that a node reports for itself in a Raft group.
 
-    Where there is no leader, a `peer` takes writes like all others, and who is `waiting` takes none now.
+    In a leaderless system, a `peer` accepts writes and a `waiting` node currently does not.
     """
 
     LEADER = "leader"
@@ -81,7 +81,7 @@ class Role(enum.StrEnum):
 
 
 class MemberState(enum.StrEnum):
-    """What a node is to its cluster; a learner receives the log and does not vote."""
+    """A node's membership in the cluster. A learner receives the log but does not vote."""
 
     VOTER = "voter"
     LEARNER = "learner"
@@ -89,10 +89,11 @@ class MemberState(enum.StrEnum):
 
 
 class VoteOrder(enum.StrEnum):
-    """The order of votes: it decides which node may replace which leader.
+    """How a Raft implementation decides which of two leaders is the newer.
 
-    By term alone, as in the paper, a term has one leader. By term and then node id, a node may
-    replace a leader with a lower id in the same term: each leads by a vote of its own.
+    With `TERM`, as in the Raft paper, each term has at most one leader. With `TERM_AND_NODE`, a
+    node can
+    legitimately replace a leader with a lower node ID within the same term.
     """
 
     TERM = "term"
@@ -100,7 +101,7 @@ class VoteOrder(enum.StrEnum):
 
 
 class Chooser(enum.StrEnum):
-    """Who chooses a leader: the cluster's own nodes, a store that keeps its lock, or watchers beside it."""
+    """The component that elects the leader: the nodes, a DCS (`store`) or Sentinels (`watchers`)."""
 
     NODES = "nodes"
     STORE = "store"
@@ -108,12 +109,18 @@ class Chooser(enum.StrEnum):
 
 
 class Votes(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Who chooses a leader, and how many ``replicas`` a write needs beside it.
+    """A cluster's rules for electing a leader and acknowledging a write.
 
-    None: a majority of the nodes has to have it, the leader among them. A node whose position is more
-    than ``max_lag`` behind the leader's is not chosen. ``hosts`` are the addresses of watchers that do not
-    run beside the nodes. ``stopped_leave``: a node that is asked to stop leaves
-    the voters, and the others need a majority of those that remain.
+    Attributes:
+        chosen_by: The component that elects the leader.
+        replicas: How many replicas besides the leader must acknowledge a write. None means a
+    majority
+            of all nodes, including the leader.
+        max_lag: A node that is further than this behind the leader cannot be elected.
+        hosts: The addresses of the Sentinels, if they do not run on the nodes' hosts.
+        stopped_leave: Whether a node that is stopped gracefully leaves the voters, so that the
+    quorum
+            becomes a majority of the remaining nodes.
     """
 
     chosen_by: Chooser = Chooser.NODES
@@ -127,32 +134,33 @@ class Votes(msgspec.Struct, frozen=True, omit_defaults=True):
 
     @property
     def elsewhere(self) -> bool:
-        """Whether others than the nodes choose, so that a single node can lead."""
+        """Whether a coordinator (a DCS or Sentinels) elects the leader, so one node is enough to lead."""
         return self.chosen_by is not Chooser.NODES
 
     def may_keep(self, fault: str) -> bool:
-        """Whether a leader may rightly go on that a fault of this kind cuts off.
+        """Return whether a leader may legitimately remain leader when this kind of fault isolates it.
 
-        Watchers that run elsewhere still reach it then, unless they are who it is cut off from. A store
-        takes its lock back only if another node asks for it.
+        Sentinels on other hosts still reach it, unless the fault partitions it from them. A DCS
+        reassigns
+        the leader lock only when another node requests it.
         """
         return self.chosen_by is Chooser.STORE or (bool(self.hosts) and fault != "lose-store")
 
     def to_lead(self, size: int) -> int:
-        """Return how many of so many nodes have to be there for one of them to lead."""
+        """Return how many of ``size`` nodes must be available to elect a leader."""
         return 1 if self.elsewhere else majority(size)
 
     def to_write(self, size: int) -> int:
-        """Return how many of so many nodes a write needs, the leader among them."""
+        """Return how many of ``size`` nodes, including the leader, must acknowledge a write."""
         return majority(size) if self.replicas is None else 1 + self.replicas
 
     def to_go_on(self, size: int) -> int:
-        """Return how many of so many nodes have to be there for a leader that takes writes."""
+        """Return how many of ``size`` nodes must be available to both elect a leader and write."""
         return max(self.to_lead(size), self.to_write(size))
 
 
 class GroupStatus(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
-    """One node's own view of one Raft group; anything it does not say is None."""
+    """The status that one node reports for one Raft group. Unreported fields are None."""
 
     term: int | None = None
     role: Role | None = None
@@ -160,27 +168,28 @@ class GroupStatus(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     last_log: int | None = None
     last_applied: int | None = None
     voters: tuple[tuple[str, ...], ...] | None = None
-    """Sets of voters, two during a joint change, each sorted by name."""
+    """The sets of voters, each sorted by name. There are two during a joint consensus."""
     learners: tuple[str, ...] | None = None
     quorum_ack_age: float | None = None
     """Seconds since a quorum last acknowledged this leader."""
     alarms: tuple[str, ...] = ()
-    """The system's own words for what the node says is wrong."""
+    """The alarms that the node reports, in the product's own wording."""
     history: str | None = None
-    """What its indices count in, where they begin afresh with a new one."""
+    """The ID of the replication history that the indexes belong to, if a new one resets them."""
     sees: tuple[str, ...] | None = None
-    """The nodes that it would let take over."""
+    """The nodes that this node considers candidates for a failover."""
     no_failover: str | None = None
-    """Why nobody would take over from a leader that fails."""
+    """The reason why automatic failover is disabled, if it is."""
     cannot_lead: str | None = None
-    """Why this node would not."""
+    """The reason why this node cannot be elected, if it cannot."""
 
 
 class Incarnation(msgspec.Struct, frozen=True):
-    """One process of a node.
+    """Identifies one process of a node. Each restart creates a new incarnation.
 
-    ``start_time`` is field 22 of /proc/PID/stat (clock ticks since boot): with the pid it
-    identifies a process for ever. ``counter`` counts the processes we started, from 1.
+    ``start_time`` is field 22 of /proc/PID/stat (clock ticks since boot), which distinguishes
+    processes
+    with the same PID. ``counter`` numbers the processes that raftfleet started, from 1.
     """
 
     pid: int
@@ -189,25 +198,29 @@ class Incarnation(msgspec.Struct, frozen=True):
 
 
 class MissingKeys(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Keys that are not where they should be: how many, and a few of them."""
+    """A summary of missing or unexpected keys: their number and a few examples."""
 
     count: int = 0
     examples: tuple[str, ...] = ()
 
     @classmethod
     def of(cls, keys: Sequence[str]) -> Self:
-        """Return how many there are, and the first five."""
+        """Summarise a list of keys, with the first five as examples."""
         return cls(len(keys), tuple(keys[:5]))
 
 
 class MayLose(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Which acknowledged writes a system may lose, as it is configured: when another node takes over.
+    """The acknowledged writes that a product's configuration allows it to lose.
 
-    Or, as `ClusterDescribed.may_forget`, when power fails: then ``seconds`` are how old they may be.
+    ``why`` is an explanation for reports.
 
-    ``why`` says it in words. With ``seconds`` these are only the writes that were acknowledged within
-    that time of the old leader's end or last contact: later it has to refuse them. Without, the lag of the
-    new leader limits what was acknowledged before that.
+    For a failover, ``seconds`` limits the loss to writes acknowledged within that time of the old
+    leader's exit or last contact. After that, the old leader must refuse writes. If ``seconds`` is
+    None,
+    the new leader's replication lag limits the loss of earlier writes.
+
+    For a power failure (`ClusterDescribed.may_forget`), ``seconds`` is the maximum age of a lost
+    write.
     """
 
     why: str
@@ -215,7 +228,7 @@ class MayLose(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class WriteRequest(msgspec.Struct, frozen=True, omit_defaults=True):
-    """One request of a write that took several: to which node, from when to when, what came."""
+    """One request of a write that needed several, for example because of a redirect to the leader."""
 
     via: str
     sent: float
@@ -225,9 +238,9 @@ class WriteRequest(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Port(msgspec.Struct, frozen=True):
-    """A port a node must hold while it runs; ``name`` is the system's word for it.
+    """A port that a running node listens on. ``name`` is the product's name for it.
 
-    ``beside``: another process beside the node holds it, such as one that decides who leads.
+    ``beside`` is true if a companion process on the node's host, such as a Sentinel, owns the port.
     """
 
     name: str
@@ -237,10 +250,11 @@ class Port(msgspec.Struct, frozen=True):
 
 
 class NodeIdentity(msgspec.Struct, frozen=True):
-    """A node as the inventory names it.
+    """The names and addresses of a node.
 
-    ``id`` is the system's own id, ``address`` where its ports are reached, ``machine`` what two
-    nodes share when they live on one machine (its SSH address and port).
+    ``name`` is its inventory name, ``id`` the product's own node ID, and ``address`` the address of
+    its
+    ports. ``machine`` is its SSH address and port, which is equal for nodes on the same host.
     """
 
     name: str
@@ -250,44 +264,53 @@ class NodeIdentity(msgspec.Struct, frozen=True):
 
 
 _FIRST_REPETITION = 0.3
-"""Seconds after which Linux repeats what was not confirmed, at the latest: 0.2 and a few round trips."""
+"""An upper bound on Linux's first TCP retransmission timeout: 0.2 s plus a few round trips."""
 
 
 class Timing(msgspec.Struct, frozen=True, tag_field="model"):
-    """What a system's configuration promises about elections; all in seconds."""
+    """A product's election settings in seconds, from which the expected failover time is derived."""
 
     implementation: str
-    """The model that predicts (`systems/` holds them): the same heartbeat and election timeout mean
-    different failovers in different Raft libraries."""
+    """The Raft library or failover mechanism, as named by the models in `systems/`.
+
+    The same heartbeat and election timeout give different failover times in different libraries.
+    """
     heartbeat: float
     election_min: float
     election_max: float
     leader_lease: float = 0.0
     tick: float = 0.0
     longer_log: float | None = None
-    """How much longer a survivor waits that has seen a longer log than its own, 0 where the library
-    has no such rule. None in journals from before it was recorded, which are all of a library with
-    it."""
+    """The extra delay before a node campaigns if it has seen a longer log than its own.
+
+    It is 0 if the library has no such rule. It is None in older journals, whose library had the
+    rule.
+    """
     hands_over: bool = False
-    """A leader that is asked to stop first makes another node the leader."""
+    """Whether a leader transfers its leadership before a graceful shutdown."""
     steps_down: float | None = None
-    """How long a leader that hears from nobody may go on leading; None: for ever."""
+    """How long a leader that receives no responses can remain leader. None means indefinitely."""
     silence_min: float = 0.0
-    """How much longer the others wait, at least, for a leader that falls silent than for one whose
-    process ended, where they notice that its connections were closed."""
+    """The minimum extra time that followers need to detect a silent leader.
+
+    It is relative to a leader whose process exited, which followers can detect by closed
+    connections.
+    """
     silence_max: float = 0.0
-    """The same, at most."""
+    """The maximum extra time that followers need to detect a silent leader."""
     again: float | None = None
-    """What each further attempt costs, by default as much as the first."""
+    """The duration of each additional election round. None means one more election timeout."""
     shares_terms: bool = False
-    """Terms count the elections of other clusters too, so they do not tell how many attempts it
-    took."""
+    """Whether other clusters' elections also raise the term, so it does not count election rounds."""
     store_within: float | None = None
-    """How soon, as this counts on, the store that chooses the leader has one of its own again. Whatever
-    that takes longer, a failover may take longer too. None: the store has no part in this."""
+    """The time that the prediction allows the DCS to elect a new leader of its own.
+
+    If the DCS takes longer, the failover may take longer by the same amount. None if no DCS is
+    involved.
+    """
 
     def elections(self, terms: int) -> int:
-        """Return how many elections a group needed in which this many terms began."""
+        """Return the number of election rounds implied by a term increase of ``terms``."""
         return 1 if self.shares_terms else max(1, terms)
 
     def predict(
@@ -299,14 +322,18 @@ class Timing(msgspec.Struct, frozen=True, tag_field="model"):
         still_heard: bool = False,
         silent: bool = False,
     ) -> Interval:
-        """Return the interval from a leader's exit to its successor's election.
+        """Return the expected range of the time from a leader's exit to its successor's election.
 
-        ``elections`` is the term delta: every split vote costs one more round. With
-        ``survivors_behind`` one may wait as ``longer_log`` says. A leader that is ``asked_to_stop``
-        may have a successor before it exits, and one that hears nobody but is ``still_heard``
-        keeps the others from electing for a while. One that was paused or cut off is ``silent``.
-        Contact with the leader ends up to one heartbeat before the exit, and timeouts are looked at
-        only at ticks, hence half a heartbeat and one tick of slack.
+        The last heartbeat can precede the exit, and timeouts are evaluated only at ticks. The range
+        is
+        therefore widened by 1.5 heartbeats, or at the upper end by one tick if that is longer.
+
+        Args:
+            elections: The number of election rounds. Each split vote adds one.
+            survivors_behind: A surviving node has a shorter log, so ``longer_log`` applies.
+            asked_to_stop: The leader was stopped gracefully, and may hand over before it exits.
+            still_heard: The leader has an inbound partition, so its heartbeats delay the election.
+            silent: The leader was paused or partitioned, so its connections stayed open.
         """
         slack = 1.5 * self.heartbeat
         lo = self.leader_lease + self.election_min - slack
@@ -323,10 +350,11 @@ class Timing(msgspec.Struct, frozen=True, tag_field="model"):
         return Interval(0.0 if asked_to_stop and self.hands_over else max(0.0, lo), hi)
 
     def _heard_deaf(self) -> float:
-        """Return how long a leader that hears nobody can keep the others from electing.
+        """Return how long a leader with an inbound partition can delay an election.
 
-        Nobody confirms what it sends. So TCP sends nothing new but with its repetitions, after gaps
-        that double each time, until one is longer than the others wait.
+        The leader receives no TCP acknowledgements, so its heartbeats go out only with
+        retransmissions.
+        The gap between those doubles each time, until it exceeds the followers' election timeout.
         """
         heard, gap = 0.0, _FIRST_REPETITION
         while gap <= self.leader_lease + self.silence_max + self.election_max:
@@ -335,19 +363,19 @@ class Timing(msgspec.Struct, frozen=True, tag_field="model"):
 
     @property
     def reaction(self) -> float:
-        """The longest the system can take to react to a fault: how long a drill watches on."""
+        """The longest expected time to react to a fault, and so the length of the observation period."""
         return self.predict(silent=True).hi
 
 
 _UNKNOWN_REACTION = 45.0
-"""Longer than any system takes whose timing is known: the slowest needs up to 41 s."""
+"""The reaction time to assume if the timing is unknown. The slowest known product needs 41 s."""
 
 
 def reaction_of(timing: Timing | None) -> float:
-    """Return the longest that a system can take to react to a fault, also where nothing is promised."""
+    """Return the longest expected time to react to a fault, or a safe default without ``timing``."""
     return timing.reaction if timing else _UNKNOWN_REACTION
 
 
 def majority(size: int) -> int:
-    """Return how many of ``size`` voters make a quorum."""
+    """Return the size of a majority of ``size`` voters."""
     return size // 2 + 1

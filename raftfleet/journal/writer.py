@@ -1,4 +1,4 @@
-"""The writer: one line per event, folded into the live picture that waits look at."""
+"""Writes events to the journal, and maintains the current `ClusterState` for waits."""
 
 from __future__ import annotations
 
@@ -34,24 +34,27 @@ T = TypeVar("T")
 E = TypeVar("E", bound=Event)
 
 _STOP_CHECKED_EVERY = 1.0
-"""Seconds after which a wait looks at its stop signal though no event came: the journal's tick."""
+"""The interval in seconds at which a wait checks its stop signal if no event arrives."""
 
 
 class Wait(Record):
-    """A wait under way; its caller sets how it went."""
+    """The outcome of a wait, which the code inside `Recorder.waiting` sets."""
 
     met: bool = True
     last_seen: str = ""
 
 
 class Recorder:
-    """Appends events to a journal; any thread may call it.
+    """Appends events to a run's journal and tracks the cluster state. It is thread-safe.
 
-    ``folder`` is the run folder, or None to keep the events in memory. Each event is one `write()`,
-    so a controller that is killed loses at most the line being written. What a full disk does not
-    take stays in memory and is written once there is room: a run whose journal cannot be written
-    must still heal what it broke. ``keep`` is for watching without end: it is how many of the
-    newest events in memory, and of the newest terms in the picture, are kept.
+    Each event is a single `write()`, so a killed controller loses at most one line. If the disk is
+    full,
+    events are buffered in memory until space is available, because the run must still undo its
+    faults.
+
+    ``folder`` is the run directory, or None to keep the events in memory. ``keep`` bounds the
+    memory of
+    long-running monitoring: it is the number of recent events and recent terms to retain.
     """
 
     def __init__(self, folder: Path | None, clock: Clock, *, keep: int | None = None) -> None:
@@ -70,7 +73,7 @@ class Recorder:
         self._status_recorders: list[StatusRecorder] = []
         self._flushing = False
         self._listeners: list[Callable[[Event], None]] = []
-        self.broken: list[Exception] = []  # what listeners raised
+        self.broken: list[Exception] = []  # Exceptions that listeners raised.
         self._outbox: deque[Event] = deque()
         self._delivering = threading.Lock()
 
@@ -86,9 +89,10 @@ class Recorder:
         self.close()
 
     def close(self) -> None:
-        """Write what is held back and close the file; recording is over.
+        """Flush buffered events and close the file.
 
-        Raises `JournalError` when the disk is still full, so that the journal lacks its end.
+        Raises `JournalError` if the last events cannot be written, for example because the disk is
+        full.
         """
         self.flush()
         with self._lock:
@@ -108,11 +112,11 @@ class Recorder:
 
     @property
     def cluster_state(self) -> ClusterState:
-        """What the events so far say about the cluster."""
+        """The cluster state after all events recorded so far."""
         return self._picture
 
     def journal(self) -> Journal:
-        """Return what was recorded so far, as a journal that is not over yet."""
+        """Return the events recorded so far, as a `Journal` that is marked as live."""
         self.flush()
         with self._lock:
             if self.folder is None:
@@ -126,22 +130,23 @@ class Recorder:
     def subscribe(self, listener: Callable[[Event], None]) -> None:
         """Call ``listener`` with every event from now on, in order.
 
-        It is called without the journal's lock, so a slow one holds up nobody else; one that
-        raises is not called again, and ``broken`` holds what it raised, unless
-        that was an `OSError`.
+        Listeners run without the journal's lock, so a slow listener does not block other threads. A
+        listener
+        that raises is unsubscribed, and its exception is added to ``broken`` unless it is an
+        `OSError`.
         """
         self._listeners.append(listener)
 
     def status_recorder(self) -> StatusRecorder:
-        """Return a writer for what polls see, flushed before every other event."""
+        """Create a `StatusRecorder` whose buffer is flushed before every other event."""
         made = StatusRecorder(self.record, self._clock, lock=_Exclusive(self))
         self._status_recorders.append(made)
         return made
 
     def record(self, event: E) -> E:
-        """Append an event and return it as it was written; raise `JournalError` after `close`.
+        """Append an event, and return it with its sequence number and timestamps set.
 
-        ``seq`` is given here; ``t`` and ``wall`` are now when left at 0.
+        ``t`` and ``wall`` default to the current time. Raises `JournalError` after `close`.
         """
         with _Exclusive(self):
             if not self._flushing:
@@ -156,20 +161,21 @@ class Recorder:
         return stamped
 
     def flush(self) -> None:
-        """Write the indices that are held back."""
+        """Record the status updates that the status recorders have buffered."""
         with _Exclusive(self):
             self._flush()
 
     def wake(self) -> None:
-        """Make every wait look at its condition and its stop signal now."""
+        """Make every wait check its condition and its stop signal immediately."""
         with self._changed:
             self._changed.notify_all()
 
     @contextmanager
     def waiting(self, what: str, timeout: float) -> Iterator[Wait]:
-        """Journal a wait for the cluster that is not a condition on the picture.
+        """Record the start and end of a wait that the caller performs in the ``with`` block.
 
-        The block sets ``met`` and ``last_seen``; leaving it by an exception means not met.
+        The block sets ``met`` and ``last_seen`` on the yielded `Wait`. An exception counts as not
+        met.
         """
         with self._lock:
             self._waits += 1
@@ -193,10 +199,11 @@ class Recorder:
         last_seen: Callable[[ClusterState], str],
         stop: threading.Event | None = None,
     ) -> T | None:
-        """Wait until ``predicate`` of the picture returns something, and return that.
+        """Wait until ``predicate`` returns a value other than None for the cluster state, and return it.
 
-        Returns None when ``timeout`` seconds passed or ``stop`` was set first (`wake` makes the
-        latter immediate). The picture it was met by is in the journal before the wait's end.
+        Returns None after ``timeout`` seconds or once ``stop`` is set. Call `wake` to make a stop
+        take effect
+        immediately. The events that satisfied the predicate precede `WaitEnded` in the journal.
         """
         with self.waiting(what, timeout) as wait:
             found = self._until(predicate, Deadline.after(timeout, self._clock), stop)
@@ -219,7 +226,7 @@ class Recorder:
                 left = deadline.left if stop is None else min(deadline.left, _STOP_CHECKED_EVERY)
                 self._clock.wait(self._changed, left)
 
-    # --- below this line the lock is held ----------------------------------------------------
+    # --- methods that require the lock ---------------------------------------------------------
 
     def _flush(self) -> None:
         self._flushing = True
@@ -250,7 +257,7 @@ class Recorder:
         while self._file is not None and self._unwritten:
             del self._unwritten[: os.write(self._file, self._unwritten)]
 
-    # --- below this line it is not -----------------------------------------------------------
+    # --- methods that run without the lock -----------------------------------------------------
 
     def _deliver(self) -> None:
         """Pass events to the listeners in order, unless another thread is doing so."""
@@ -272,7 +279,7 @@ class Recorder:
 
 
 class _Exclusive:
-    """The journal's lock; listeners hear what was written when its outermost holder leaves."""
+    """Holds the journal's reentrant lock, and notifies listeners after the outermost release."""
 
     def __init__(self, recorder: Recorder) -> None:
         self._recorder = recorder
