@@ -57,8 +57,8 @@ def disagreement(
     settles: float = SETTLES,
 ) -> str | None:
     """Return all `disagreements` as one message, or None if the nodes have converged."""
-    found = disagreements(cluster_state, nodes=nodes, now=now, settles=settles)
-    return "; ".join(one.text for one in found) or None
+    problems = disagreements(cluster_state, nodes=nodes, now=now, settles=settles)
+    return "; ".join(problem.text for problem in problems) or None
 
 
 def disagreements(
@@ -89,17 +89,17 @@ def disagreements(
         return [Disagreement("no node is up", now)]
     process_state = {name: cluster_state.process_state(name, now) for name in wanted}
     live = [name for name in wanted if process_state[name] is ProcessState.ALIVE]
-    found = [
+    problems = [
         Disagreement(f"{name} is {process_state[name]}", now, None, (name,))
         for name in wanted
         if name not in live
     ]
     if live and not cluster_state.groups:
-        found.append(Disagreement("no node shows any group", now))
+        problems.append(Disagreement("no node shows any group", now))
     for group in cluster_state.groups if live else ():
         disagreeing = group_disagreements(cluster_state, group, live, now=now, settles=settles)
-        found += disagreeing or _unseen(cluster_state, group, live)
-    return found
+        problems += disagreeing or _unseen(cluster_state, group, live)
+    return problems
 
 
 def _unseen(
@@ -107,12 +107,12 @@ def _unseen(
 ) -> Iterator[Disagreement]:
     """Yield each node that does not yet see some follower as a failover candidate."""
     for name in nodes:
-        sight = cluster_state.node(name).groups.get(group)
-        if sight is None or sight.status.sees is None:
+        observation = cluster_state.node(name).groups.get(group)
+        if observation is None or observation.status.sees is None:
             continue
-        if unseen := sorted({*nodes} - {sight.status.leader, *sight.status.sees}):
-            text = f"{group}: {name} does not see {' and '.join(unseen)}"
-            yield Disagreement(text, sight.t, group, (name,))
+        if unseen := sorted({*nodes} - {observation.status.leader, *observation.status.sees}):
+            text = f"{group}: {name} does not see {' and '.join(unseen)} as a failover candidate"
+            yield Disagreement(text, observation.t, group, (name,))
 
 
 def lag(cluster_state: ClusterState, nodes: Iterable[str]) -> str | None:
@@ -139,10 +139,10 @@ def standing_still(
         return status.last_applied if status else None
 
     late = {
-        (node, one.group)
-        for one in disagreements(now, nodes=wanted)
-        if one.group
-        for node in one.nodes
+        (node, problem.group)
+        for problem in disagreements(now, nodes=wanted)
+        if problem.group
+        for node in problem.nodes
     }
     return tuple(sorted({n for n, g in late if applied(before, n, g) == applied(now, n, g)}))
 
@@ -157,9 +157,14 @@ def group_disagreements(
 ) -> list[Disagreement]:
     """Return why these nodes have not converged in one Raft group, based on their last statuses."""
     now = cluster_state.t if now is None else now
-    sights = {name: cluster_state.node(name).groups.get(group) for name in nodes}
-    views = {name: sight.status if sight else None for name, sight in sights.items()}
-    since = max((sight.t for sight in sights.values() if sight), default=now)
+    observations = {name: cluster_state.node(name).groups.get(group) for name in nodes}
+    views = {
+        name: observation.status if observation else None
+        for name, observation in observations.items()
+    }
+    since = max(
+        (observation.t for observation in observations.values() if observation), default=now
+    )
     leader = cluster_state.leader(group, now)
     leaderless = cluster_state.leaderless
     if leader is None:
@@ -172,30 +177,39 @@ def group_disagreements(
     if disagreeing:
         who = f"{group}: not all follow {leader.node} in term {leader.term}"
         if leaderless:
-            who = f"{group}: not all take writes"
+            who = f"{group}: not all nodes accept writes"
         return [
             Disagreement(f"{who}: {_describe_all(disagreeing)}", since, group, tuple(disagreeing))
         ]
     seen = {name: status.voters for name, status in views.items() if status}
     if len(set(seen.values())) > 1:
-        text = f"{group}: they see different voters: {describe_views(seen, format_voters)}"
+        text = f"{group}: the nodes see different voters: {describe_views(seen, format_voters)}"
         return [Disagreement(text, since, group, minority(seen))]
-    if copying := {name for name in nodes if _waits_for_a_copy(cluster_state, name, group)}:
+    if copying := {name for name in nodes if _awaits_resync(cluster_state, name, group)}:
         who = " and ".join(sorted(copying))
-        text = f"{group}: {who} still without a copy of what {leader.node} has"
+        text = f"{group}: waiting for {who} to resynchronise from the leader {leader.node}"
         return [Disagreement(text, since, group, tuple(copying))]
-    reached = max((sight.status.last_applied or 0 for sight in sights.values() if sight), default=0)
+    reached = max(
+        (
+            observation.status.last_applied or 0
+            for observation in observations.values()
+            if observation
+        ),
+        default=0,
+    )
     due = next(
         (m for m in reversed(cluster_state.marks.get(group, ())) if now - m.t > settles), None
     )
     if due and due.index > reached:  # No node has reached this index any more.
-        counts_anew = any(sight.status.history for sight in sights.values() if sight)
+        counts_anew = any(
+            observation.status.history for observation in observations.values() if observation
+        )
         due = None if counts_anew else Mark(reached, due.t)  # The cluster was recreated.
     return [
         Disagreement(f"{group}: {name} {text}", since, group, (name,))
-        for name, sight in sights.items()
-        if sight
-        for text, since in _late(sight, due, now, settles)
+        for name, observation in observations.items()
+        if observation
+        for text, since in _overdue(observation, due, now, settles)
     ]
 
 
@@ -250,7 +264,7 @@ def _follows(status: GroupStatus, leader: Leader) -> bool:
     return (status.leader, status.term) == (leader.node, leader.term)
 
 
-def _waits_for_a_copy(cluster_state: ClusterState, node: str, group: str) -> bool:
+def _awaits_resync(cluster_state: ClusterState, node: str, group: str) -> bool:
     """Return whether a node still has an earlier leader's history and has yet to resynchronise."""
     leader, status = cluster_state.leader(group), cluster_state.status(node, group)
     led = cluster_state.status(leader.node, group) if leader else None
@@ -259,18 +273,26 @@ def _waits_for_a_copy(cluster_state: ClusterState, node: str, group: str) -> boo
     return status.history != led.history
 
 
-def _late(
-    sight: Observation, due: Mark | None, now: float, settles: float
+def _overdue(
+    observation: Observation, due: Mark | None, now: float, settles: float
 ) -> Iterator[tuple[str, float]]:
     """Yield a message if a node is overdue in applying entries, with the time since when."""
-    applied, last = sight.status.last_applied, sight.status.last_log or 0
-    have = "does not show that it has applied any" if applied is None else f"has applied {applied}"
+    applied, last = observation.status.last_applied, observation.status.last_log or 0
+    have = "has not reported applying any" if applied is None else f"has applied {applied}"
     if due and (applied or 0) < due.index:
-        long = f" that were there {now - due.t:.0f} s before" if math.isfinite(due.t) else ""
-        yield f"{have} of {due.index}{long}", due.t
-    elif sight.status.role is Role.LEADER and (applied or 0) < last and now - sight.moved > settles:
-        long = f" for {now - sight.moved:.0f} s" if math.isfinite(sight.moved) else ""
-        yield f"{have} of the {last} in its log{long}", sight.moved
+        long = f" {now - due.t:.0f} s ago" if math.isfinite(due.t) else " earlier"
+        yield f"{have} of {due.index} (an index that the cluster reached{long})", due.t
+    elif (
+        observation.status.role is Role.LEADER
+        and (applied or 0) < last
+        and now - observation.moved > settles
+    ):
+        long = (
+            f" (no progress for {now - observation.moved:.0f} s)"
+            if math.isfinite(observation.moved)
+            else ""
+        )
+        yield f"{have} of the {last} entries in its log{long}", observation.moved
 
 
 def _describe_all(views: Mapping[str, GroupStatus | None]) -> str:
@@ -286,12 +308,12 @@ def minority(views: Mapping[str, V]) -> tuple[str, ...]:
     return ()
 
 
-def describe_views(views: Mapping[str, V], say: Callable[[V], str]) -> str:
+def describe_views(views: Mapping[str, V], describe: Callable[[V], str]) -> str:
     """Describe the value that each node reports, grouping equal values, with the minority first."""
     odd = minority(views)
     seen: dict[str, list[str]] = {}
     for name in (*odd, *(name for name in views if name not in odd)):
-        seen.setdefault(say(views[name]), []).append(name)
+        seen.setdefault(describe(views[name]), []).append(name)
     return ", ".join(
         f"{' and '.join(names)} {'see' if len(names) > 1 else 'sees'} {what}"
         for what, names in seen.items()
@@ -308,13 +330,13 @@ def describe_status(status: GroupStatus | None) -> str:
     if status and status.role in {Role.PEER, Role.WAITING}:
         return "takes writes" if status.role is Role.PEER else "takes no writes"
     if status is None or status.term is None:
-        return "says nothing"
+        return "reports no status"
     if status.role is Role.LEADER:
-        who = "says it leads"
+        role = "reports itself as leader"
     else:
-        who = f"names {status.leader}" if status.leader else "names nobody"
+        role = f"reports {status.leader} as leader" if status.leader else "reports no leader"
     voters = f", voters {format_voters(status.voters)}" if status.voters else ""
-    return f"{who} (term {status.term}{voters})"
+    return f"{role} (term {status.term}{voters})"
 
 
 def watermarks(cluster_state: ClusterState, now: float | None = None) -> dict[str, int]:
@@ -335,20 +357,20 @@ def behind(
     cluster_state: ClusterState, marks: Mapping[str, int], nodes: Iterable[str]
 ) -> dict[str, str]:
     """Return the nodes that have not reached the indexes in ``marks``, each with a description."""
-    found: dict[str, str] = {}
+    lagging: dict[str, str] = {}
     for name in sorted(nodes):
-        lacking = []
+        shortfalls = []
         for group, mark in sorted(marks.items()):
             status = cluster_state.status(name, group)
             applied = status.last_applied if status else None
-            if _waits_for_a_copy(cluster_state, name, group):
-                lacking.append(f"{group} until it has a copy of its leader's")
+            if _awaits_resync(cluster_state, name, group):
+                shortfalls.append(f"{group} not yet resynchronised from the leader")
             elif applied is None or applied < mark:
                 have = "an unknown index" if applied is None else str(applied)
-                lacking.append(f"{group} at {have} of {mark}")
-        if lacking:
-            found[name] = ", ".join(lacking)
-    return found
+                shortfalls.append(f"{group} at {have} of {mark}")
+        if shortfalls:
+            lagging[name] = ", ".join(shortfalls)
+    return lagging
 
 
 def awaits_quorum(cluster_state: ClusterState, node: str, launched: Collection[str] = ()) -> bool:

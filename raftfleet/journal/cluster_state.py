@@ -168,9 +168,9 @@ class ClusterState(msgspec.Struct, frozen=True):
     @property
     def isolated(self) -> dict[str, float]:
         """The nodes that an active fault pauses or partitions, with the time that the fault began."""
-        active = [one for one in self.faults.values() if one.kind in ISOLATING]
-        active.sort(key=lambda one: -one.t)
-        return {name: one.t for one in active for name in one.targets}
+        active = [fault for fault in self.faults.values() if fault.kind in ISOLATING]
+        active.sort(key=lambda fault: -fault.t)
+        return {name: fault.t for fault in active for name in fault.targets}
 
     @property
     def groups(self) -> tuple[str, ...]:
@@ -195,8 +195,12 @@ class ClusterState(msgspec.Struct, frozen=True):
     @property
     def leaderless(self) -> bool:
         """Whether the nodes report the roles of a leaderless system, where all nodes accept writes."""
-        sights = (sight for node in self.nodes.values() for sight in node.groups.values())
-        return any(sight.status.role in {Role.PEER, Role.WAITING} for sight in sights)
+        observations = (
+            observation for node in self.nodes.values() for observation in node.groups.values()
+        )
+        return any(
+            observation.status.role in {Role.PEER, Role.WAITING} for observation in observations
+        )
 
     def node(self, name: str) -> NodeState:
         """Return a node's state, which is empty if no event has mentioned the node."""
@@ -225,8 +229,8 @@ class ClusterState(msgspec.Struct, frozen=True):
 
     def status(self, node: str, group: str) -> GroupStatus | None:
         """Return the last status that a node reported for a Raft group, or None."""
-        sight = self.node(node).groups.get(group)
-        return sight.status if sight else None
+        observation = self.node(node).groups.get(group)
+        return observation.status if observation else None
 
     def views(self, group: str, now: float | None = None) -> dict[str, GroupStatus]:
         """Return the status of a Raft group as each responding node reports it."""
@@ -276,16 +280,16 @@ class ClusterState(msgspec.Struct, frozen=True):
 
     def leaders(self, now: float | None = None) -> dict[str, str]:
         """Return the name of the confirmed leader of each Raft group that has one."""
-        found = {group: self.leader(group, now) for group in self.groups}
-        return {group: leader.node for group, leader in found.items() if leader}
+        by_group = {group: self.leader(group, now) for group in self.groups}
+        return {group: leader.node for group, leader in by_group.items() if leader}
 
     def leads(self, node: str, now: float | None = None) -> dict[str, int]:
         """Return the Raft groups that a node reports leading, each with its term.
 
         A deposed leader that has not noticed its successor yet leads no Raft group.
         """
-        found = {group: self.claimant(group, now) for group in self.groups}
-        return {g: leader.term for g, leader in found.items() if leader and leader.node == node}
+        by_group = {group: self.claimant(group, now) for group in self.groups}
+        return {g: leader.term for g, leader in by_group.items() if leader and leader.node == node}
 
     def voters(self, group: str, now: float | None = None) -> tuple[tuple[str, ...], ...] | None:
         """Return a Raft group's voter sets as the leader reports them.
@@ -306,15 +310,15 @@ class ClusterState(msgspec.Struct, frozen=True):
         Returns None if a Raft group has no leader or is in joint consensus, or if the Raft groups
         differ.
         """
-        found = set()
+        states = set()
         for group in self.groups:
             leader = self.leader(group, now)
             status = self.status(leader.node, group) if leader else None
             if status is None or not status.voters or len(status.voters) > 1:
                 return None
             if node in status.voters[0]:
-                found.add(MemberState.VOTER)
+                states.add(MemberState.VOTER)
             else:
                 learner = node in (status.learners or ())
-                found.add(MemberState.LEARNER if learner else MemberState.ABSENT)
-        return found.pop() if len(found) == 1 else None
+                states.add(MemberState.LEARNER if learner else MemberState.ABSENT)
+        return states.pop() if len(states) == 1 else None

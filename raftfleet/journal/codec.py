@@ -109,7 +109,7 @@ def _decode_loosely(raw: bytes) -> Event:
     fields = msgspec.json.decode(raw)
     kind = fields.pop("event", None) if isinstance(fields, dict) else None
     if not isinstance(kind, str):
-        raise msgspec.ValidationError("it is not an event")
+        raise msgspec.ValidationError("expected a JSON object with the key 'event'")
     if kind not in _KINDS:
         stamps = {name: fields.pop(name) for name in _STAMPS if name in fields}
         return UnknownEvent(kind=kind, fields=fields, **stamps)

@@ -68,7 +68,11 @@ class Condition:
                 for node in cluster_state.nodes.values()
                 if node.started is not None and self._rejoins(cluster_state, node)
             }
-        return {name: one.at for name, one in self._activities(cluster_state) if one.under_way}
+        return {
+            name: activity.at
+            for name, activity in self._activities(cluster_state)
+            if activity.under_way
+        }
 
     def came_to(self, cluster_state: ClusterState) -> dict[str, Interval]:
         """Return the nodes that meet the condition now or have met it since the wait began.
@@ -76,9 +80,9 @@ class Condition:
         The start and end lines of a short activity can arrive in the same read of the log.
         """
         came = {
-            name: one.at
-            for name, one in self._activities(cluster_state)
-            if one != self._before.get(name) and not one.under_way
+            name: activity.at
+            for name, activity in self._activities(cluster_state)
+            if activity != self._before.get(name) and not activity.under_way
         }
         return {**came, **self.holds_of(cluster_state)}
 
@@ -92,8 +96,8 @@ class Condition:
             leader = cluster_state.claimant(group)
             before = self._claims.get(group, {})
             if leader and leader.node not in before.get(leader.term, ()):
-                sight = cluster_state.node(leader.node).groups[group]
-                yield leader.node, Interval(sight.since, sight.t)
+                observation = cluster_state.node(leader.node).groups[group]
+                yield leader.node, Interval(observation.since, observation.t)
 
     def _rejoins(self, cluster_state: ClusterState, node: NodeState) -> bool:
         if node.process is not ProcessState.ALIVE or node.started is None:

@@ -387,7 +387,7 @@ class ClusterDescribed(Event, frozen=True, kw_only=True, tag="cluster.described"
         """
         if self.vote_order is VoteOrder.TERM:
             return (term, 0, "")
-        node_id = next((one.id for one in self.nodes if one.name == node), node)
+        node_id = next((member.id for member in self.nodes if member.name == node), node)
         return (term, len(node_id), node_id)
 
 

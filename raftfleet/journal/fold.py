@@ -54,25 +54,25 @@ def advance(cluster_state: ClusterState, event: ev.Event) -> ClusterState:
     return replace(cluster_state, t=event.t) if event.t > cluster_state.t else cluster_state
 
 
-def same_process(one: Incarnation | None, other: Incarnation | None) -> bool:
+def same_process(first: Incarnation | None, other: Incarnation | None) -> bool:
     """Return whether two incarnations have the same PID and start time, ignoring ``counter``."""
-    if one is None or other is None:
+    if first is None or other is None:
         return False
-    return (one.pid, one.start_time) == (other.pid, other.start_time)
+    return (first.pid, first.start_time) == (other.pid, other.start_time)
 
 
-def same_but_for_indices(one: GroupStatus, other: GroupStatus) -> bool:
+def same_but_for_indices(first: GroupStatus, other: GroupStatus) -> bool:
     """Return whether two statuses are equal, ignoring indexes, history and ``quorum_ack_age``."""
     return (
-        one.term == other.term
-        and one.role == other.role
-        and one.leader == other.leader
-        and one.voters == other.voters
-        and one.learners == other.learners
-        and one.alarms == other.alarms
-        and one.sees == other.sees
-        and one.no_failover == other.no_failover
-        and one.cannot_lead == other.cannot_lead
+        first.term == other.term
+        and first.role == other.role
+        and first.leader == other.leader
+        and first.voters == other.voters
+        and first.learners == other.learners
+        and first.alarms == other.alarms
+        and first.sees == other.sees
+        and first.no_failover == other.no_failover
+        and first.cannot_lead == other.cannot_lead
     )
 
 
@@ -160,8 +160,16 @@ def _started(cluster_state: ClusterState, event: ev.NodeStarted) -> ClusterState
             started=since,
             heard=heard,
             silent_since=node.silent_since,
-            groups={name: sight for name, sight in node.groups.items() if sight.seen >= since},
-            activities={name: one for name, one in node.activities.items() if one.at.hi >= since},
+            groups={
+                name: observation
+                for name, observation in node.groups.items()
+                if observation.seen >= since
+            },
+            activities={
+                name: activity
+                for name, activity in node.activities.items()
+                if activity.at.hi >= since
+            },
         ),
     )
 
@@ -258,7 +266,7 @@ def _member_again(cluster_state: ClusterState, node: str) -> ClusterState:
 # --- faults ----------------------------------------------------------------------------------
 
 
-def _fault_meant(cluster_state: ClusterState, event: ev.FaultIntent) -> ClusterState:
+def _fault_announced(cluster_state: ClusterState, event: ev.FaultIntent) -> ClusterState:
     jumps = cluster_state.clock_jumps
     if ahead := event.clock_ahead:
         jumps += tuple(ClockJump(event.fault, node, ahead, event.t) for node in event.targets)
@@ -270,10 +278,10 @@ def _fault_meant(cluster_state: ClusterState, event: ev.FaultIntent) -> ClusterS
 def _fault_over(
     cluster_state: ClusterState, event: ev.FaultUndone | ev.FaultFailed
 ) -> ClusterState:
-    left = {name: one for name, one in cluster_state.faults.items() if name != event.fault}
+    left = {name: fault for name, fault in cluster_state.faults.items() if name != event.fault}
     jumps = tuple(
-        replace(one, hi=event.t) if one.fault == event.fault else one
-        for one in cluster_state.clock_jumps
+        replace(jump, hi=event.t) if jump.fault == event.fault else jump
+        for jump in cluster_state.clock_jumps
     )
     return replace(cluster_state, faults=left, clock_jumps=jumps)
 
@@ -289,7 +297,7 @@ def _seen(cluster_state: ClusterState, event: ev.StatusSeen) -> ClusterState:
         node = replace(node, process=ProcessState.UNKNOWN, incarnation=None, gone=None)
     groups = dict(node.groups)
     for name, status in event.groups.items():
-        groups[name] = _sight(groups.get(name), status, event)
+        groups[name] = _observation(groups.get(name), status, event)
     known = event.groups if node.started is not None else node.groups
     marks = _marked(cluster_state.marks, event, known)
     claims, terms = _claimed(cluster_state, event)
@@ -299,7 +307,9 @@ def _seen(cluster_state: ClusterState, event: ev.StatusSeen) -> ClusterState:
     return replace(cluster_state, nodes=nodes, claims=claims, terms=terms, marks=marks, t=now)
 
 
-def _sight(before: Observation | None, status: GroupStatus, event: ev.StatusSeen) -> Observation:
+def _observation(
+    before: Observation | None, status: GroupStatus, event: ev.StatusSeen
+) -> Observation:
     moved = before.moved if before else -math.inf
     rests = status.last_applied == status.last_log
     if rests or (before and before.status.last_applied != status.last_applied):
@@ -415,7 +425,7 @@ _STEPS: dict[type[ev.Event], Callable[[ClusterState, Any], ClusterState]] = {
     ev.StatusMissed: _missed,
     ev.CoverageSampled: _covered,
     ev.HostLost: _host_lost,
-    ev.FaultIntent: _fault_meant,
+    ev.FaultIntent: _fault_announced,
     ev.FaultUndone: _fault_over,
     ev.FaultFailed: _fault_over,
 }

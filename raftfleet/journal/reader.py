@@ -46,6 +46,7 @@ _LARGE = 32 * 2**20
 _HEAD = 2**16
 _EVENT_HEAD = re.compile(rb'\{"event":"([a-z_.]+)","seq":(\d{1,12}),')
 _GZIP = b"\x1f\x8b"
+_EDITED = "if the journal was edited, restore the original file"
 _BLOCK = 8 * 2**20
 """The read size for large journals. Smaller blocks fragment memory, which slows the checks."""
 
@@ -112,12 +113,12 @@ class Journal(Record, frozen=True, dict=True):
     @cached_property
     def holes(self) -> tuple[tuple[int, int], ...]:
         """The ranges of missing sequence numbers, as (first, last). They indicate lost lines."""
-        found, expected = [], 1
+        ranges, expected = [], 1
         for seq in () if self.in_sequence else self.seqs:
             if seq > expected:
-                found.append((expected, seq - 1))
+                ranges.append((expected, seq - 1))
             expected = seq + 1
-        return tuple(found)
+        return tuple(ranges)
 
     @cached_property
     def notable(self) -> Sequence[tuple[int, Event]]:
@@ -152,12 +153,12 @@ class Journal(Record, frozen=True, dict=True):
         """The position of each drill in the journal, in order."""
         starts = [index for index, event in self.notable if isinstance(event, DrillStarted)]
         ends = [index for index, event in self.notable if isinstance(event, DrillEnded)]
-        found = []
+        spans = []
         for start, until in pairwise([*starts, len(self.events)]):
             position = bisect_left(ends, start)
             ended = position < len(ends) and ends[position] < until
-            found.append(Span(start, ends[position] if ended else None, until))
-        return tuple(found)
+            spans.append(Span(start, ends[position] if ended else None, until))
+        return tuple(spans)
 
 
 class _Block(NamedTuple):
@@ -202,22 +203,22 @@ class _OnDisk(Sequence[Event]):
         first, ends = len(self), data.count(b"\n")
         kept: Sequence[Event] = ()
         try:
-            found: Sequence[Event | Stamps] = skim(data)
+            decoded: Sequence[Event | Stamps] = skim(data)
         except msgspec.MsgspecError:
-            found = ()
-        if found and len(found) == ends:
+            decoded = ()
+        if decoded and len(decoded) == ends:
             lines.skip(ends)
         else:
             each = data.removesuffix(b"\n").split(b"\n")
-            found = events = lines.events(each)
+            decoded = events = lines.events(each)
             kept = () if len(events) == len(each) else events
         self.notable |= {
-            index: one
-            for index, one in enumerate(found, first)
-            if not isinstance(one, Stamps) and type(one) not in TRAFFIC
+            index: event
+            for index, event in enumerate(decoded, first)
+            if not isinstance(event, Stamps) and type(event) not in TRAFFIC
         }
-        self.seqs.extend([one.seq for one in found])
-        self.times.extend([one.t for one in found])
+        self.seqs.extend([event.seq for event in decoded])
+        self.times.extend([event.t for event in decoded])
         return _Block(first, start, len(data), kept)
 
     def __len__(self) -> int:
@@ -266,7 +267,7 @@ class _OnDisk(Sequence[Event]):
         except msgspec.MsgspecError as error:
             raise JournalError(
                 f"{self._where}: event {self.seqs[index]} cannot be read: {error}",
-                hint="a journal is only ever appended to; was it edited?",
+                hint=_EDITED,
             ) from None
 
 
@@ -299,7 +300,7 @@ class _Lines:
         except msgspec.ValidationError as error:
             raise JournalError(
                 f"{self._file}:{self._number}: this line is not an event: {error}",
-                hint="a journal is only ever appended to; was it edited?",
+                hint=_EDITED,
             ) from None
         except msgspec.DecodeError:
             self._damaged[self._number] = line.removesuffix(b"\n")
@@ -313,8 +314,8 @@ class _Lines:
         """Build a `Journal` from the events and the damage that was found in their lines."""
         if not self._whole and len(self._damaged) > 1:
             raise JournalError(
-                f"{self._file} is no journal: none of its {len(self._damaged)} lines is an event",
-                hint=f"a run folder holds it as {JOURNAL}",
+                f"{self._file} is not a journal: none of its {len(self._damaged)} lines is an event",
+                hint=f"pass a run directory, or the file {JOURNAL} in it",
             )
         torn = self._damaged.popitem()[1] if self._last_is_damaged else b""
         heads = filter(None, map(_EVENT_HEAD.match, self._damaged.values()))
@@ -341,11 +342,11 @@ def read_journal(path: Path, *, live: bool = False) -> Journal:
             content.seek(0)
             data = content.read()
     except OSError as error:
-        within = sorted(one.parent.name for one in path.glob(f"*/{JOURNAL}*"))
-        hint = f"name one of the runs in it, such as {within[0]}" if within else ""
+        within = sorted(journal.parent.name for journal in path.glob(f"*/{JOURNAL}*"))
+        hint = f"pass one of the run directories in it, such as {within[0]}" if within else ""
         raise JournalError(
             f"cannot read {file}: {error.strerror}",
-            hint=hint or "name a run folder (runs/latest is the newest)",
+            hint=hint or "pass a run directory (runs/latest is the newest)",
         ) from None
     return parse_journal(unpacked(data, file), file, live=live)
 
@@ -365,7 +366,8 @@ def unpacked(data: bytes, file: Path) -> bytes:
         return gzip.decompress(data)
     except (EOFError, zlib.error, gzip.BadGzipFile):
         raise JournalError(
-            f"{file} is damaged: it cannot be unpacked", hint="take another copy"
+            f"{file} is damaged: it cannot be decompressed",
+            hint="copy the file again from its source",
         ) from None
 
 
@@ -374,8 +376,8 @@ def parse_journal(data: bytes, file: Path, *, live: bool = False) -> Journal:
     data = without_editor_marks(data)
     if data.startswith(b"["):
         raise JournalError(
-            f"{file} is a JSON array, and a journal holds one event a line",
-            hint=f"`jq -c '.[]' {file}` prints it so",
+            f"{file} is a JSON array, but a journal has one event per line",
+            hint=f"convert it with `jq -c '.[]' {file}`",
         )
     lines = _Lines(file)
     return lines.journal(lines.events(data.split(b"\n")), live=live)

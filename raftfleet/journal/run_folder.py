@@ -63,8 +63,8 @@ def make_run_folder(runs: Path, what: str, clock: Clock) -> Path:
             call_latest(folder)
     except OSError as error:
         raise JournalError(
-            f"cannot make a run folder in {runs}: {error.strerror}",
-            hint="run from a directory you can write to",
+            f"cannot create a run directory in {runs}: {error.strerror}",
+            hint="choose a writable directory with --runs",
         ) from None
     return folder
 
@@ -169,6 +169,7 @@ def write_file(
         if not isinstance(error, OSError):
             raise
         raise JournalError(
-            f"cannot write {path}: {error.strerror}", hint="make room, or choose another folder"
+            f"cannot write {path}: {error.strerror}",
+            hint="check the free space and permissions, or choose another directory",
         ) from None
     return path

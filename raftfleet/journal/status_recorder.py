@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = ["StatusRecorder"]
 
-_HELD_FOR = 0.2
+_BUFFERED_FOR = 0.2
 _RENEWED_AFTER = 2.0
 """Seconds after which a node's full status is recorded again even if it has not changed."""
 
@@ -36,7 +36,7 @@ class _PolledNode(Record):
     """A node's last polled status, and its index increases that are not yet recorded."""
 
     last: dict[str, GroupStatus] = field(default_factory=dict)
-    held: dict[str, GroupStatus] = field(default_factory=dict)
+    buffered: dict[str, GroupStatus] = field(default_factory=dict)
     since: float = 0.0
     t: float = 0.0
     written_at: float = float("-inf")
@@ -77,7 +77,7 @@ class StatusRecorder:
         with self._lock:
             polled_node = self._nodes[node]
             is_due = polled_node.missing or t - polled_node.renewed >= _RENEWED_AFTER
-            if not (is_due or polled_node.held) and groups == polled_node.last:
+            if not (is_due or polled_node.buffered) and groups == polled_node.last:
                 return
             gone = {name: GroupStatus() for name in polled_node.last if name not in groups}
             polled = {**groups, **gone}
@@ -96,7 +96,7 @@ class StatusRecorder:
         with self._lock:
             polled_node = self._nodes[node]
             if not polled_node.missing:
-                self._write_held(node, polled_node)
+                self._write_buffered(node, polled_node)
                 self._record(StatusMissed(node=node, since=since, t=t, reason=reason))
             polled_node.missing = True
 
@@ -104,7 +104,7 @@ class StatusRecorder:
         """Record all buffered index increases."""
         with self._lock:
             for node, polled_node in self._nodes.items():
-                self._write_held(node, polled_node)
+                self._write_buffered(node, polled_node)
 
     def _write_all(
         self,
@@ -114,7 +114,7 @@ class StatusRecorder:
         since: float,
         t: float,
     ) -> None:
-        self._write_held(node, polled_node)
+        self._write_buffered(node, polled_node)
         self._write(node, polled_node, groups, since, t)
         polled_node.renewed, polled_node.missing = t, False
 
@@ -132,26 +132,26 @@ class StatusRecorder:
             if (
                 before is None
                 or not same_but_for_indices(before, status)
-                or _went_back(before, status)
+                or _index_decreased(before, status)
             ):
                 urgent[name] = status
             elif _indices(before) != _indices(status):
                 advanced[name] = status
         if urgent:
-            self._write_held(node, polled_node)
+            self._write_buffered(node, polled_node)
             self._write(node, polled_node, {**advanced, **urgent}, since, t)
             return
         if advanced:
-            polled_node.since = polled_node.since if polled_node.held else since
-            polled_node.held.update(advanced)
+            polled_node.since = polled_node.since if polled_node.buffered else since
+            polled_node.buffered.update(advanced)
             polled_node.t = t
-        if t - polled_node.written_at >= _HELD_FOR:
-            self._write_held(node, polled_node)
+        if t - polled_node.written_at >= _BUFFERED_FOR:
+            self._write_buffered(node, polled_node)
 
-    def _write_held(self, node: str, polled_node: _PolledNode) -> None:
-        if polled_node.held:
-            held, polled_node.held = polled_node.held, {}
-            self._write(node, polled_node, held, polled_node.since, polled_node.t)
+    def _write_buffered(self, node: str, polled_node: _PolledNode) -> None:
+        if polled_node.buffered:
+            buffered, polled_node.buffered = polled_node.buffered, {}
+            self._write(node, polled_node, buffered, polled_node.since, polled_node.t)
 
     def _write(
         self,
@@ -169,7 +169,7 @@ def _indices(status: GroupStatus) -> tuple[int | None, int | None]:
     return status.last_log, status.last_applied
 
 
-def _went_back(before: GroupStatus, now: GroupStatus) -> bool:
+def _index_decreased(before: GroupStatus, now: GroupStatus) -> bool:
     """Return whether an index decreased, or is present in only one of the two statuses."""
     return any(
         (old is None) != (new is None) or (old is not None and new is not None and new < old)

@@ -18,28 +18,28 @@ __all__ = ["in_the_way", "no_failover", "no_successor"]
 def in_the_way(cluster_state: ClusterState) -> Iterator[str]:
     """Yield the reasons why a failover would not succeed, or why no leader is being elected."""
     if why := no_failover(cluster_state):
-        yield f"it would not fail over: {why}"
+        yield f"the cluster would not fail over: {why}"
         return
     for leader in dict.fromkeys(cluster_state.leaders().values()):
         if why := no_successor(cluster_state, leader):
             yield why
     for group in cluster_state.groups:
-        if cluster_state.leader(group) is None and (why := _too_few(cluster_state, group)):
-            yield f"nobody leads {group}: {why}"
+        if cluster_state.leader(group) is None and (why := _missing_quorum(cluster_state, group)):
+            yield f"{group} has no leader: {why}"
         elif cluster_state.leader(group) is None and (
-            cannot := dict(_unfit(cluster_state, group, None))
+            cannot := dict(_ineligible(cluster_state, group, None))
         ):
             who = ", ".join(f"{name} ({why})" for name, why in cannot.items())
-            yield f"nobody leads {group}, and these could not: {who}"
+            yield f"{group} has no leader, and these nodes cannot be elected: {who}"
 
 
-def _too_few(cluster_state: ClusterState, group: str) -> str:
+def _missing_quorum(cluster_state: ClusterState, group: str) -> str:
     """Return which nodes to start so that an election has a quorum, or "" if it already has one."""
     for voters in cluster_state.voters(group) or (tuple(sorted(cluster_state.nodes)),):
         missing = [name for name in voters if name not in cluster_state.live()]
         needed = cluster_state.votes.to_lead(len(voters))
         if len(voters) - len(missing) < needed:
-            return f"it takes {needed} of {', '.join(voters)}, so start {' or '.join(missing)}"
+            return f"an election needs {needed} of {', '.join(voters)}, so start {' or '.join(missing)}"
     return ""
 
 
@@ -51,11 +51,11 @@ def no_failover(cluster_state: ClusterState, now: float | None = None) -> str | 
     """
     for group in cluster_state.groups:
         views = cluster_state.views(group, now)
-        said = {
+        reported = {
             name: views[name].no_failover for name in views if name not in cluster_state.isolated
         }
         reasons: dict[str, list[str]] = {}
-        for name, why in said.items():
+        for name, why in reported.items():
             reasons.setdefault(why or "", []).append(name)
         if reasons and "" not in reasons:
             alone = len(reasons) == 1
@@ -74,18 +74,21 @@ def no_successor(cluster_state: ClusterState, *nodes: str, now: float | None = N
     for group, leader in cluster_state.leaders(now).items():
         if leader not in nodes:
             continue
-        cannot = dict(_unfit(cluster_state, group, now))
+        cannot = dict(_ineligible(cluster_state, group, now))
         if staying.difference(cannot) or not (cannot or cluster_state.votes.elsewhere):
             continue
         others = [name for name in sorted(cluster_state.nodes) if name not in nodes]
         why = ", ".join(
-            f"{name} ({cannot.get(name) or _away(cluster_state, name, now)})" for name in others
+            f"{name} ({cannot.get(name) or _why_unavailable(cluster_state, name, now)})"
+            for name in others
         )
-        return f"nobody could take over {group} from {leader}: {why or 'there is no other node'}"
+        return f"no node could replace {leader} as leader of {group}: {why or 'there is no other node'}"
     return None
 
 
-def _unfit(cluster_state: ClusterState, group: str, now: float | None) -> Iterator[tuple[str, str]]:
+def _ineligible(
+    cluster_state: ClusterState, group: str, now: float | None
+) -> Iterator[tuple[str, str]]:
     """Yield the responding nodes that cannot be elected leader of a Raft group, with the reason."""
     views, leader = cluster_state.views(group, now), cluster_state.leader(group, now)
     seeing = {name: status.sees for name, status in views.items() if status.sees is not None}
@@ -97,18 +100,18 @@ def _unfit(cluster_state: ClusterState, group: str, now: float | None) -> Iterat
         if status.cannot_lead:
             yield name, status.cannot_lead
         elif status.role is Role.LEARNER:
-            yield name, "it has no vote"
+            yield name, "it is a learner"
         elif seeing and not any(name in seen for seen in seeing.values()):
-            yield name, f"{' and '.join(seeing)} would not let it"
+            yield name, f"not seen as a failover candidate by {' and '.join(seeing)}"
         elif most is not None and reached is not None:
             behind = reached - (status.last_applied or 0)
             if behind > most:
-                yield name, f"{behind} behind, and more than {most} is too much"
+                yield name, f"its lag of {behind} exceeds the limit of {most}"
 
 
-def _away(cluster_state: ClusterState, name: str, now: float | None) -> str:
+def _why_unavailable(cluster_state: ClusterState, name: str, now: float | None) -> str:
     """Return why a node that is otherwise eligible is currently unavailable."""
     if name in cluster_state.isolated:
-        return "paused or cut off"
+        return "paused or partitioned"
     process_state = cluster_state.process_state(name, now)
-    return "not answering" if process_state is ProcessState.UNKNOWN else str(process_state)
+    return "not responding" if process_state is ProcessState.UNKNOWN else str(process_state)

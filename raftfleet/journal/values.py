@@ -263,7 +263,7 @@ class NodeIdentity(msgspec.Struct, frozen=True):
     machine: str
 
 
-_FIRST_REPETITION = 0.3
+_FIRST_RETRANSMISSION = 0.3
 """An upper bound on Linux's first TCP retransmission timeout: 0.2 s plus a few round trips."""
 
 
@@ -344,19 +344,19 @@ class Timing(msgspec.Struct, frozen=True, tag_field="model"):
         if survivors_behind:
             hi += 2 * self.election_max if self.longer_log is None else self.longer_log
         if still_heard:
-            hi += self._heard_deaf()
+            hi += self._inbound_partition_delay()
         if silent:
             lo, hi = lo + self.silence_min, hi + self.silence_max
         return Interval(0.0 if asked_to_stop and self.hands_over else max(0.0, lo), hi)
 
-    def _heard_deaf(self) -> float:
+    def _inbound_partition_delay(self) -> float:
         """Return how long a leader with an inbound partition can delay an election.
 
         The leader receives no TCP acknowledgements, so its heartbeats go out only with
         retransmissions.
         The gap between those doubles each time, until it exceeds the followers' election timeout.
         """
-        heard, gap = 0.0, _FIRST_REPETITION
+        heard, gap = 0.0, _FIRST_RETRANSMISSION
         while gap <= self.leader_lease + self.silence_max + self.election_max:
             heard, gap = heard + gap, 2 * gap
         return heard if self.steps_down is None else min(heard, self.steps_down)

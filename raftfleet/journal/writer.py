@@ -67,7 +67,7 @@ class Recorder:
         self._unwritten = bytearray()
         self._keep = keep
         self._kept: deque[Event] = deque(maxlen=keep)
-        self._picture = ClusterState()
+        self._cluster_state = ClusterState()
         self._seq = 0
         self._waits = 0
         self._status_recorders: list[StatusRecorder] = []
@@ -104,7 +104,7 @@ class Recorder:
             except OSError as error:
                 raise JournalError(
                     f"the journal in {self.folder} lacks its end: {error.strerror}",
-                    hint="make room on the controller's disk; what was written so far is readable",
+                    hint="free up disk space on the controller; the events written so far are readable",
                 ) from None
             finally:
                 os.close(self._file)
@@ -113,7 +113,7 @@ class Recorder:
     @property
     def cluster_state(self) -> ClusterState:
         """The cluster state after all events recorded so far."""
-        return self._picture
+        return self._cluster_state
 
     def journal(self) -> Journal:
         """Return the events recorded so far, as a `Journal` that is marked as live."""
@@ -153,9 +153,9 @@ class Recorder:
                 self._flush()
             stamped = self._stamped(event)
             self._write(stamped)
-            self._picture = advance(self._picture, stamped)
+            self._cluster_state = advance(self._cluster_state, stamped)
             if self._keep is not None:
-                self._picture = without_old_terms(self._picture, self._keep)
+                self._cluster_state = without_old_terms(self._cluster_state, self._keep)
             self._changed.notify_all()
             self._outbox.append(stamped)
         return stamped
@@ -206,10 +206,10 @@ class Recorder:
         immediately. The events that satisfied the predicate precede `WaitEnded` in the journal.
         """
         with self.waiting(what, timeout) as wait:
-            found = self._until(predicate, Deadline.after(timeout, self._clock), stop)
-            if found is None:
-                wait.met, wait.last_seen = False, last_seen(self._picture)
-        return found
+            result = self._until(predicate, Deadline.after(timeout, self._clock), stop)
+            if result is None:
+                wait.met, wait.last_seen = False, last_seen(self._cluster_state)
+        return result
 
     def _until(
         self,
@@ -220,9 +220,9 @@ class Recorder:
         while True:
             self.flush()
             with self._changed:
-                found = predicate(self._picture)
-                if found is not None or deadline.passed or (stop is not None and stop.is_set()):
-                    return found
+                result = predicate(self._cluster_state)
+                if result is not None or deadline.passed or (stop is not None and stop.is_set()):
+                    return result
                 left = deadline.left if stop is None else min(deadline.left, _STOP_CHECKED_EVERY)
                 self._clock.wait(self._changed, left)
 
@@ -303,7 +303,7 @@ def _open(folder: Path) -> int:
         return os.open(folder / JOURNAL, flags, 0o600)
     except FileExistsError:
         raise JournalError(
-            f"{folder} already holds a journal", hint="every run has a folder of its own"
+            f"{folder} already holds a journal", hint="use a separate directory for each run"
         ) from None
     except OSError as error:
-        raise JournalError(f"cannot make a journal in {folder}: {error.strerror}") from None
+        raise JournalError(f"cannot create a journal in {folder}: {error.strerror}") from None

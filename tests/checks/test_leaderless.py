@@ -63,7 +63,7 @@ def test_nodes_that_take_writes_converge(ask: Ask) -> None:
     told = Peers().drill("converges").say("n2", role=Role.WAITING).let(6)
     (found,) = ask("converges", told.end().journal())
     assert (found.severity, found.node) == (Severity.VIOLATION, "n2")
-    assert "not all take writes: n2 takes no writes" in found.message
+    assert "not all nodes accept writes: n2 takes no writes" in found.message
 
 
 @pytest.mark.parametrize(("signal", "wrong"), [("TERM", 0), ("KILL", 1)])

@@ -262,7 +262,7 @@ def test_survivors_that_name_the_dead_leader_have_not_moved() -> None:
     assert not state.back
     assert set(state.waiting) == {"main", "other"}
     assert state.lacks is not None
-    assert "n2 names n1 (term 1" in state.lacks
+    assert "n2 reports n1 as leader (term 1" in state.lacks
 
 
 def test_groups_move_one_by_one() -> None:

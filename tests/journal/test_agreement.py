@@ -1,4 +1,4 @@
-"""Whether a cluster agrees: every group of every node, its term, its voters and what it applied."""
+"""A cluster has converged when all nodes agree on term, leader and voters, and have caught up."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def cluster_state(cluster: Story) -> ClusterState:
     return cluster.recorder.cluster_state
 
 
-def said(cluster: Story) -> str:
+def problems(cluster: Story) -> str:
     return disagreement(cluster_state(cluster)) or ""
 
 
@@ -36,10 +36,13 @@ def grown(cluster: Story, index: int, *nodes: str) -> Story:
 
 def test_a_group_that_lags_on_one_node_is_named_once_it_had_the_time() -> None:
     cluster = grown(two_groups(), 40, "n1", "n2")
-    assert said(cluster) == "", "an entry needs a moment to get everywhere"
+    assert problems(cluster) == "", "an entry needs a moment to get everywhere"
     cluster.let(SETTLES + 1)
-    assert said(cluster) == "meta: n3 has applied 10 of 40 that were there 6 s before"
-    assert said(grown(cluster, 40, "n3")) == ""
+    assert (
+        problems(cluster)
+        == "meta: n3 has applied 10 of 40 (an index that the cluster reached 6 s ago)"
+    )
+    assert problems(grown(cluster, 40, "n3")) == ""
 
 
 def test_a_node_that_keeps_up_with_writes_that_never_rest_agrees() -> None:
@@ -47,29 +50,29 @@ def test_a_node_that_keeps_up_with_writes_that_never_rest_agrees() -> None:
     for index in range(11, 211):
         grown(cluster, index, "n1").let(POLL)
         grown(cluster, index, "n2", "n3").let(POLL)
-    assert said(grown(cluster, 300, "n1")) == ""
+    assert problems(grown(cluster, 300, "n1")) == ""
 
 
 def test_a_node_that_moves_but_stays_behind_is_named() -> None:
     cluster = grown(two_groups(), 1000, "n1", "n2")
     for index in range(11, 18):
         grown(cluster.let(1), index, "n3")
-    assert "n3 has applied 17 of 1000" in said(cluster)
+    assert "n3 has applied 17 of 1000" in problems(cluster)
 
 
-def test_a_former_leader_that_waits_for_a_copy_has_not_caught_up() -> None:
+def test_a_former_leader_that_must_resynchronise_has_not_caught_up() -> None:
     cluster = Story().running()
     for node in cluster.nodes:
         cluster.say(node, last_log=20, last_applied=20, history="new")
     cluster.say("n3", last_log=90, last_applied=90, history="old")
-    assert said(cluster) == "data: n3 still without a copy of what n1 has"
+    assert problems(cluster) == "data: waiting for n3 to resynchronise from the leader n1"
     assert behind(cluster_state(cluster), {"data": 20}, cluster.nodes).keys() == {"n3"}
     cluster.say("n3", last_log=20, last_applied=20, history="new")
-    assert said(cluster) == ""
+    assert problems(cluster) == ""
     assert behind(cluster_state(cluster), {"data": 20}, cluster.nodes) == {}
 
 
-def test_a_former_leader_s_position_is_none_that_others_must_reach() -> None:
+def test_a_former_leaders_index_is_not_a_target_for_other_nodes() -> None:
     cluster = Story().running()
     for node in cluster.nodes:
         cluster.say(node, last_log=20, last_applied=20, history="new")
@@ -77,18 +80,18 @@ def test_a_former_leader_s_position_is_none_that_others_must_reach() -> None:
     cluster.say("n3", last_log=20, last_applied=20, history="new").let(SETTLES + 1)
     for node in ("n1", "n2"):
         cluster.say(node, last_log=30, last_applied=30, history="new")
-    assert said(cluster) == ""
+    assert problems(cluster) == ""
 
 
-def test_a_lag_that_is_there_at_the_first_look_is_named_at_once() -> None:
+def test_lag_in_the_first_observation_has_no_grace_period() -> None:
     for late in ("n1", "n3"):
         cluster = Story()
         cluster.views = Story().running().views
         for node in cluster.nodes:
             index = 4 if node == late else 10
             cluster.say(node, last_log=index, last_applied=index)
-        assert f"data: {late} has applied 4 of 10" in said(cluster)
-        assert said(cluster.say(late, last_log=10, last_applied=10)) == ""
+        assert f"data: {late} has applied 4 of 10" in problems(cluster)
+        assert problems(cluster.say(late, last_log=10, last_applied=10)) == ""
 
 
 def test_a_node_that_keeps_moving_but_always_six_seconds_behind_is_named() -> None:
@@ -96,68 +99,76 @@ def test_a_node_that_keeps_moving_but_always_six_seconds_behind_is_named() -> No
     for index in range(11, 111):
         grown(cluster, index, "n1", "n2")
         grown(cluster, max(10, index - 60), "n3").let(0.1)
-    assert "meta: n3 has applied 50 of" in said(cluster)
+    assert "meta: n3 has applied 50 of" in problems(cluster)
 
 
 def test_a_leader_whose_log_grows_while_nothing_is_committed_is_named() -> None:
     cluster = two_groups().say("n1", "meta", last_log=15).let(SETTLES)
-    assert said(cluster) == "meta: n1 has applied 10 of the 15 in its log for 6 s"
+    assert (
+        problems(cluster)
+        == "meta: n1 has applied 10 of the 15 entries in its log (no progress for 6 s)"
+    )
 
 
 def test_a_restarted_node_has_to_catch_up_before_all_agree_again() -> None:
     cluster = two_groups().stop("n3").start("n3", last_applied=3)
-    assert "n3 has applied 3 of 10" in said(cluster)
-    assert said(cluster.say("n3", last_applied=10)) == ""
+    assert "n3 has applied 3 of 10" in problems(cluster)
+    assert problems(cluster.say("n3", last_applied=10)) == ""
 
 
-def test_what_a_node_shows_first_after_we_started_it_is_new() -> None:
+def test_the_first_index_of_a_node_that_raftfleet_started_has_a_grace_period() -> None:
     cluster = two_groups().stop("n3").start("n3", last_log=12, last_applied=12)
-    assert said(cluster) == "", "n1 and n2 applied the same, and were not written down yet"
+    assert problems(cluster) == "", "n1 and n2 applied the same, and were not written down yet"
 
 
-def test_a_cluster_that_somebody_made_anew_need_not_reach_what_the_old_one_had() -> None:
+def test_a_recreated_cluster_need_not_reach_the_old_index() -> None:
     cluster = two_groups().let(SETTLES + 1)
     for node in cluster.nodes:
         cluster.say(node, last_log=2, last_applied=2)
-    assert said(cluster) == ""
+    assert problems(cluster) == ""
 
 
 def test_every_group_that_disagrees_is_named() -> None:
     cluster = two_groups().say("n3", "data", voters=(("n3",),)).say("n2", "meta", term=7)
-    assert "data: they see different voters" in said(cluster)
-    assert "meta: not all follow n1 in term 1: n2 names n1 (term 7" in said(cluster)
+    assert "data: the nodes see different voters" in problems(cluster)
+    assert "meta: not all follow n1 in term 1: n2 reports n1 as leader (term 7" in problems(cluster)
 
 
 def test_the_node_that_sees_other_voters_is_named_beside_what_the_others_see() -> None:
     for odd, others in (("n1", "n2 and n3"), ("n3", "n1 and n2")):
         cluster = Story().running().say(odd, voters=((odd,),))
-        text = f"data: they see different voters: {odd} sees [{odd}], {others} see [n1 n2 n3]"
-        assert said(cluster) == text
+        text = f"data: the nodes see different voters: {odd} sees [{odd}], {others} see [n1 n2 n3]"
+        assert problems(cluster) == text
 
 
-def test_a_follower_that_a_node_would_not_let_take_over_is_named() -> None:
+def test_a_follower_that_is_not_yet_a_failover_candidate_is_reported() -> None:
     cluster = Story().running().say("n2", sees=("n3",)).say("n3", sees=("n2", "n3"))
-    assert said(cluster) == "data: n2 does not see n2", "the leader need not be seen"
-    assert said(cluster.say("n2", sees=("n2", "n3"))) == ""
+    assert problems(cluster) == "data: n2 does not see n2 as a failover candidate", (
+        "the leader need not be seen"
+    )
+    assert problems(cluster.say("n2", sees=("n2", "n3"))) == ""
     cluster.say("n1", sees=()).say("n2", sees=("n2",))
-    assert said(cluster) == "data: n1 does not see n2 and n3; data: n2 does not see n3"
+    assert (
+        problems(cluster)
+        == "data: n1 does not see n2 and n3 as a failover candidate; data: n2 does not see n3 as a failover candidate"
+    )
     assert disagreement(cluster_state(cluster.say("n1", sees=("n2",))), nodes=["n1", "n2"]) is None
 
 
-def test_without_a_majority_nobody_deviates() -> None:
+def test_there_is_no_minority_without_a_majority() -> None:
     assert minority({"n1": 1, "n2": 2}) == ()
     assert minority({"n1": 1, "n2": 1}) == ()
     assert minority({"n1": 2, "n2": 1, "n3": 1}) == ("n1",)
     assert describe_views({"n1": 1, "n2": 2}, str) == "n1 sees 1, n2 sees 2"
 
 
-def test_a_node_behind_in_two_groups_is_told_of_both() -> None:
+def test_lag_is_reported_for_each_raft_group() -> None:
     cluster = two_groups().say("n3", role=Role.FOLLOWER, last_applied=1)
     lacks = behind(cluster_state(cluster), {"data": 5, "meta": 9}, ["n3"])
     assert lacks == {"n3": "data at 1 of 5, meta at 1 of 9"}
 
 
-def test_a_node_that_lags_and_moves_no_more_stands_still() -> None:
+def test_a_lagging_node_without_progress_is_reported_as_stalled() -> None:
     cluster = grown(two_groups(), 40, "n1", "n2")
     before = cluster_state(cluster)
     assert standing_still(before, cluster_state(cluster), cluster.nodes) == (), "it may still come"
@@ -175,9 +186,9 @@ def test_a_leader_that_stopped_responding_is_not_shown_as_leading() -> None:
     state = cluster_state(Story().running().fault("pause", "n1").let(8))
     (problem,) = group_disagreements(state, "data", ["n1", "n2", "n3"])
     assert "no responding leader (last known: n1): n1 has not responded" in problem.text
-    assert "says it leads" not in problem.text
+    assert "reports itself as leader" not in problem.text
 
 
 def test_a_leader_without_a_majority_of_followers_is_called_unconfirmed() -> None:
     cluster = Story().running().say("n1", term=7)
-    assert "most responding voters do not follow n1 in term 7" in said(cluster)
+    assert "most responding voters do not follow n1 in term 7" in problems(cluster)

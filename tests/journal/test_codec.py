@@ -1,4 +1,4 @@
-"""Nothing is lost between an event and its line, nor between a newer line and us."""
+"""Events survive encoding and decoding, including events from a newer version."""
 
 from __future__ import annotations
 
@@ -161,7 +161,7 @@ def test_what_is_no_event_is_refused(raw: bytes) -> None:
         {"nan": math.nan},
     ],
 )
-def test_whatever_a_host_said_can_be_written(result: dict[str, object]) -> None:
+def test_arbitrary_data_from_a_host_can_be_encoded(result: dict[str, object]) -> None:
     event = ev.TaskResult(task=1, host="n1", status="ok", seconds=0.5, result=result)
     again = decode(encode(event))
     assert isinstance(again, ev.TaskResult)

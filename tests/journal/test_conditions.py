@@ -1,4 +1,4 @@
-"""A condition holds of the nodes that the record shows like that, from when it shows it."""
+"""Trigger conditions match the right nodes, from the time that the journal shows them."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def test_a_node_rejoins_from_its_start_until_it_has_what_the_leader_had_then() -
     assert rejoins() == set()
 
 
-def test_what_a_log_begins_and_ends_is_under_way_in_between_and_ends_with_the_process() -> None:
+def test_a_logged_activity_lasts_until_its_end_line_or_the_process_exit() -> None:
     for name, (_, end) in IN_LOGS.items():
         cluster = Story().running()
         under_way = seen(name, cluster)
@@ -57,7 +57,7 @@ def test_what_a_log_begins_and_ends_is_under_way_in_between_and_ends_with_the_pr
     assert IN_LOGS.keys() < set(CONDITIONS)
 
 
-def test_what_was_over_before_anybody_looked_has_come_all_the_same() -> None:
+def test_an_activity_that_already_ended_still_triggers() -> None:
     cluster = Story().running()
     at, name = Interval(cluster.now, cluster.now), "taking a snapshot"
 

@@ -1,4 +1,4 @@
-"""The picture: who is up, who leads, and what is not known."""
+"""The cluster state tracks which nodes are up, which is leader, and what is unknown."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ def cluster_state(cluster: Story) -> ClusterState:
     return cluster.recorder.cluster_state
 
 
-def test_the_live_picture_is_the_one_the_journal_folds_to() -> None:
+def test_the_live_state_equals_the_state_derived_from_the_journal() -> None:
     cluster = Story().running().drill("starts").stop("n1").let(5).elect("n2", term=2).start("n1")
     assert fold(cluster.journal().events) == cluster_state(cluster)
 
 
-def test_nothing_is_known_of_a_node_before_anything_was_said() -> None:
+def test_a_node_without_events_is_unknown() -> None:
     empty = ClusterState()
     assert empty.process_state("n1") is ProcessState.UNKNOWN
     assert empty.leader("data") is None
@@ -153,7 +153,7 @@ def test_a_replaced_leader_that_does_not_know_it_leads_nothing() -> None:
     assert "not all follow n2" in (disagreement(cluster_state(cluster)) or "")
 
 
-def test_claims_keep_everybody_who_led_a_term() -> None:
+def test_claims_list_every_leader_of_a_term() -> None:
     cluster = Story().running().say("n2", role=Role.LEADER, leader="n2")
     assert cluster_state(cluster).claims == {"data": {1: ("n1", "n2")}}
     cluster.record(ev.ClusterGeneration(generation=2))
@@ -171,7 +171,7 @@ def test_a_change_lies_between_two_polls_and_rising_indices_do_not_move_it() -> 
     assert later.seen > sight.seen
 
 
-def test_an_answer_that_was_on_its_way_does_not_raise_the_dead() -> None:
+def test_a_response_in_flight_does_not_revive_an_exited_node() -> None:
     cluster = Story().running().stop("n3")
     cluster.record(ev.StatusSeen(node="n3", since=cluster.now - 0.02, groups={}))
     assert cluster_state(cluster).process_state("n3") is ProcessState.DOWN
@@ -189,7 +189,7 @@ def test_what_an_earlier_process_said_is_forgotten_at_the_start_of_the_next() ->
     assert cluster_state(cluster).status("n1", "data") is None
 
 
-def test_a_view_written_before_the_hosts_word_on_the_start_is_kept() -> None:
+def test_a_status_recorded_before_the_start_event_is_kept() -> None:
     cluster = Story().running().stop("n3").let(1)
     started = cluster.now
     cluster.let(0.5).say("n3")
@@ -201,7 +201,7 @@ def test_a_view_written_before_the_hosts_word_on_the_start_is_kept() -> None:
     assert cluster_state(cluster).process_state("n3") is ProcessState.ALIVE
 
 
-def test_the_late_word_on_an_earlier_processs_exit_does_not_end_the_next() -> None:
+def test_a_late_exit_event_of_an_old_process_does_not_affect_the_new_one() -> None:
     cluster = Story().running().stop("n3")
     old = cluster.lives["n3"]
     cluster.start("n3")
@@ -224,7 +224,7 @@ def test_another_process_in_its_place_starts_with_an_empty_view() -> None:
     assert cluster_state(cluster).status("n2", "data") is not None
 
 
-def test_the_picture_knows_the_drill_that_goes_on() -> None:
+def test_the_state_tracks_the_current_drill() -> None:
     cluster = Story().running().drill("starts")
     assert cluster_state(cluster).drill is not None
     cluster.end()
@@ -243,12 +243,14 @@ def test_disagreement_names_what_is_missing() -> None:
     cluster.let(0.1).gone("n3", status=0)
     assert disagreement(cluster_state(cluster)) is None
     cluster.stop("n1").let(0.5)
-    assert "data has no leader: n2 names n1" in (disagreement(cluster_state(cluster)) or "")
+    assert "data has no leader: n2 reports n1 as leader" in (
+        disagreement(cluster_state(cluster)) or ""
+    )
 
 
 def test_different_voters_are_a_disagreement() -> None:
     cluster = Story().running().say("n3", voters=(("n1", "n2"),))
-    assert "they see different voters" in (disagreement(cluster_state(cluster)) or "")
+    assert "the nodes see different voters" in (disagreement(cluster_state(cluster)) or "")
 
 
 def test_watermarks_are_what_the_leader_applied_and_tell_who_is_behind() -> None:

@@ -1,4 +1,4 @@
-"""Journals are read as they were left, and what is wrong with one is said with its line."""
+"""The reader tolerates truncated journals, and reports invalid lines by number."""
 
 from __future__ import annotations
 
@@ -96,7 +96,7 @@ def test_a_whole_line_that_is_no_event_is_an_error_that_names_it(tmp_path: Path)
 def test_a_file_without_any_event_is_no_journal(tmp_path: Path) -> None:
     file = tmp_path / "server.log"
     file.write_text("first line\nsecond line\n")
-    with pytest.raises(JournalError, match="is no journal: none of its 2 lines is an event"):
+    with pytest.raises(JournalError, match="is not a journal: none of its 2 lines is an event"):
         read_journal(file)
 
 
@@ -165,5 +165,5 @@ def test_a_drill_that_never_ended_reaches_to_the_next(tmp_path: Path) -> None:
 def test_a_json_array_of_events_is_called_so(tmp_path: Path) -> None:
     file = tmp_path / "journal.jsonl"
     file.write_text('[\n  {\n    "event": "run.ended",\n    "exit_code": 0\n  }\n]\n')
-    with pytest.raises(JournalError, match="is a JSON array, and a journal holds one event a line"):
+    with pytest.raises(JournalError, match="is a JSON array"):
         read_journal(file)

@@ -1,4 +1,4 @@
-"""Run folders have names that sort by time, and `latest` always points to a whole one."""
+"""Run directory names sort by time, and `latest` always points to an existing directory."""
 
 from __future__ import annotations
 
@@ -56,16 +56,16 @@ def test_a_run_is_found_by_path_name_and_latest(tmp_path: Path) -> None:
         assert find_run(name, tmp_path).resolve() == folder.resolve()
 
 
-def test_a_run_that_is_not_there_is_said_with_the_nearest(tmp_path: Path) -> None:
+def test_an_unknown_run_is_reported_with_the_closest_name(tmp_path: Path) -> None:
     folder = make_run_folder(tmp_path, "a-remove", FakeClock())
     with pytest.raises(JournalError, match="there is no run") as caught:
         find_run(folder.name[:-1], tmp_path)
     assert folder.name in (caught.value.hint or "")
 
 
-def test_where_no_folder_can_be_made_it_is_said(tmp_path: Path) -> None:
+def test_an_unwritable_runs_directory_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "runs").write_text("a file")
-    with pytest.raises(JournalError, match="cannot make a run folder"):
+    with pytest.raises(JournalError, match="cannot create a run directory"):
         make_run_folder(tmp_path / "runs", "x", FakeClock())
 
 

@@ -1,4 +1,4 @@
-"""A controller that is killed leaves a journal that reads up to its last whole line."""
+"""The journal of a killed controller is readable up to its last complete line."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rising indices are thinned; everything that matters is written at once and in order."""
+"""Index increases are buffered, and other status changes are recorded immediately and in order."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def test_polls_without_a_change_write_nothing_but_a_renewal_now_and_then() -> No
         {"last_applied": None},
     ],
 )
-def test_whatever_matters_is_written_at_once_with_the_polls_around_it(
+def test_important_changes_are_recorded_immediately_with_their_interval(
     change: dict[str, object],
 ) -> None:
     polls = Polls()
@@ -131,7 +131,7 @@ def test_a_group_that_is_no_longer_shown_becomes_unknown() -> None:
     assert polls.seen()[-1].groups == {"meta": GroupStatus()}
 
 
-def test_a_thinner_works_without_a_recorder() -> None:
+def test_a_status_recorder_works_without_a_recorder() -> None:
     kept: list[ev.Event] = []
 
     def record(event: ev.Event) -> ev.Event:
@@ -162,7 +162,7 @@ def test_without_a_recorder_an_urgent_change_comes_after_the_rise_before_it_too(
     assert [(e.since, e.groups["data"].term) for e in kept] == [(1.0, 1), (1.02, 1), (1.04, 2)]
 
 
-def test_the_folded_picture_is_that_of_the_last_poll_once_flushed() -> None:
+def test_after_a_flush_the_state_matches_the_last_poll() -> None:
     polls = Polls()
     for index in range(11, 100):
         polls.poll(last_log=index + 1, last_applied=index)

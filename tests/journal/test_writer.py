@@ -1,4 +1,4 @@
-"""The recorder: one line per event, in order, from any thread; waits that say how they ended."""
+"""The recorder writes one line per event, in order and from any thread, and records waits."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def seen(node: str = "n1", **fields: object) -> ev.StatusSeen:
     return ev.StatusSeen(node=node, since=0.5, groups={"data": status})
 
 
-def test_events_are_numbered_stamped_and_on_disk_at_once(tmp_path: Path) -> None:
+def test_events_are_numbered_timestamped_and_written_immediately(tmp_path: Path) -> None:
     clock = FakeClock(start=1000.0, wall=5000.0)
     recorder = Recorder(tmp_path / "run", clock)
     first = recorder.record(ev.PlayEnded(play="a"))
@@ -146,7 +146,7 @@ def test_many_threads_write_whole_lines_in_order(tmp_path: Path) -> None:
     assert heard == list(range(1, 1201))
 
 
-def test_a_thinner_fed_by_threads_never_writes_an_older_index_after_a_newer_one() -> None:
+def test_concurrent_polls_never_record_an_older_index_after_a_newer_one() -> None:
     recorder = Recorder(None, SystemClock())
     status_recorder = recorder.status_recorder()
     done = threading.Event()
@@ -284,7 +284,7 @@ def test_a_wait_is_woken_by_the_event_it_waits_for() -> None:
     assert time.monotonic() - began < 30
 
 
-def test_a_stop_ends_a_wait_at_once_when_woken() -> None:
+def test_a_stop_ends_a_wait_immediately_when_woken() -> None:
     recorder = Recorder(None, SystemClock())
     stop = threading.Event()
 
@@ -349,7 +349,7 @@ def test_other_waits_are_journalled_with_how_they_ended() -> None:
     ]
 
 
-def test_who_watches_without_end_keeps_only_the_newest_of_events_and_terms() -> None:
+def test_keep_retains_only_the_newest_events_and_terms() -> None:
     recorder = Recorder(None, FakeClock(), keep=5)
     for term in range(1, 100):
         leads = GroupStatus(term=term, role=Role.LEADER, leader="n1")

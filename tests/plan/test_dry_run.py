@@ -166,7 +166,9 @@ def test_a_plan_refuses_to_strike_a_leader_whom_nobody_could_replace() -> None:
     assert alone.refused
     stop(seen(STORE, n2=tagged, n3=tagged), "n2")
     unknown = seen(STORE, n1={"sees": ()}, n2={"sees": ()}, n3={"sees": ()})
-    with pytest.raises(TaskError, match=r"n2 \(n1 and n2 and n3 would not let it\)"):
+    with pytest.raises(
+        TaskError, match=r"n2 \(not seen as a failover candidate by n1 and n2 and n3\)"
+    ):
         stop(unknown, "n1")
 
 

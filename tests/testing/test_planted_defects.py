@@ -419,7 +419,7 @@ def writes_answered(outcome: object) -> Callable[[WholeToys], None]:
         (parsed_as(stamp=1.7e12), "a_log_is_parsed_into_records", "not a plausible Unix time"),
         (parsed_as(level="info"), "a_log_is_parsed_into_records", "'info' is not one of"),
         (parsed_as(message="\x1b[1mhi"), "a_log_is_parsed_into_records", "control characters"),
-        (whole_lines_only, "half_a_line_does_no_harm", "raises ZeroDivisionError"),
+        (whole_lines_only, "half_a_line_does_no_harm", "raised ZeroDivisionError"),
         (
             marker_of_another_version,
             "a_graceful_exit_is_marked",

@@ -35,7 +35,7 @@ class WholeToys(FakeSystem):
     def status(self, at: Access, *, timeout: float) -> Mapping[str, GroupStatus]:
         shown = super().status(at, timeout=timeout)
         index = 1 + self.entries
-        return {g: replace(one, last_log=index, last_applied=index) for g, one in shown.items()}
+        return {g: replace(view, last_log=index, last_applied=index) for g, view in shown.items()}
 
 
 class EntryWrites(ToyWrites):

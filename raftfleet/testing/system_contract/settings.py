@@ -72,7 +72,8 @@ class SettingsContract(ContractBase):
             heartbeat, shortest = elections.heartbeat, elections.election_min
             if not 0 < heartbeat < shortest <= elections.election_max < 3600:
                 breach(
-                    "Timings.elections", f"{elections}: heartbeat < election_min <= election_max"
+                    "Timings.elections",
+                    f"{elections} must be in seconds, with heartbeat < election_min <= election_max",
                 )
 
     def test_files_lie_where_raftfleet_puts_them(self, cluster: RunningCluster) -> None:

@@ -1,4 +1,4 @@
-"""A packed run is smaller, and says the same."""
+"""A compressed run directory is smaller and yields the same journal."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from raftfleet.journal.reader import JOURNAL
 RUN = Path(__file__).parents[1] / "compatibility/run"
 
 
-def test_a_packed_run_says_the_same_in_less_room(tmp_path: Path) -> None:
+def test_a_compressed_run_is_smaller_and_has_the_same_events(tmp_path: Path) -> None:
     folder = shutil.copytree(RUN, tmp_path / "run")
     before = read_journal(folder)
     pack(folder)
     pack(folder)  # as by a series that goes on
     assert read_journal(folder) == before
     assert read_journal(folder / "journal.jsonl.gz") == before
-    packed, plain = (one.stat().st_size for one in (folder / "journal.jsonl.gz", RUN / JOURNAL))
+    packed, plain = (file.stat().st_size for file in (folder / "journal.jsonl.gz", RUN / JOURNAL))
     assert packed < plain / 5
 
 
@@ -31,5 +31,5 @@ def test_a_packed_journal_that_is_cut_short_is_refused(tmp_path: Path) -> None:
     pack(folder)
     file = folder / "journal.jsonl.gz"
     file.write_bytes(file.read_bytes()[:-100])
-    with pytest.raises(JournalError, match="cannot be unpacked"):
+    with pytest.raises(JournalError, match="cannot be decompressed"):
         read_journal(folder)
