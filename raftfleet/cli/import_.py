@@ -19,13 +19,13 @@ def command(recording: Path, runs: Path) -> int:
     analyze` judges the folder.
     """
     from raftfleet.clock import SystemClock
-    from raftfleet.journal import Recorder, call_latest, make_run_folder
+    from raftfleet.journal import Recorder, make_run_folder, set_latest
     from raftfleet.systems import read_recording
 
     source = read_recording(recording)
     clock = SystemClock()
     folder = make_run_folder(runs, source.id, clock)
-    call_latest(folder)
+    set_latest(folder)
     with Recorder(folder, clock) as recorder:
         source.write_journal(recorder)
     click.echo(folder)

@@ -67,7 +67,7 @@ def leader_of_store(
 
     None when that is not known: members that are not heard may name anybody.
     """
-    down = cluster_state.standing_in(ProcessState.DOWN, now=now)
+    down = cluster_state.nodes_in_state(ProcessState.DOWN, now=now)
     for group in cluster_state.groups:
         views = cluster_state.views(group, now)
         named = Counter(

@@ -57,7 +57,7 @@ def is_too_soon(cluster_state: ClusterState, nodes: Sequence[str]) -> bool:
     away = {
         *nodes,
         *cluster_state.isolated,
-        *cluster_state.standing_in(ProcessState.DOWN, ProcessState.STOPPING),
+        *cluster_state.nodes_in_state(ProcessState.DOWN, ProcessState.STOPPING),
     }
     enough = cluster_state.votes.to_go_on(len(cluster_state.nodes))
     staying = cluster_state.nodes.keys() - away

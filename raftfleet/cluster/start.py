@@ -251,7 +251,7 @@ class Starter:
         cluster_state = self._recorder.cluster_state
         if cluster_state.leaderless and not _takes_writes(cluster_state):
             # Those that were killed have to be back, however many run.
-            return bool(cluster_state.standing_in(ProcessState.DOWN))
+            return bool(cluster_state.nodes_in_state(ProcessState.DOWN))
         launched = () if self._system.answers_alone else self._pending
         return all(awaits_quorum(cluster_state, name, launched) for name in self._pending)
 

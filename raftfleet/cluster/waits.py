@@ -151,7 +151,7 @@ class Waits:
                 if not found or set(found) != set(cluster_state.groups):
                     return "not every group has a leader that reports its log index"
                 marks.update(found)
-            down = cluster_state.standing_in(ProcessState.DOWN)
+            down = cluster_state.nodes_in_state(ProcessState.DOWN)
             names = (
                 [one for one in cluster_state.nodes if one not in down] if nodes is None else nodes
             )
@@ -284,8 +284,10 @@ def silent_nodes(cluster_state: ClusterState) -> list[str]:
 
     A busy machine may not hear them for a moment. Those that are paused or cut off may stay silent.
     """
-    down = cluster_state.standing_in(ProcessState.DOWN)
-    unknown = set(cluster_state.standing_in(ProcessState.UNKNOWN)) - cluster_state.isolated.keys()
+    down = cluster_state.nodes_in_state(ProcessState.DOWN)
+    unknown = (
+        set(cluster_state.nodes_in_state(ProcessState.UNKNOWN)) - cluster_state.isolated.keys()
+    )
     return [
         name
         for name, node in cluster_state.nodes.items()

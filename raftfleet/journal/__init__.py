@@ -7,18 +7,18 @@ from .cluster_state import ClusterState, Leader, NodeState, Observation, Process
 from .fold import advance, fold
 from .reader import Journal, Span, read_journal
 from .run_folder import (
-    call_latest,
     find_run,
     has_drill,
     is_series,
     list_runs,
     make_run_folder,
     runs_of,
+    set_latest,
     write_file,
     write_summary,
 )
 from .status_recorder import StatusRecorder
-from .takeover import in_the_way, no_failover, no_successor
+from .takeover import failover_obstacles, no_failover, no_successor
 from .writer import Recorder, Wait
 
 __all__ = [
@@ -34,12 +34,11 @@ __all__ = [
     "Wait",
     "advance",
     "behind",
-    "call_latest",
     "disagreement",
+    "failover_obstacles",
     "find_run",
     "fold",
     "has_drill",
-    "in_the_way",
     "is_series",
     "lag",
     "list_runs",
@@ -48,6 +47,7 @@ __all__ = [
     "no_successor",
     "read_journal",
     "runs_of",
+    "set_latest",
     "watermarks",
     "write_file",
     "write_summary",

@@ -30,7 +30,7 @@ __all__ = [
     "group_disagreements",
     "lag",
     "minority",
-    "standing_still",
+    "stalled_replicas",
     "watermarks",
 ]
 
@@ -81,7 +81,7 @@ def disagreements(
     period. ``nodes`` defaults to all nodes that are not known to be down.
     """
     if nodes is None:
-        down = cluster_state.standing_in(ProcessState.DOWN, now=now)
+        down = cluster_state.nodes_in_state(ProcessState.DOWN, now=now)
         nodes = [name for name in cluster_state.nodes if name not in down]
     wanted = sorted(nodes)
     now = cluster_state.t if now is None else now
@@ -126,7 +126,7 @@ def lag(cluster_state: ClusterState, nodes: Iterable[str]) -> str | None:
     return disagreement(cluster_state, nodes=wanted)
 
 
-def standing_still(
+def stalled_replicas(
     before: ClusterState, now: ClusterState, nodes: Iterable[str]
 ) -> tuple[str, ...]:
     """Return the lagging nodes that applied no entry between two cluster states."""

@@ -210,17 +210,17 @@ class ClusterState(msgspec.Struct, frozen=True):
         """Return whether a node is alive, stopping, down or unknown."""
         return self.node(name).process_state(self.t if now is None else now, self.silence)
 
-    def standing_in(self, *wanted: ProcessState, now: float | None = None) -> tuple[str, ...]:
+    def nodes_in_state(self, *wanted: ProcessState, now: float | None = None) -> tuple[str, ...]:
         """Return the sorted names of the nodes that are in one of the ``wanted`` states."""
         return tuple(name for name in sorted(self.nodes) if self.process_state(name, now) in wanted)
 
     def live(self, now: float | None = None) -> tuple[str, ...]:
         """Return the nodes that are running and responding, and were not signalled to stop."""
-        return self.standing_in(ProcessState.ALIVE, now=now)
+        return self.nodes_in_state(ProcessState.ALIVE, now=now)
 
     def answering(self, now: float | None = None) -> tuple[str, ...]:
         """Return the nodes that respond to status polls, including those that are shutting down."""
-        return self.standing_in(ProcessState.ALIVE, ProcessState.STOPPING, now=now)
+        return self.nodes_in_state(ProcessState.ALIVE, ProcessState.STOPPING, now=now)
 
     @property
     def stopped_by_us(self) -> tuple[str, ...]:

@@ -27,13 +27,13 @@ __all__ = [
     "REPORT",
     "SERIES",
     "SUMMARY",
-    "call_latest",
     "find_run",
     "has_drill",
     "is_series",
     "list_runs",
     "make_run_folder",
     "runs_of",
+    "set_latest",
     "write_file",
     "write_summary",
 ]
@@ -52,7 +52,7 @@ def make_run_folder(runs: Path, what: str, clock: Clock) -> Path:
 
     ``what`` is the drill's ID or the command's name. ``runs/latest`` is pointed at the new
     directory,
-    unless it currently points to a run with a drill. Use `call_latest` to move it in that case.
+    unless it currently points to a run with a drill. Use `set_latest` to move it in that case.
     """
     stamp = datetime.fromtimestamp(clock.wall(), tz=UTC).strftime("%Y%m%dT%H%M%SZ")
     slug = re.sub(r"[^A-Za-z0-9_.]+", "-", what).strip("-.")[:60] or "run"
@@ -60,7 +60,7 @@ def make_run_folder(runs: Path, what: str, clock: Clock) -> Path:
         runs.mkdir(parents=True, exist_ok=True)
         folder = _fresh(runs, f"{stamp}-{slug}")
         if not has_drill(runs / LATEST):
-            call_latest(folder)
+            set_latest(folder)
     except OSError as error:
         raise JournalError(
             f"cannot create a run directory in {runs}: {error.strerror}",
@@ -80,7 +80,7 @@ def _fresh(runs: Path, name: str) -> Path:
     raise FileExistsError(17, "no free name", str(runs / name))
 
 
-def call_latest(folder: Path) -> None:
+def set_latest(folder: Path) -> None:
     """Atomically point the ``latest`` symlink at this run directory."""
     link = folder.with_name(LATEST)
     fresh = link.with_name(f".{link.name}-{secrets.token_hex(4)}")

@@ -12,10 +12,10 @@ if TYPE_CHECKING:
 
     from .cluster_state import ClusterState
 
-__all__ = ["in_the_way", "no_failover", "no_successor"]
+__all__ = ["failover_obstacles", "no_failover", "no_successor"]
 
 
-def in_the_way(cluster_state: ClusterState) -> Iterator[str]:
+def failover_obstacles(cluster_state: ClusterState) -> Iterator[str]:
     """Yield the reasons why a failover would not succeed, or why no leader is being elected."""
     if why := no_failover(cluster_state):
         yield f"the cluster would not fail over: {why}"

@@ -8,7 +8,7 @@ from raftfleet.checks import judge
 from raftfleet.cluster.heal import take_over
 from raftfleet.errors import ExitCode, worst
 from raftfleet.faults import undo_leftovers
-from raftfleet.journal import in_the_way
+from raftfleet.journal import failover_obstacles
 from raftfleet.journal.events import RunEnded
 from raftfleet.systems.protocol import AccessError
 from raftfleet.workload.residual_keys import find_residual_keys, remove
@@ -58,7 +58,7 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
         report("nothing to heal")
     cluster_state = session.recorder.cluster_state
     if cluster_state.live() and len(cluster_state.leaders()) < len(cluster_state.groups):
-        for line in in_the_way(cluster_state):
+        for line in failover_obstacles(cluster_state):
             say(f"without a leader: {line}")
     code = worst(codes)
     session.recorder.record(RunEnded(exit_code=code))

@@ -19,11 +19,11 @@ from raftfleet.checks.series import PercentileLimit, Series, SeriesRun
 from raftfleet.checks.summary_json import series_json
 from raftfleet.errors import ExitCode, JournalError, UsageError
 from raftfleet.journal import (
-    call_latest,
     is_series,
     list_runs,
     make_run_folder,
     read_journal,
+    set_latest,
     write_file,
     write_summary,
 )
@@ -133,7 +133,7 @@ def make_runs(folder: Path, series: Series, run: Callable[[Series], RunResult]) 
         assert result.judgement is not None  # noqa: S101 - a kept run is judged
         series = _with(series, _run_or_why_not(result.journal, result.judgement))
         _write(series, folder)
-        call_latest(folder)
+        set_latest(folder)
         _pack_the_one_before(series, folder)
         gc.collect()  # all that a run was made with is garbage in cycles, which Python rarely looks for
         yield series

@@ -32,7 +32,7 @@ from raftfleet.errors import (
     UsageError,
     worst,
 )
-from raftfleet.journal import Recorder, call_latest, make_run_folder, write_summary
+from raftfleet.journal import Recorder, make_run_folder, set_latest, write_summary
 from raftfleet.journal.events import DrillStarted, FindingMade, RunEnded, RunStarted, VerdictGiven
 from raftfleet.playbook import Engine, FactCache, undefined, which_starts
 from raftfleet.playbook.syntax.problems import raise_together
@@ -214,7 +214,7 @@ class Session:
         if missing := [one for one in self.rights_lacking(playbooks) if one.use != "read"]:
             raise TaskError("\n".join(map(str, missing)), hint=missing[0].hint)
         if self.folder is not None and keeps_drills:
-            call_latest(self.folder)
+            set_latest(self.folder)
         self._lacks = self.faults_lacking(playbooks)
         for why in [*by_reason(self._lacks), *self.check_watchdogs(playbooks)]:
             warn(why)

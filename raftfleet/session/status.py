@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from raftfleet.cluster import LockStatus, refusals
 from raftfleet.errors import ExitCode, worst
-from raftfleet.journal import ProcessState, in_the_way
-from raftfleet.journal.agreement import standing_still
+from raftfleet.journal import ProcessState, failover_obstacles
+from raftfleet.journal.agreement import stalled_replicas
 from raftfleet.journal.values import MemberState
 from raftfleet.record import Record
 
@@ -48,12 +48,14 @@ def look_at_cluster(session: Session) -> ClusterStatus:
     refused = refusals(control.system, control.accesses(), writes=False) if trouble else []
     names = control.cluster.names
     notes = []
-    if len(before.standing_in(ProcessState.DOWN)) == len(names):
+    if len(before.nodes_in_state(ProcessState.DOWN)) == len(names):
         notes.append(f"no node is up: {_command('up', session.options)} starts them")
     else:
-        notes += in_the_way(session.recorder.cluster_state)
+        notes += failover_obstacles(session.recorder.cluster_state)
     notes += [*_leftovers(control), *advice_for_stuck_nodes(control, before, session.options)]
-    answered = len(silent) < len(names) and len(before.standing_in(ProcessState.DOWN)) < len(names)
+    answered = len(silent) < len(names) and len(before.nodes_in_state(ProcessState.DOWN)) < len(
+        names
+    )
     errors = (*silent.values(), *refused)
     code = ExitCode.PASSED if trouble is None else ExitCode.TASK_FAILED
     if silent:
@@ -66,7 +68,7 @@ def advice_for_stuck_nodes(
     control: Control, before: ClusterState, options: RunOptions
 ) -> Iterator[str]:
     """Yield what to do about nodes that have stopped applying what the others have."""
-    for name in standing_still(before, control.recorder.cluster_state, control.cluster.names):
+    for name in stalled_replicas(before, control.recorder.cluster_state, control.cluster.names):
         restart = " && ".join(_command(one, options, "--limit", name) for one in ("down", "up"))
         yield f"{name} lags and applies nothing more; a restart may help: {restart}"
 

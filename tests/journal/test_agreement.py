@@ -8,7 +8,7 @@ from raftfleet.journal.agreement import (
     describe_views,
     group_disagreements,
     minority,
-    standing_still,
+    stalled_replicas,
 )
 from raftfleet.journal.cluster_state import SETTLES
 from raftfleet.journal.values import Role
@@ -171,13 +171,15 @@ def test_lag_is_reported_for_each_raft_group() -> None:
 def test_a_lagging_node_without_progress_is_reported_as_stalled() -> None:
     cluster = grown(two_groups(), 40, "n1", "n2")
     before = cluster_state(cluster)
-    assert standing_still(before, cluster_state(cluster), cluster.nodes) == (), "it may still come"
+    assert stalled_replicas(before, cluster_state(cluster), cluster.nodes) == (), (
+        "it may still come"
+    )
     cluster.let(SETTLES + 1)
-    assert standing_still(before, cluster_state(cluster), cluster.nodes) == ("n3",)
+    assert stalled_replicas(before, cluster_state(cluster), cluster.nodes) == ("n3",)
     grown(cluster, 20, "n3")
-    assert standing_still(before, cluster_state(cluster), cluster.nodes) == (), "it is on its way"
+    assert stalled_replicas(before, cluster_state(cluster), cluster.nodes) == (), "it is on its way"
     grown(cluster, 40, "n3").let(SETTLES + 1)
-    assert standing_still(cluster_state(cluster), cluster_state(cluster), cluster.nodes) == (), (
+    assert stalled_replicas(cluster_state(cluster), cluster_state(cluster), cluster.nodes) == (), (
         "it has caught up"
     )
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from raftfleet.journal import ClusterState, in_the_way, no_failover, no_successor
+from raftfleet.journal import ClusterState, failover_obstacles, no_failover, no_successor
 from raftfleet.journal.values import Chooser, Votes
 from raftfleet.testing.journal import Story
 
@@ -77,9 +77,9 @@ def test_a_missing_quorum_is_left_to_the_quorum_guard() -> None:
 def test_the_nodes_needed_for_an_election_are_reported() -> None:
     story = Story(("n1", "n2", "n3"))
     story.running()
-    assert list(in_the_way(story.recorder.cluster_state)) == []
+    assert list(failover_obstacles(story.recorder.cluster_state)) == []
     story.stop("n1")
     story.stop("n2")
-    assert list(in_the_way(story.recorder.cluster_state)) == [
+    assert list(failover_obstacles(story.recorder.cluster_state)) == [
         "data has no leader: an election needs 2 of n1, n2, n3, so start n1 or n2"
     ]
