@@ -6,7 +6,9 @@ Waits during a run and checks after it both use these functions on a `ClusterSta
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, TypeVar
+
+from raftfleet.record import Record
 
 from .cluster_state import SETTLES, Mark, ProcessState
 from .values import Role
@@ -37,7 +39,7 @@ __all__ = [
 V = TypeVar("V")
 
 
-class Disagreement(NamedTuple):
+class Disagreement(Record, frozen=True):
     """A reason why the cluster has not converged.
 
     ``nodes`` are the nodes responsible, if known. The problem began no later than ``since``.

@@ -7,12 +7,16 @@ verdict is therefore based on the same state that the running drill saw.
 from __future__ import annotations
 
 import enum
-from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
-import msgspec
+from raftfleet.record import Record
 
-from .events import ClusterDescribed, DrillStarted, FaultIntent
 from .values import GroupStatus, Incarnation, Interval, MemberState, Role, Votes, majority
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from .events import ClusterDescribed, DrillStarted, FaultIntent
 
 __all__ = [
     "ISOLATING",
@@ -48,7 +52,7 @@ class ProcessState(enum.StrEnum):
     UNKNOWN = "unknown"
 
 
-class Mark(msgspec.Struct, frozen=True, gc=False):
+class Mark(Record, frozen=True, gc=False):
     """A log index that at least one node had applied at time ``t``.
 
     ``t`` is minus infinity if the index was already applied when the node was first observed.
@@ -58,7 +62,7 @@ class Mark(msgspec.Struct, frozen=True, gc=False):
     t: float
 
 
-class Observation(msgspec.Struct, frozen=True, gc=False):
+class Observation(Record, frozen=True, gc=False):
     """The last status that a node reported for one Raft group, with its timing.
 
     Attributes:
@@ -77,21 +81,21 @@ class Observation(msgspec.Struct, frozen=True, gc=False):
     moved: float = float("-inf")
 
 
-class Leader(msgspec.Struct, frozen=True):
+class Leader(Record, frozen=True):
     """The leader of a Raft group and its term."""
 
     node: str
     term: int
 
 
-class Activity(msgspec.Struct, frozen=True):
+class Activity(Record, frozen=True):
     """An operation that a node logged, such as taking a snapshot, which began at ``at``."""
 
     at: Interval
     under_way: bool
 
 
-class NodeState(msgspec.Struct, frozen=True):
+class NodeState(Record, frozen=True):
     """The state of one node, derived from the journal's events."""
 
     name: str
@@ -129,7 +133,7 @@ class NodeState(msgspec.Struct, frozen=True):
         return ProcessState.ALIVE if self.process is ProcessState.UNKNOWN else self.process
 
 
-class ClockJump(msgspec.Struct, frozen=True):
+class ClockJump(Record, frozen=True):
     """A period from ``lo`` to ``hi`` in which a fault set a node's clock ``ahead`` seconds forward."""
 
     fault: str
@@ -139,7 +143,7 @@ class ClockJump(msgspec.Struct, frozen=True):
     hi: float = float("inf")
 
 
-class ClusterState(msgspec.Struct, frozen=True):
+class ClusterState(Record, frozen=True):
     """The state of the cluster according to all events up to time ``t``.
 
     The ``now`` argument of the methods defaults to ``t``.

@@ -485,15 +485,17 @@ class Story:
             self.record(lock)
         return self
 
-    def listing(self, node: str, *, lacks: Sequence[str] = (), extra: Sequence[str] = ()) -> Story:
-        """Record a node's key listing, which omits the keys in ``lacks`` and adds those in ``extra``."""
-        count = len(self.stored[node]) - len(lacks) + len(extra)
+    def listing(
+        self, node: str, *, missing: Sequence[str] = (), extra: Sequence[str] = ()
+    ) -> Story:
+        """Record a node's key listing, which omits the keys in ``missing`` and adds those in ``extra``."""
+        count = len(self.stored[node]) - len(missing) + len(extra)
         shown = ListingRead(
             node=node,
             round=self._round,
             sent=self.now,
             count=count,
-            lacks=MissingKeys(len(lacks), tuple(lacks)),
+            lacks=MissingKeys(len(missing), tuple(missing)),
             extra=MissingKeys(len(extra), tuple(extra)),
         )
         self.record(shown)

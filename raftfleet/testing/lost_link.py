@@ -6,12 +6,13 @@ only for the rewritten journal is therefore a false alarm caused by missing samp
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, TypeVar
 
 from msgspec.structs import replace
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.reader import Journal
+from raftfleet.record import Record
 
 from .story_system import POLL
 
@@ -44,7 +45,7 @@ _PROCESS_EVENTS = (
 _LOGS = (ev.LogCollected, ev.LogLine, ev.LogTally)
 
 
-class Cut(NamedTuple):
+class Cut(Record, frozen=True):
     """A loss of the controller's connection to the hosts of ``nodes``, from time ``lo`` to ``hi``."""
 
     lo: float

@@ -29,7 +29,7 @@ def test_status_of_a_stopped_cluster_names_the_command_that_starts_it(
 def test_a_stuck_node_is_named_with_the_commands_that_restart_it(
     fleet_project: Make, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(status, "standing_still", lambda *_: ("n1",))
+    monkeypatch.setattr(status, "stalled_replicas", lambda *_: ("n1",))
     project = fleet_project({"hosts.yml": HOSTS})
     restart = "raftfleet down -i hosts.yml --limit n1 && raftfleet up -i hosts.yml --limit n1"
     for command in ("status", "heal"):
