@@ -17,7 +17,7 @@ __all__ = ["SupervisorKills"]
 
 _SYSTEMD: Final = {
     "watchdog": "systemd (WatchdogSec=)",
-    "timeout": "systemd (start or stop timeout)",
+    "timeout": "systemd (TimeoutStopSec=)",
 }
 _UNRESPONSIVE: Final = frozenset({"pause", "hanging-disk"})
 """The faults under which a node cannot answer a health check."""

@@ -161,14 +161,15 @@ class NodeProcess:
         if known.incarnation is None or known.process is ProcessState.DOWN:
             return
         if not (process and process.alive and same_process(known.incarnation, process.incarnation)):
-            self._record_supervisor_kill(known.incarnation)
+            # A stop timeout proves nothing here: it also follows a crash that leaves children behind.
+            self._record_supervisor_kill(known.incarnation, "watchdog")
 
-    def _record_supervisor_kill(self, incarnation: Incarnation) -> None:
+    def _record_supervisor_kill(self, incarnation: Incarnation, *reasons: str) -> None:
         if not unit_of(self.supervisor):
             return
         with suppress(UnreachableError):
             reply = self.shell.ask("killed_by.sh", timeout=_TIMEOUT, start=incarnation.start_time)
-            if reason := reply.last("result"):
+            if reason := next((r for r in reasons if r in reply.all("result")), ""):
                 self._recorder.record(
                     ev.SupervisorKilled(node=self.name, incarnation=incarnation, reason=reason)
                 )
@@ -388,7 +389,7 @@ class NodeProcess:
                 self._stopping = None
             self.dependents.expect(stopped.dependents)
             if stopped.status in _SENT_BY_SYSTEMD - {-stopping.signal_number(signal)}:
-                self._record_supervisor_kill(process.incarnation)
+                self._record_supervisor_kill(process.incarnation, "watchdog", "timeout")
             # When the connection broke, it is not known whether our signal was sent or caused the
             # end.
             if stopped.ending in {stopping.Ending.EXITED, stopping.Ending.UNKNOWN}:
