@@ -316,7 +316,7 @@ def test_what_was_removed_is_not_missed_and_what_came_after_is(ask: Ask) -> None
 
 def test_a_list_that_differs_from_the_nodes_own_store_is_a_warning(ask: Ask) -> None:
     assert ask("cache-agrees", listed()) == []
-    (lacking,) = ask("cache-agrees", listed(lacks=["key-n1"]))
+    (lacking,) = ask("cache-agrees", listed(missing=["key-n1"]))
     assert (lacking.severity, lacking.node) == (Severity.WARNING, "n2")
     assert "lacks 1 keys of its own store (key-n1)" in lacking.message
     (stale,) = ask("cache-agrees", listed(extra=["old"]))
@@ -324,7 +324,7 @@ def test_a_list_that_differs_from_the_nodes_own_store_is_a_warning(ask: Ask) -> 
 
 
 def test_a_wrong_list_is_no_wrong_store(ask: Ask) -> None:
-    journal = listed(lacks=["key-n1"])
+    journal = listed(missing=["key-n1"])
     assert [ask(name, journal) for name in BOTH] == [[], []]
 
 
