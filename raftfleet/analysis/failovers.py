@@ -333,6 +333,8 @@ class _Tracker:
         departure, gone = one.departure, one.departure.gone
         if event.node == departure.node:
             back = departure.is_back(event) or (departure.restart_unseen and term > one.term)
+            if back and departure.isolated and self._already_replaced(one, event):
+                return False
             if back and term >= one.term and not self._went_on(one, event.since):
                 self._found.failovers.append(self._returned(one, event, term))
             return back and term >= one.term
@@ -361,6 +363,17 @@ class _Tracker:
             )
         )
         return True
+
+    def _already_replaced(self, one: _PendingFailover, event: ev.StatusSeen) -> bool:
+        """Return whether a successor that is observed only later may have been elected by now."""
+        return any(
+            view.group == one.group
+            and view.node != event.node
+            and view.status.role is Role.LEADER
+            and (view.status.term or 0) > one.term
+            and view.since < event.t - _POLL_GAP
+            for view in self._window.views_from(event.t)
+        )
 
     def _earliest_election(self, one: _PendingFailover, event: ev.StatusSeen, term: int) -> float:
         """Return when the first successor was elected at the earliest: it may have gone unobserved."""
@@ -398,10 +411,11 @@ class _Tracker:
         predicted = self._predicted(term - one.term, one, event.t)
         away = (event.since if departure.back is None else departure.back) - gone.hi
         unseen = {*overlapping(self._blind_spots.nodes, gone.lo, event.t)} - {departure.node}
-        if one.out_of_quorum:
-            return self._record(one, Outcome.NO_QUORUM)
-        longest = predicted.hi if predicted else reaction_of(None)
         hidden = bool(unseen or within(self._holes, gone.lo, event.t))
+        if one.out_of_quorum:
+            unobserved = hidden and term > one.term + 1
+            return replace(self._record(one, Outcome.NO_QUORUM), unobserved=unobserved)
+        longest = predicted.hi if predicted else reaction_of(None)
         if away <= longest or hidden:
             # An isolated leader does not learn of a successor at once, so its term proves nothing.
             unobserved = hidden and (term > one.term or departure.isolated)

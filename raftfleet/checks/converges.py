@@ -60,7 +60,8 @@ def _proven(window: DrillFacts, one: Disagreement, settles: float) -> bool:
         name for name in one.nodes if cluster_state.process_state(name) is not ProcessState.UNKNOWN
     }
     known -= {name for name in one.nodes if window.blind_spots.at_end(name)}
-    known -= set(overlapping(window.blind_spots.nodes, window.end - settles, window.end))
+    for gaps in (window.blind_spots.nodes, window.blind_spots.hosts):
+        known -= set(overlapping(gaps, window.end - settles, window.end))
     return (
         not window.cut
         and cluster_state.leader(one.group or "") is not None

@@ -12,8 +12,10 @@ from msgspec import field
 
 from raftfleet.analysis.data_resets import was_member
 from raftfleet.analysis.log_evidence import HINT_SILENT, SILENT
+from raftfleet.analysis.spans import overlapping
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import behind, watermarks
+from raftfleet.journal.cluster_state import SETTLES
 from raftfleet.journal.fold import same_process
 from raftfleet.record import Record
 
@@ -149,6 +151,9 @@ def _catching_up(window: DrillFacts, one: _Return) -> Iterator[Finding]:
     unseen = window.cut or one.process.rebooted or window.blind_spots.at_end(node)
     if one.leaderless:  # it may be one that nobody sees
         unseen = unseen or any(window.blind_spots.at_end(name) for name in window.after.nodes)
+    # After an observation gap, it takes a moment until every node's status is known again.
+    just_before = window.end - SETTLES
+    unseen = unseen or bool(overlapping(window.blind_spots.hosts, just_before, window.end))
     severity = Severity.GAP if unseen else Severity.VIOLATION
     if not one.ready:
         if window.blind_spots.lost(node, one.process.began):

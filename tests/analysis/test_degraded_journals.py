@@ -107,7 +107,11 @@ def contains(reported: Interval, true: Interval, resolution: float = 0.0) -> boo
 CASES = [
     *product(RUNS, [link_cut, stalled, damaged], range(MANY or 3)),
     # Longer runs of this test found defects with these seeds.
+    ("b-rejoin", link_cut, 30),
     ("e-stress-rounds-1", link_cut, 12),
+    ("f-state-machine-rounds-1", link_cut, 44),
+    ("fast-restart", link_cut, 20),
+    ("isolate-leader", link_cut, 20),
     ("one-way-partition", damaged, 1),
     ("one-way-partition", damaged, 12),
     ("one-way-partition-direction-in", link_cut, 6),
