@@ -148,7 +148,8 @@ class ReadBack:
                 problems.append("the run was interrupted")
             if not problems and deadline.left:
                 try:
-                    return self._writes.read(access, batch, timeout=self._timeout(deadline))
+                    response = self._writes.read(access, batch, timeout=self._timeout(deadline))
+                    return {key: response.get(key) for key in batch}
                 except AccessError as error:
                     problems.append(late if deadline.passed else str(error))
             return {}
