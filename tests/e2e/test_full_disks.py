@@ -10,7 +10,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 from .conftest import REPOSITORY
+from .daemon import serving, until
 from .test_controller_ends import healed, kinds, running
+from .test_serve import SCHEDULE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -56,6 +58,15 @@ def test_no_fault_is_injected_if_its_result_could_not_be_recorded(
     assert output.code == 5, output.text
     assert "MB free, and a drill needs 50 MB" in output.unwrapped
     assert "TASK [" not in output.text
+
+
+def test_serve_keeps_running_and_logs_why_it_cannot_drill(cluster: Fleet, small: Path) -> None:
+    fill(small, 5_000_000)
+    schedule = cluster.write("leaders.yml", SCHEDULE)
+    with serving(cluster, "--config", schedule, "--runs", small) as daemon:
+        until(lambda: "a drill needs 50 MB" in daemon.log(), "the refusal", daemon.log)
+        assert daemon.end() == 0
+    assert not list(small.glob("*/journal.jsonl"))
 
 
 FILLS_THE_CONTROLLER = """
