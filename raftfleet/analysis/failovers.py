@@ -14,7 +14,7 @@ from msgspec import field
 from msgspec.structs import replace
 
 from raftfleet.journal import events as ev
-from raftfleet.journal.cluster_state import ISOLATING, STANDSTILLS, ProcessState
+from raftfleet.journal.cluster_state import FREEZING, ISOLATING, ProcessState
 from raftfleet.journal.values import Interval, Role, reaction_of
 from raftfleet.record import Record
 
@@ -394,7 +394,7 @@ class _Tracker:
         One that does not reach the store that chooses leaders gives up, and another takes over.
         """
         departure, timing = one.departure, self._cluster_timing
-        cut = departure.isolated and departure.cause not in STANDSTILLS and not one.gave_up
+        cut = departure.isolated and departure.cause not in FREEZING and not one.gave_up
         if not (cut and timing and self._window.after.votes.may_keep(departure.cause)):
             return False
         end = until if departure.back is None else departure.back

@@ -10,7 +10,7 @@ import math
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from raftfleet.journal.cluster_state import STANDSTILLS
+from raftfleet.journal.cluster_state import FREEZING
 
 from .spans import joined, without
 
@@ -33,7 +33,7 @@ def times_without_majority(window: Window) -> Mapping[str, list[TimeSpan]]:
             continue
         span = (fault.confirmed.hi, fault.undone.lo)
         for target in fault.targets:
-            if fault.kind in STANDSTILLS:
+            if fault.kind in FREEZING:
                 absent[target].append(span)
                 continue
             for other in fault.peers:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
-from raftfleet.journal.cluster_state import STANDSTILLS
+from raftfleet.journal.cluster_state import FREEZING
 from raftfleet.journal.values import Chooser, Interval, Role
 from raftfleet.record import Record
 
@@ -79,7 +79,7 @@ def _alone(window: Window, one: Takeover) -> float:
     hears = window.after.votes.chosen_by is not Chooser.STORE
     for fault in window.faults:
         if one.old in fault.targets and fault.lo <= one.t and fault.hi >= one.lost.lo:
-            if fault.kind in STANDSTILLS and fault.undone is not None:
+            if fault.kind in FREEZING and fault.undone is not None:
                 noticed = max(noticed, fault.undone.hi)
             elif fault.kind == "partition-out" and hears:
                 noticed = max(noticed, one.t)

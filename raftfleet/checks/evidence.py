@@ -20,7 +20,7 @@ from raftfleet.analysis.member_changes import replacements
 from raftfleet.analysis.observation_gaps import TICKS_LATE
 from raftfleet.analysis.spans import within
 from raftfleet.journal import events as ev
-from raftfleet.journal.cluster_state import STANDSTILLS
+from raftfleet.journal.cluster_state import FREEZING
 
 from .damaged_journal import HINT_COPY
 from .finding import Finding, Severity
@@ -445,7 +445,7 @@ def coverage_gaps(window: DrillFacts) -> Iterator[Finding]:
         name: [process for process in processes if process.index <= window.last]
         for name, processes in window.processes.items()
     }
-    standstills = [one for one in window.absences if one.kind in STANDSTILLS]
+    standstills = [one for one in window.absences if one.kind in FREEZING]
     for event, _, after, _ in window.notable_steps:
         if not isinstance(event, ev.CoverageSampled):
             continue

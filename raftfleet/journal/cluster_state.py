@@ -19,9 +19,9 @@ if TYPE_CHECKING:
     from .events import ClusterDescribed, DrillStarted, FaultIntent
 
 __all__ = [
+    "FREEZING",
     "ISOLATING",
     "SETTLES",
-    "STANDSTILLS",
     "ClockJump",
     "ClusterState",
     "Leader",
@@ -31,9 +31,9 @@ __all__ = [
     "ProcessState",
 ]
 
-STANDSTILLS = frozenset({"pause", "hanging-disk", "power-off"})
+FREEZING = frozenset({"pause", "hanging-disk", "power-off"})
 """Fault kinds under which a node can stop responding while its connections stay open."""
-ISOLATING = STANDSTILLS | frozenset({"partition", "partition-in", "partition-out", "lose-store"})
+ISOLATING = FREEZING | frozenset({"partition", "partition-in", "partition-out", "lose-store"})
 """Fault kinds under which a node's process is alive but cannot take part in the cluster."""
 SETTLES = 5.0
 """Seconds that a node may take to apply an entry or to learn of a membership change."""

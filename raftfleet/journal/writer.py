@@ -103,7 +103,7 @@ class Recorder:
                 os.fsync(self._file)
             except OSError as error:
                 raise JournalError(
-                    f"the journal in {self.folder} lacks its end: {error.strerror}",
+                    f"cannot write the last events of the journal in {self.folder}: {error.strerror}",
                     hint="free up disk space on the controller; the events written so far are readable",
                 ) from None
             finally:

@@ -86,7 +86,8 @@ def test_a_full_controller_heals_and_says_what_it_lacks(cluster: Fleet, small: P
     options = ("-e", f"runs={small}", "--runs", small)
     output = cluster.run("drill", drill, "-i", cluster.inventory, *options)
     assert output.code == 5, output.text
-    assert "lacks its end: No space left on device" in output.text
+    assert "cannot write the last events of the journal" in output.unwrapped
+    assert "No space left on device" in output.unwrapped
     assert set(running(cluster)) == ALL
     assert "started" not in healed(cluster), "it healed by itself"
     (run,) = (one for one in small.iterdir() if one.is_dir() and not one.is_symlink())
