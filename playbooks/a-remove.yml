@@ -1,10 +1,10 @@
-# Drill A: stop one node; the others carry on, and every group it led gets another leader.
+# Drill A: stop one node gracefully. The other nodes must keep serving, and elect a new leader if necessary.
 #
-#   -e victim=leader        which node to stop: follower, leader, "leader of offset_0", any, or a node's name
-#   -e stop_signal=TERM     how (INT, TERM)
-#   -e stop_grace=25        seconds the node is given to exit
+#   -e victim=leader        target node: leader, follower, "leader of GROUP", any or a node name (default: follower)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 #
-# The node is started again at the end: the cluster is left as it was found.
+# The node is restarted at the end of the drill.
 - name: "Drill A: stop {{ victim }}"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -50,11 +50,11 @@
         grace: "{{ stop_grace }}"
       register: stopped
 
-    - name: Wait until another node leads every group it led
+    - name: Wait for failover if the node was a leader
       raft_wait:
         for: failover
         node: "{{ stopped.node }}"
 
-    - name: Wait until the survivors agree
+    - name: Wait until the remaining nodes agree
       raft_wait:
         for: agreement

@@ -1,6 +1,6 @@
-# Drill B: a node that is down comes back by itself: it recovers its data, does not join as a new node, and catches up.
+# Drill B: start a stopped node. It must recover its data, rejoin as the same member and catch up.
 #
-# When every node is up, a follower is stopped first.
+# If every node is up, the drill first stops a follower.
 - name: "Drill B: let a node rejoin"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -42,7 +42,7 @@
         grace: "{{ stop_grace }}"
       when: raft.down | length == 0
 
-    - name: Start what is down
+    - name: Start the stopped nodes
       raft_start:
         node: down
 
@@ -50,6 +50,6 @@
       raft_wait:
         for: converged
 
-    - name: Wait until all agree
+    - name: Wait until all nodes agree
       raft_wait:
         for: agreement

@@ -1,12 +1,12 @@
-# Busy leader: other processes take most of the leader's processor time for a while; nothing may be lost.
+# Busy leader: put the leader's host under heavy CPU load. No acknowledged write may be lost.
 #
-# The leader may lose its groups meanwhile.
+# A leader change during the fault is allowed.
 #
-#   -e victim=follower      whose host: leader (default), "leader of offset_0", follower, any, or a node's name
-#   -e percent=90           how much of each core's time is taken, up to 90 (80)
-#   -e cores=1              how many cores (all)
-#   -e seconds=60           for how long (20)
-- name: "Busy leader: take {{ percent }} % of the processor time of {{ victim }}"
+#   -e victim=follower      target node: leader, follower, "leader of GROUP", any or a node name (default: leader)
+#   -e percent=90           share of each core to consume, at most 90 (default: 80)
+#   -e cores=1              number of cores to load (default: all)
+#   -e seconds=60           duration of the fault in seconds (default: 20)
+- name: "Busy leader: {{ percent }}% CPU load on the host of {{ victim }}"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
@@ -41,13 +41,13 @@
       groups_seen: 1
       watched_percent: 90
   tasks:
-    - name: "Keep the host of {{ victim }} busy for {{ seconds }} s"
+    - name: "Load the CPUs on the host of {{ victim }} for {{ seconds }} s"
       raft_cpu_load:
         node: "{{ victim }}"
         percent: "{{ percent }}"
         cores: "{{ cores }}"
         seconds: "{{ seconds }}"
 
-    - name: Wait until all agree
+    - name: Wait until all nodes agree
       raft_wait:
         for: agreement

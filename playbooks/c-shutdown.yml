@@ -1,7 +1,7 @@
-# Drill C: stop every node gracefully, one after another, leaders last. The cluster is left down.
+# Drill C: stop all nodes gracefully, one at a time and leaders last. The cluster is left down.
 #
-# So lost writes are not found.
-- name: "Drill C: graceful shutdown of all"
+# No data can be read back from a stopped cluster, so this drill does not detect lost writes.
+- name: "Drill C: shut down all nodes gracefully"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
@@ -27,7 +27,7 @@
     allow_quorum_loss: true
     watch: 0
   tasks:
-    - name: Stop a node and wait until it is gone
+    - name: Stop a node and wait until it has exited
       raft_stop:
         node: "{{ item }}"
         signal: "{{ stop_signal }}"

@@ -1,7 +1,7 @@
-# Stop every node and empty its data directories: the next start is a new generation of the cluster.
-# With --limit, these only.
+# Stop every node and empty its data directories, so that the next start creates a new cluster. With --limit, only the
+# selected nodes are stopped and wiped.
 #
-# Only directories that carry raftfleet's marker are touched; the program, its configuration and its logs stay.
+# Only directories that contain raftfleet's marker file are emptied. The binary, configuration and logs are kept.
 - import_playbook: stop.yml
 
 - name: Wipe

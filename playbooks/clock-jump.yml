@@ -1,10 +1,10 @@
-# Clock jump: a leader's clock is wrong for a while; nothing may be lost, and all agree again afterwards.
+# Clock jump: shift the leader's wall clock temporarily. No acknowledged write may be lost.
 #
-# Only the leader's process sees another time; the clock of its host stays right.
+# Only the node's processes see the shifted time. The host's clock does not change. The nodes must converge afterwards.
 #
-#   -e victim=follower      whose clock: leader (default), "leader of offset_0", follower, any, or a node's name
-#   -e ahead=-60            seconds by which it goes forward, or back (3600)
-#   -e seconds=60           for how long (20)
+#   -e victim=follower      target node: leader, follower, "leader of GROUP", any or a node name (default: leader)
+#   -e ahead=-60            offset in seconds; a negative value sets the clock back (default: 3600)
+#   -e seconds=60           duration of the fault in seconds (default: 20)
 - name: "Clock jump: the clock of {{ victim }} jumps by {{ ahead }} s"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -39,12 +39,12 @@
       groups_seen: 1
       watched_percent: 90
   tasks:
-    - name: "Let the clock of {{ victim }} jump for {{ seconds }} s"
+    - name: "Shift the clock of {{ victim }} for {{ seconds }} s"
       raft_clock_jump:
         node: "{{ victim }}"
         ahead: "{{ ahead }}"
         seconds: "{{ seconds }}"
 
-    - name: Wait until all agree
+    - name: Wait until all nodes agree
       raft_wait:
         for: agreement

@@ -1,8 +1,9 @@
-# Control plane: on the host of a node, the kubelet and all of its static pods are killed at the same moment, API server and etcd
-# among them; the others carry on. With k3s they are one process.
+# Control plane: kill the kubelet and all static pods on one Kubernetes host, including the API server and etcd.
 #
-#   -e victim=follower      whose host: leader (default), follower, any, or a node's name
-- name: "Control plane: kill that of {{ victim }}"
+# All processes are killed simultaneously (k3s runs them as a single process). The other hosts must keep serving.
+#
+#   -e victim=follower      target node: leader, follower, any or a node name (default: leader)
+- name: "Control plane: kill all components on the host of {{ victim }}"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
@@ -40,13 +41,13 @@
       watched_percent: 90
       log_lines: 10
   tasks:
-    - name: "Kill all of the control plane on the host of {{ victim }}"
+    - name: "Kill the whole control plane on the host of {{ victim }}"
       raft_kill:
         node: "{{ victim }}"
         control_plane: true
       register: stopped
 
-    - name: Wait until another node leads every group it led
+    - name: Wait for failover if the node was a leader
       raft_wait:
         for: failover
         node: "{{ stopped.node }}"

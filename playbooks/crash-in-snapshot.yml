@@ -1,12 +1,13 @@
-# Crash in a snapshot: a node that was away needs a snapshot, and is killed while it receives it.
+# Crash in a snapshot: kill a lagging node while it receives a snapshot. It must recover after a restart.
 #
-# When it is started again it must come to the same state as the others: every node's own store is compared.
+# At the end, the local data of all nodes is compared.
 #
-#   -e victim=n2            which node (default: a follower)
-#   -e count=1300           how many keys are created while it is down; more than the log keeps
-#                           (for etcd 6500, deployed with etcd_config: {snapshot-count: 1000})
-#   -e within=60            seconds that the snapshot may take to come
-#   -e delay=0.2            seconds by which all that it receives is late (0): a small snapshot is there before the kill
+#   -e victim=n2            target node (default: a follower)
+#   -e count=1300           keys to create while the node is down; must exceed the number of entries that the log retains
+#                           (default: 1300; for etcd use 6500, and deploy it with etcd_config: {snapshot-count: 1000})
+#   -e within=60            seconds to wait for the snapshot transfer to start (default: 60)
+#   -e delay=0.2            seconds of latency added to the node's inbound traffic, so that a small snapshot does not finish
+#                           before the kill (default: 0)
 - name: "Crash in a snapshot: kill {{ victim }} while it receives one"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -48,14 +49,15 @@
       watched_percent: 90
       log_lines: 10
   tasks:
-    - name: Check that a node without them needs a snapshot
+    - name: Check that count is large enough to force a snapshot
       assert:
         that: (count | int) > raft.log_keeps
-        fail_msg: "the log keeps {{ raft.log_keeps }} entries: -e count={{ raft.log_keeps * 13 // 10 }}"
+        fail_msg: "count is too small to force a snapshot, because the log keeps {{ raft.log_keeps }} entries.
+          Use -e count={{ raft.log_keeps * 13 // 10 }}"
         quiet: true
       run_once: true
 
-    - name: "Slow down what {{ victim }} receives"
+    - name: "Delay the inbound traffic of {{ victim }}"
       raft_slow_link:
         node: "{{ victim }}"
         delay: "{{ delay }}"
@@ -69,12 +71,12 @@
         grace: "{{ stop_grace }}"
       register: stopped
 
-    - name: Wait until another node leads every group it led
+    - name: Wait for failover if the node was a leader
       raft_wait:
         for: failover
         node: "{{ stopped.node }}"
 
-    - name: Write more than the log keeps
+    - name: Write more entries than the log retains
       raft_write:
         count: "{{ count }}"
         exceed_budget: true
@@ -84,22 +86,22 @@
         node: "{{ stopped.node }}"
         while: receiving a snapshot
       async: "{{ within }}"
-      poll: 0                      # it waits beside the next tasks
+      poll: 0                      # wait in the background while the next tasks run
 
     - name: "Start {{ stopped.node }}"
       raft_start:
         node: "{{ stopped.node }}"
 
-    - name: Wait until it was killed
+    - name: Wait until the node has been killed
       raft_wait:
         for: fault
       register: killed
 
-    - name: End the play if it was not
+    - name: End the play if the node was not killed
       meta: end_play
       when: killed is skipped
 
-    - name: Let its link be as fast as before
+    - name: Remove the network delay
       raft_heal:
       when: delay | float > 0
 

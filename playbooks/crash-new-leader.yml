@@ -1,9 +1,9 @@
-# Crash of a new leader: a leader is killed, and so is its successor, as soon as it is elected.
+# Crash of a new leader: kill the leader, then kill its successor as soon as it is elected.
 #
-# Of three nodes one is left then, so no write is acknowledged until the first is back; what was acknowledged stays.
+# A three-node cluster has no quorum until the first node is restarted. No acknowledged write may be lost.
 #
-#   -e victim="leader of offset_0"   which leader is killed first
-- name: "Crash of a new leader: kill {{ victim }}, and the next one right after its election"
+#   -e victim="leader of offset_0"   kill the leaders of this Raft group (default: leader)
+- name: "Crash of a new leader: kill {{ victim }}, then its successor right after its election"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
@@ -52,7 +52,7 @@
         while: newly elected
       register: stopped
 
-    - name: End the play if nobody was elected
+    - name: End the play if no leader was elected
       meta: end_play
       when: stopped is skipped
 
@@ -60,7 +60,7 @@
       raft_start:
         node: "{{ first.node }}"
 
-    - name: "Wait until another node leads all that {{ stopped.node }} led"
+    - name: "Wait for failover from {{ stopped.node }}"
       raft_wait:
         for: failover
         node: "{{ stopped.node }}"

@@ -1,10 +1,11 @@
-# Crash of one process: a node loses one of its processes (SIGKILL), such as the PostgreSQL of Patroni.
+# Crash of one process: kill a supervised process of a node with SIGKILL, such as PostgreSQL under Patroni.
 #
-# Whatever watches over it has to start it again, or let another node take over. Only for systems whose nodes have several.
+# The supervisor must restart the process or fail over to another node. This drill applies only to systems whose nodes run
+# several processes.
 #
-#   -e victim=follower      whose process: leader (default), follower, any, or a node's name
-#   -e process=NAME         which program (the one that the node's own process watches over)
-- name: "Crash of a process: {{ victim }} loses it, and goes on"
+#   -e victim=follower      target node: leader, follower, any or a node name (default: leader)
+#   -e process=NAME         process to kill (default: the first one that the node's main process supervises)
+- name: "Crash of one process: kill a supervised process of {{ victim }}"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
@@ -41,13 +42,13 @@
       raft_kill_process:
         node: "{{ victim }}"
         process: "{{ process }}"
-      register: struck
+      register: killed
 
-    - name: Wait until every group that it led has a leader
+    - name: Wait until the node's Raft groups have a leader
       raft_wait:
         for: failover
-        node: "{{ struck.node }}"
+        node: "{{ killed.node }}"
 
-    - name: Wait until all agree
+    - name: Wait until all nodes agree
       raft_wait:
         for: agreement

@@ -1,6 +1,6 @@
-# Crash: a node is killed (SIGKILL); the others carry on, and it recovers what it had.
+# Crash: kill a node with SIGKILL. The other nodes must keep serving, and the node must recover after a restart.
 #
-#   -e victim=follower      which node to kill: leader (default), follower, "leader of offset_0", any, or a node's name
+#   -e victim=follower      target node: leader, follower, "leader of GROUP", any or a node name (default: leader)
 - name: "Crash: kill {{ victim }}"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -44,7 +44,7 @@
         node: "{{ victim }}"
       register: stopped
 
-    - name: Wait until another node leads every group it led
+    - name: Wait for failover if the node was a leader
       raft_wait:
         for: failover
         node: "{{ stopped.node }}"

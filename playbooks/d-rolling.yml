@@ -1,8 +1,8 @@
-# Drill D: stop and restart every node in turn; each stays down until all it led has another leader.
+# Drill D: restart every node in turn. A stopped leader stays down until a new leader is elected.
 #
-#   -e rounds=3             how many rounds (default 1)
-#   -e stop_signal=TERM     how (INT, TERM)
-#   -e stop_grace=25        seconds a node is given to exit
+#   -e rounds=3             number of rounds (default: 1)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: "Drill D: stop and restart every node in turn"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false

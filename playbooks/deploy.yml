@@ -1,19 +1,19 @@
-# Bring the program and the configuration of every node to its host. Starts and stops nothing.
+# Install the binary and the configuration of every node on its host. No node is started or stopped.
 #
-# The role `node` does that for every system. Where nodes need more, raft_role names a role that does the rest.
+# The role `node` does this for every system. If the nodes need additional setup, set raft_role to a role that performs it.
 - name: Deploy
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   roles:
     - node
   tasks:
-    - name: Bring RobustMQ's certificates
+    - name: Install RobustMQ's certificates
       include_role:
         name: robustmq
         tasks_from: certificates
       when: raft_system | default('robustmq') == 'robustmq'
 
-    - name: Do the rest
+    - name: Apply the role named in raft_role
       include_role:
         name: "{{ raft_role }}"
       when: raft_role is defined

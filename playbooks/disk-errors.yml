@@ -1,10 +1,11 @@
-# Disk errors: every sync of a node fails for a while; the others carry on, and it recovers once its disk is well again.
+# Disk errors: make every disk sync of a node fail temporarily. The node must recover afterwards.
 #
-#   -e victim=leader        whose disk: follower (default), leader, "leader of offset_0", any, or a node's name
-#   -e seconds=60           for how long (10)
+# The other nodes must keep serving. The target node is allowed to exit, which is the safe response to a failed sync. The
+# drill then starts it again.
 #
-# The node may stop, as it should when it cannot know what is on its disk: then it is started again. If it has not caught up
-# 20 s later (-e catch_up=20) it is restarted.
+#   -e victim=leader        target node: leader, follower, "leader of GROUP", any or a node name (default: follower)
+#   -e seconds=60           duration of the fault in seconds (default: 10)
+#   -e catch_up=20          seconds that the node has to catch up after the fault before it is restarted (default: 20)
 - name: "Disk errors: every sync of {{ victim }} fails"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -39,7 +40,7 @@
       groups_seen: 1
       watched_percent: 90
   tasks:
-    - name: "Let every sync of {{ victim }} fail for {{ seconds }} s"
+    - name: "Make every disk sync of {{ victim }} fail for {{ seconds }} s"
       raft_disk:
         node: "{{ victim }}"
         effect: error

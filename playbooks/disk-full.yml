@@ -1,11 +1,13 @@
-# Disk full: a node's disk fills up; the others carry on, and it recovers once there is room again.
+# Disk full: fill a node's data disk temporarily. The node must recover when the space is freed.
 #
-#   -e victim=leader        whose disk: follower (default), leader, "leader of offset_0", any, or a node's name
-#   -e seconds=60           for how long (20)
-#   -e free_mb=10           how much to leave free (0)
-#   -e root_disk=true       even if the whole host lives on that disk
+# The other nodes must keep serving. The target node is allowed to exit or to lag during the fault. Log in as root if the
+# login user's home directory is on the same disk.
 #
-# Log in as root if your home directory is on that disk. The node may stop or fall behind meanwhile. If it has not caught up 20 s later (-e catch_up=20) it is restarted.
+#   -e victim=leader        target node: leader, follower, "leader of GROUP", any or a node name (default: follower)
+#   -e seconds=60           duration of the fault in seconds (default: 20)
+#   -e free_mb=10           megabytes to leave free (default: 0)
+#   -e root_disk=true       fill the disk even if it holds the host's root file system
+#   -e catch_up=20          seconds that the node has to catch up after the fault before it is restarted (default: 20)
 - name: "Disk full: fill the disk of {{ victim }}"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false

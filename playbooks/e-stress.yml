@@ -1,9 +1,9 @@
-# Drill E: round after round every node is stopped and restarted, and the first once more while it recovers.
+# Drill E: run repeated rolling restarts. In each round, also stop the first node while it is recovering.
 #
-#   -e rounds=10                      how many rounds
-#   -e kill_during_recovery=false     let the first node recover before it is stopped again
-#   -e stop_signal=TERM               how (INT, TERM)
-#   -e stop_grace=25                  seconds a node is given to exit
+#   -e rounds=10                    number of rounds (default: 10)
+#   -e kill_during_recovery=false   let the first node recover fully before it is stopped again
+#   -e stop_signal=TERM             signal that stops a node: INT or TERM (default: INT)
+#   -e stop_grace=25                seconds that a node is given to exit (default: 25)
 - name: "Drill E: stop and restart under stress"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -46,7 +46,7 @@
       watched_percent: 90
       log_lines: 10
   tasks:
-    - name: "Stress the cluster for a round"
+    - name: "Run a round of restarts"
       include_tasks: steps/stress-round.yml
       loop: "{{ range(1, (rounds | int) + 1) | list }}"
       loop_control: {loop_var: round}

@@ -1,12 +1,12 @@
-# Drill F: what was acknowledged before a restart is in every node's own store after it, round after round.
+# Drill F: run repeated rolling restarts. After each round, every replica must contain all acknowledged writes.
 #
-# Each round writes, stops and restarts every node, the leader of the chosen group first, and reads all stores back.
+# Each round writes keys, restarts every node (the leader of the chosen Raft group first) and reads each node's local data.
 #
-#   -e rounds=10                how many rounds
-#   -e group=offset_0           whose leader is stopped first (default: the first group)
-#   -e writes_per_round=3       beside what is written all the time
-#   -e stop_signal=TERM         how (INT, TERM)
-#   -e stop_grace=25            seconds a node is given to exit
+#   -e rounds=10            number of rounds (default: 10)
+#   -e group=offset_0       Raft group whose leader is stopped first (default: the first Raft group)
+#   -e writes_per_round=3   writes per round, in addition to the continuous workload (default: 3)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: "Drill F: the state machine under repeated restarts"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -50,7 +50,7 @@
       watched_percent: 90
       log_lines: 10
   tasks:
-    - name: "Write, restart every node, read back"
+    - name: "Write, restart every node and read the data back"
       include_tasks: steps/state-machine-round.yml
       loop: "{{ range(1, (rounds | int) + 1) | list }}"
       loop_control: {loop_var: round}

@@ -1,10 +1,10 @@
-# Fast restart: a leader that is back before the election timeout keeps leading, in the same term.
+# Fast restart: restart the leader before the election timeout expires. It should remain leader in the same term.
 #
-# It looks like a failover but is not one: this drill shows what a drill that restarts too early would call a success.
-# When an election comes first after all, the verdict is inconclusive: the trap was not seen.
+# Such a restart looks like a successful failover, although no failover was exercised. This drill demonstrates the
+# difference. If an election happens before the leader is back, the verdict is inconclusive.
 #
-#   -e victim="leader of offset_0"   which leader
-- name: "Fast restart: stop {{ victim }} and start it at once"
+#   -e victim="leader of offset_0"   target the leader of this Raft group (default: leader)
+- name: "Fast restart: stop {{ victim }} and restart it immediately"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:

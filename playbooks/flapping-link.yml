@@ -1,11 +1,12 @@
-# Flapping link: the link between a follower and the leader fails again and again; both still reach the others.
+# Flapping link: repeatedly cut the link between the leader and one follower. Both still reach the other nodes.
 #
-# A follower that misses its leader asks for votes, and may take over: `leader-undisturbed` warns of it.
+# A follower that receives no heartbeats starts an election and can depose the leader. The check `leader-undisturbed`
+# reports this as a warning.
 #
-#   -e times=5              how often the link fails
-#   -e seconds=2            for how long each time
-#   -e victim=n2            which follower
-- name: "Flapping link: {{ victim }} and the leader lose each other {{ times }} times"
+#   -e times=5              number of link failures (default: 5)
+#   -e seconds=2            duration of each failure in seconds (default: 2)
+#   -e victim=n2            target node (default: a follower)
+- name: "Flapping link: cut the link between {{ victim }} and the leader {{ times }} times"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:

@@ -1,10 +1,10 @@
-# Freeze leader: the leader's process stands still (SIGSTOP) until others lead; when it wakes it must follow them.
+# Freeze leader: pause the leader with SIGSTOP until another node is elected. It must resume as a follower.
 #
-# Its connections stay open meanwhile, as they do when a virtual machine is suspended or a disk hangs.
+# The leader's connections stay open, as they do when a virtual machine is suspended or a disk hangs.
 #
-#   -e victim="leader of offset_0"   which leader
-#   -e seconds=40                    for how long (until others lead)
-- name: "Freeze leader: {{ victim }} stands still until others lead"
+#   -e victim="leader of offset_0"   target the leader of this Raft group (default: leader)
+#   -e seconds=40                    duration of the fault in seconds (default: until another leader is elected)
+- name: "Freeze leader: pause {{ victim }} until another node is elected"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
@@ -48,12 +48,12 @@
         seconds: "{{ seconds | default(omit, true) }}"
       register: frozen
 
-    - name: Wait until another node leads every group it led
+    - name: Wait for failover if the node was a leader
       raft_wait:
         for: failover
         node: "{{ frozen.node }}"
 
-    - name: Write what it does not know when it wakes
+    - name: Write new values through the other nodes
       raft_write:
         kind: register
         count: 10

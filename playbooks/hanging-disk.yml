@@ -1,10 +1,10 @@
-# Hanging disk: nothing that the leader syncs to its disk returns, until others lead; then they must go on with the writes.
+# Hanging disk: block the leader's disk syncs until another node is elected. Writes must resume on the new leader.
 #
-# Its process lives meanwhile. A leader that keeps its followers by heartbeats alone stops all writes.
+# The process keeps running. A leader that still sends heartbeats while its disk hangs stalls all writes.
 #
-#   -e victim="leader of offset_0"   which leader
-#   -e seconds=40                    for how long (until others lead)
-- name: "Hanging disk: no sync of {{ victim }} returns until others lead"
+#   -e victim="leader of offset_0"   target the leader of this Raft group (default: leader)
+#   -e seconds=40                    duration of the fault in seconds (default: until another leader is elected)
+- name: "Hanging disk: block the disk syncs of {{ victim }} until another node is elected"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
@@ -37,20 +37,20 @@
       groups_seen: 1
       watched_percent: 90
   tasks:
-    - name: "Let no sync of {{ victim }} return"
+    - name: "Block the disk syncs of {{ victim }}"
       raft_disk:
         node: "{{ victim }}"
         seconds: "{{ seconds | default(omit, true) }}"
       register: hanging
 
-    - name: Wait until another node leads every group it led
+    - name: Wait for failover if the node was a leader
       raft_wait:
         for: failover
         node: "{{ hanging.node }}"
 
-    - name: Write what it does not know yet
+    - name: Write new values through the other nodes
       raft_write:
         kind: register
         count: 10
         node: "{{ raft.nodes | difference([hanging.node]) }}"
-      ignore_errors: true   # nobody may take any: that is judged by the drill's own writes
+      ignore_errors: true   # all of these writes can fail; the checks judge the stall from the continuous workload

@@ -1,7 +1,7 @@
-# Host reset of all: the hosts of all nodes end at the same moment and boot again, as when a rack loses its power. All else that
-# runs there ends, too.
+# Host reset of all: hard-reset the hosts of all nodes simultaneously. This also kills everything else on them.
 #
-# For nodes whose data lie on the hosts' own disks; `power-loss-all` spares the hosts. Their units have to start as these boot.
+# This simulates a rack power failure for nodes whose data is on the hosts' system disks. `power-loss-all` does not reboot
+# the hosts. The nodes' systemd units must be enabled at boot.
 - name: "Host reset of all: reset every node's host at the same moment"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -35,7 +35,7 @@
       raft_reset_host:
         node: all
 
-    - name: Wait until every group has a leader
+    - name: Wait until every Raft group has a leader
       raft_wait:
         for: leader
 
@@ -43,6 +43,6 @@
       raft_wait:
         for: converged
 
-    - name: Wait until all agree
+    - name: Wait until all nodes agree
       raft_wait:
         for: agreement

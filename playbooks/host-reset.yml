@@ -1,9 +1,9 @@
-# Host reset: the whole host of a node ends without warning and boots again, as when its power fails. All else that runs there
-# ends, too.
+# Host reset: hard-reset the host of one node, as in a power failure. This also kills everything else on the host.
 #
-#   -e victim=follower      which node's: leader (default), follower, "leader of offset_0", any, or a node's name
+#   -e victim=follower      target node: leader, follower, "leader of GROUP", any or a node name (default: leader)
 #
-# For nodes whose data lie on the host's own disk; `power-loss` spares the host. Their units have to start as it boots.
+# Use this drill for nodes whose data is on the host's system disk. `power-loss` does not reboot the host. The node's
+# systemd unit must be enabled at boot.
 - name: "Host reset: reset the host of {{ victim }}"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false

@@ -1,11 +1,12 @@
-# Isolate follower: a follower is cut off for a while, and the leader should go on leading after its return.
+# Isolate follower: partition a follower temporarily. Its return should not depose the leader.
 #
-# A follower that hears of no leader asks for votes again and again, each time in a higher term. When it is back, that can
-# cost a healthy leader its groups, even half a minute later: the drill goes on watching, and `leader-undisturbed` warns.
+# An isolated follower can start one election after another, each with a higher term. After it reconnects, that term can
+# depose a healthy leader, even 30 s later. The drill keeps observing after the fault, and the check `leader-undisturbed`
+# reports this as a warning.
 #
-#   -e seconds=10           how long it is cut off
-#   -e victim=n2            which node to cut off, if not any follower
-- name: "Isolate follower: {{ victim }} is cut off for {{ seconds }} s"
+#   -e seconds=10           duration of the partition in seconds (default: 10)
+#   -e victim=n2            target node (default: a follower)
+- name: "Isolate follower: partition {{ victim }} for {{ seconds }} s"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
@@ -43,7 +44,7 @@
       watched_percent: 90
       log_lines: 10
   tasks:
-    - name: "Cut {{ victim }} off from the others"
+    - name: "Partition {{ victim }} from the other nodes"
       raft_partition:
         node: "{{ victim }}"
         seconds: "{{ seconds }}"

@@ -1,10 +1,9 @@
-# Isolate leader: the leader and the others cannot reach each other until others lead; clients still reach all of them.
+# Isolate leader: partition the leader from its peers until another node is elected. Clients still reach all nodes.
 #
-# The old leader may believe for a while that it still leads, but nothing that is written through it may be acknowledged and
-# lost.
+# The old leader can consider itself leader for some time. It must not acknowledge writes that are later lost.
 #
-#   -e victim="leader of offset_0"   which leader
-- name: "Isolate leader: {{ victim }} is cut off until others lead"
+#   -e victim="leader of offset_0"   target the leader of this Raft group (default: leader)
+- name: "Isolate leader: partition {{ victim }} until another node is elected"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
@@ -42,17 +41,17 @@
       watched_percent: 90
       log_lines: 10
   tasks:
-    - name: "Cut {{ victim }} off from the others"
+    - name: "Partition {{ victim }} from the other nodes"
       raft_partition:
         node: "{{ victim }}"
       register: isolated
 
-    - name: Wait until another node leads every group it led
+    - name: Wait for failover if the node was a leader
       raft_wait:
         for: failover
         node: "{{ isolated.node }}"
 
-    - name: Write what it does not know when it is back
+    - name: Write new values through the other nodes
       raft_write:
         kind: register
         count: 10

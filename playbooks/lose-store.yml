@@ -1,10 +1,10 @@
-# Lose store: the leader cannot reach the store in which it renews its lock (etcd, for one) until others lead.
+# Lose store: partition the leader from the DCS that holds its leader lock (such as etcd) until another node is elected.
 #
-# It has to give up before another node leads, or both take writes. Some systems let it go on while all other nodes agree:
-# Patroni does with failsafe_mode.
+# The leader must step down before its successor is promoted, or both accept writes. Some systems keep the leader as long as
+# all other nodes confirm it, as Patroni does with failsafe_mode.
 #
-#   -e victim=n1            which node, if not the leader
-- name: "Lose store: {{ victim }} cannot reach it until others lead"
+#   -e victim=n1            target node (default: leader)
+- name: "Lose store: partition {{ victim }} from the DCS until another node is elected"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
@@ -39,17 +39,17 @@
       watched_percent: 90
       log_lines: 10
   tasks:
-    - name: "Cut {{ victim }} off from the store"
+    - name: "Partition {{ victim }} from the DCS"
       raft_lose_store:
         node: "{{ victim }}"
       register: cut
 
-    - name: Wait until another node leads every group it led
+    - name: Wait for failover if the node was a leader
       raft_wait:
         for: failover
         node: "{{ cut.node }}"
 
-    - name: Write what it does not know when it is back
+    - name: Write new values through the other nodes
       raft_write:
         kind: register
         count: 10

@@ -1,10 +1,11 @@
-# Member change: a running voter is removed from the cluster, added again as a learner, and made a voter.
+# Member change: remove a running voter from the cluster, add it back as a learner and promote it to voter.
 #
-# Only for etcd that raftfleet deployed.
+# This drill applies only to etcd clusters that raftfleet deployed. The removed node is stopped if it does not exit by
+# itself.
 #
-#   -e victim=leader        which node: follower, leader, any, or a node's name
-#   -e stop_signal=TERM     how it is stopped (INT, TERM), where a removed node goes on running
-#   -e stop_grace=25        seconds it is given to exit
+#   -e victim=leader        target node: leader, follower, any or a node name (default: follower)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: "Member change: remove {{ victim }} and add it again"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -52,12 +53,12 @@
         state: absent
       register: removed
 
-    - name: Wait until another node leads every group it led
+    - name: Wait for failover if the node was a leader
       raft_wait:
         for: failover
         node: "{{ removed.node }}"
 
-    - name: "Stop {{ removed.node }}, if it has not ended by itself"
+    - name: "Stop {{ removed.node }} if it has not exited"
       raft_stop:
         node: "{{ removed.node }}"
         signal: "{{ stop_signal }}"

@@ -1,10 +1,13 @@
-# Mix: faults of all kinds at random nodes, one after another.
+# Mix: inject random faults into random nodes, one at a time.
 #
-#   -e minutes=5            for how long; there is a fault every 10 s, or later if the one before lasts longer
-#   -e seed=1234            repeats a mix, whose seed is shown before its first fault
-#   -e root_disk=true       fill disks too that a whole host lives on
-#   -e kinds=freeze,kill    only these; else freeze, cut off, deaf, mute and kill, and where the hosts can have them
-#                           slow link, full disk, busy host, wrong clock, hanging disk and power
+#   -e minutes=5            duration (default: 1); a fault starts every 10 s, or later if the previous one takes longer
+#   -e seed=1234            repeat an earlier mix; each run prints its seed before the first fault
+#   -e root_disk=true       also fill disks that hold a host's root file system
+#   -e kinds=freeze,kill    inject only these kinds of fault
+#
+# The default kinds are `freeze` (SIGSTOP), `cut off` (partition), `deaf` (inbound partition), `mute` (outbound partition)
+# and `kill`. If the hosts support them, `slow link`, `full disk`, `busy host`, `wrong clock`, `hanging disk` and `power`
+# are added.
 - name: "Mix: random faults for {{ minutes }} min"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -15,7 +18,7 @@
     root_disk: false
   drill:
     id: mix
-    expects:                     # not starts and rejoins: a mix need not stop a node
+    expects:                     # starts and rejoins are omitted, because a mix does not always stop a node
       - leader-undisturbed
       - converges
       - membership-agrees
@@ -59,11 +62,11 @@
     - name: Check the kinds of faults
       assert:
         that: wanted_kinds | difference(usual_kinds + other_kinds) == []
-        fail_msg: "no such kind: {{ wanted_kinds | difference(usual_kinds + other_kinds) | join(', ') }}
-          (there are {{ (usual_kinds + other_kinds) | join(', ') }})"
+        fail_msg: "unknown fault kind: {{ wanted_kinds | difference(usual_kinds + other_kinds) | join(', ') }}
+          (valid kinds: {{ (usual_kinds + other_kinds) | join(', ') }})"
       run_once: true
 
-    - name: See whether links can be slow
+    - name: Check whether the hosts support slow links
       raft_slow_link:
         node: "{{ item }}"
       loop: "{{ raft.nodes }}"
@@ -71,7 +74,7 @@
       when: not wanted_kinds or 'slow link' in wanted_kinds
       register: slow_links
 
-    - name: See whether disks can be full
+    - name: Check whether the hosts support full disks
       raft_fill_disk:
         node: all
         root_disk: "{{ root_disk }}"
@@ -79,28 +82,28 @@
       when: not wanted_kinds or 'full disk' in wanted_kinds
       register: full_disk
 
-    - name: See whether hosts can be busy
+    - name: Check whether the hosts support CPU load
       raft_cpu_load:
         node: all
       check_mode: true
       when: not wanted_kinds or 'busy host' in wanted_kinds
       register: busy_host
 
-    - name: See whether clocks can be wrong
+    - name: Check whether the hosts support clock jumps
       raft_clock_jump:
         node: all
       check_mode: true
       when: not wanted_kinds or 'wrong clock' in wanted_kinds
       register: wrong_clock
 
-    - name: See whether disks can hang
+    - name: Check whether the hosts support hanging disks
       raft_disk:
         node: all
       check_mode: true
       when: not wanted_kinds or 'hanging disk' in wanted_kinds
       register: hanging_disk
 
-    - name: See whether disks can lose power
+    - name: Check whether the hosts support power loss
       raft_power_off:
         node: all
       check_mode: true
@@ -118,12 +121,12 @@
           + ([] if power is skipped else ['power']) }}"
       run_once: true
 
-    - name: Show both
+    - name: Show the seed and the kinds of faults
       debug:
         msg: "-e seed={{ mix_seed }} repeats this mix of {{ mix_kinds | join(', ') }}"
       run_once: true
 
-    - name: Look at the clock
+    - name: Compute the end time
       set_fact:
         mix_ends: "{{ now(utc=true).timestamp() + minutes | float * 60 }}"
       run_once: true

@@ -1,8 +1,8 @@
-# One-way partition: the others no longer hear the leader, but it still hears them.
+# One-way partition: drop the leader's outbound traffic to its peers. It still receives their traffic.
 #
-#   -e direction=in                  the other way round: it hears nothing, and they still hear it
-#   -e victim="leader of offset_0"   which leader
-- name: "One-way partition: what {{ victim }} sends is lost, or what it is sent"
+#   -e direction=in                  drop the leader's inbound traffic instead (default: out)
+#   -e victim="leader of offset_0"   target the leader of this Raft group (default: leader)
+- name: "One-way partition: drop the {{ direction }}bound traffic of {{ victim }}"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
@@ -41,18 +41,18 @@
       watched_percent: 90
       log_lines: 10
   tasks:
-    - name: "Cut the connections of {{ victim }}, one way: {{ direction }}"
+    - name: "Drop the {{ direction }}bound traffic of {{ victim }}"
       raft_partition:
         node: "{{ victim }}"
         direction: "{{ direction }}"
       register: isolated
 
-    - name: Wait until another node leads every group it led
+    - name: Wait for failover if the node was a leader
       raft_wait:
         for: failover
         node: "{{ isolated.node }}"
 
-    - name: Write what it does not know when it is back
+    - name: Write new values through the other nodes
       raft_write:
         kind: register
         count: 10

@@ -1,7 +1,7 @@
-# Power loss of all: every node loses its power at the same moment, as in a rack; what was acknowledged must be there afterwards.
+# Power loss of all: simulate a simultaneous power loss on all nodes. Every acknowledged write must survive.
 #
-# Killing every node finds nothing of this: the kernel still has what they wrote. Their data must lie on disks that nothing else
-# uses, ext4 or XFS.
+# Killing all nodes does not test this, because unsynced data survives in the page cache. Each node's data must be on a
+# dedicated ext4 or XFS file system.
 - name: "Power loss of all: every node at the same moment"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -35,11 +35,11 @@
       raft_power_off:
         node: all
 
-    - name: Start them again
+    - name: Start the stopped nodes
       raft_start:
         node: down
 
-    - name: Wait until every group has a leader
+    - name: Wait until every Raft group has a leader
       raft_wait:
         for: leader
 
@@ -47,6 +47,6 @@
       raft_wait:
         for: converged
 
-    - name: Wait until all agree
+    - name: Wait until all nodes agree
       raft_wait:
         for: agreement

@@ -1,8 +1,8 @@
-# Power loss: a node loses its power, and with it what it had not synced; the others carry on, and it recovers the rest.
+# Power loss: kill a node and discard its unsynced data. The other nodes must keep serving, and the node must recover.
 #
-#   -e victim=follower      which node: leader (default), follower, "leader of offset_0", any, or a node's name
+#   -e victim=follower      target node: leader, follower, "leader of GROUP", any or a node name (default: leader)
 #
-# Its data must lie on a disk that nothing else uses, ext4 or XFS.
+# The node's data must be on a dedicated ext4 or XFS file system.
 - name: "Power loss: cut the power of {{ victim }}"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -43,7 +43,7 @@
         node: "{{ victim }}"
       register: stopped
 
-    - name: Wait until another node leads every group it led
+    - name: Wait for failover if the node was a leader
       raft_wait:
         for: failover
         node: "{{ stopped.node }}"

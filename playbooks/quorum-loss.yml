@@ -1,9 +1,8 @@
-# Quorum loss: all but a minority are down; nothing is acknowledged, and when they are back nothing is missing.
+# Quorum loss: stop all followers, then restart them. No write may be acknowledged without a quorum, or lost afterwards.
 #
-# The remaining node may report itself as leader while it is alone: that is not counted. It can still be read, but what
-# it holds may be outdated.
+# The remaining node is allowed to keep reporting itself as leader. It can still be read, but its data may be stale.
 #
-#   -e tries=2              how many writes are tried without a quorum
+#   -e tries=2              number of writes to attempt without a quorum (default: 2)
 - name: "Quorum loss: every follower is down"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -45,7 +44,7 @@
     - name: "Stop every node but the leader"
       raft_stop:
         node: "{{ raft.followers }}"
-        signal: "{{ 'KILL' if raft.stopped_leave else stop_signal }}"    # otherwise the last one rightly goes on alone
+        signal: "{{ 'KILL' if raft.stopped_leave else stop_signal }}"    # members that leave gracefully would shrink the quorum
         grace: "{{ stop_grace }}"
 
     - name: Try to write without a quorum
@@ -55,14 +54,14 @@
       register: tried
       failed_when: tried.acknowledged > 0
 
-    - name: Read what the remaining node holds
+    - name: Read the remaining node's local data
       raft_read_back:
 
-    - name: Start them again
+    - name: Start the stopped nodes
       raft_start:
         node: down
 
-    - name: Wait until every group has a leader
+    - name: Wait until every Raft group has a leader
       raft_wait:
         for: leader
 
@@ -70,6 +69,6 @@
       raft_wait:
         for: converged
 
-    - name: Wait until all agree
+    - name: Wait until all nodes agree
       raft_wait:
         for: agreement

@@ -1,10 +1,11 @@
-# Replace member: a node loses its data and is replaced by an empty one: removed, added as a learner, made a voter.
+# Replace member: stop a node, remove it from the cluster and wipe it. Add it back as a learner and promote it to voter.
 #
-# The others carry on meanwhile, and at the end its store equals theirs. Only for etcd that raftfleet deployed.
+# The other nodes must keep serving, and all replicas must have the same data at the end. This drill applies only to etcd
+# clusters that raftfleet deployed.
 #
-#   -e victim=leader        which node: follower, leader, any, or a node's name
-#   -e stop_signal=TERM     how it is stopped (INT, TERM)
-#   -e stop_grace=25        seconds it is given to exit
+#   -e victim=leader        target node: leader, follower, any or a node name (default: follower)
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: "Replace member: {{ victim }} loses its data"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -54,7 +55,7 @@
         grace: "{{ stop_grace }}"
       register: stopped
 
-    - name: Wait until another node leads every group it led
+    - name: Wait for failover if the node was a leader
       raft_wait:
         for: failover
         node: "{{ stopped.node }}"

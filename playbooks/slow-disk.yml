@@ -1,10 +1,10 @@
-# Slow disk: each sync of the leader takes longer for a while; nothing may be lost.
+# Slow disk: delay every disk sync of the leader temporarily. No acknowledged write may be lost.
 #
-# The leader may lose its groups meanwhile.
+# A leader change during the fault is allowed.
 #
-#   -e victim=follower      whose disk: leader (default), "leader of offset_0", follower, any, or a node's name
-#   -e delay=1              seconds that each sync takes longer (0.2)
-#   -e seconds=60           for how long (20)
+#   -e victim=follower      target node: leader, follower, "leader of GROUP", any or a node name (default: leader)
+#   -e delay=1              seconds added to each sync (default: 0.2)
+#   -e seconds=60           duration of the fault in seconds (default: 20)
 - name: "Slow disk: each sync of {{ victim }} takes {{ delay }} s longer"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -46,6 +46,6 @@
         delay: "{{ delay }}"
         seconds: "{{ seconds }}"
 
-    - name: Wait until all agree
+    - name: Wait until all nodes agree
       raft_wait:
         for: agreement

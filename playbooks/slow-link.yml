@@ -1,11 +1,13 @@
-# Slow link: a node hears the others late for a while; nothing may be lost, and all agree again afterwards.
+# Slow link: add latency to the traffic that a node receives from its peers. No acknowledged write may be lost.
 #
-#   -e victim=leader        whose links: follower (default), leader, "leader of offset_0", any, or a node's name
-#   -e delay=0.2            seconds by which all that it receives from the others is late (0.1)
-#   -e jitter=0.05          seconds by which that varies (0)
-#   -e loss=5               percent that is lost (0)
-#   -e seconds=60           for how long (20)
-- name: "Slow link: slow down what {{ victim }} receives"
+# The nodes must converge after the fault.
+#
+#   -e victim=leader        target node: leader, follower, "leader of GROUP", any or a node name (default: follower)
+#   -e delay=0.2            added latency in seconds (default: 0.1)
+#   -e jitter=0.05          variation of the latency in seconds (default: 0)
+#   -e loss=5               packet loss in percent (default: 0)
+#   -e seconds=60           duration of the fault in seconds (default: 20)
+- name: "Slow link: delay the inbound traffic of {{ victim }}"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
@@ -48,6 +50,6 @@
         loss: "{{ loss }}"
         seconds: "{{ seconds }}"
 
-    - name: Wait until all agree
+    - name: Wait until all nodes agree
       raft_wait:
         for: agreement

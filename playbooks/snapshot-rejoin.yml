@@ -1,12 +1,12 @@
-# Snapshot rejoin: a node misses more than the log keeps, so it is brought up to date by a snapshot.
+# Snapshot rejoin: keep a node down until it has missed more entries than the log retains. It must catch up from a snapshot.
 #
-# Equal indices prove nothing then: every node's own store is compared.
+# Equal log indices do not prove that a snapshot was applied correctly, so the local data of all nodes is compared.
 #
-#   -e wiped=true           its data are removed while it is down; first one node is made to lead every group, as a
-#                           node without data can join only through such a node
-#   -e count=1300           how many keys are created while it is down; more than the log keeps
-#                           (for etcd 6500, deployed with etcd_config: {snapshot-count: 1000})
-#   -e victim=n2            which node (default: a follower)
+#   -e wiped=true           also wipe the node's data while it is down; an empty node can join only through a node that is
+#                           leader of every Raft group, so the drill first moves all leadership to one node
+#   -e count=1300           keys to create while the node is down; must exceed the number of entries that the log retains
+#                           (default: 1300; for etcd use 6500, and deploy it with etcd_config: {snapshot-count: 1000})
+#   -e victim=n2            target node (default: a follower)
 - name: "Snapshot rejoin: {{ victim }} misses {{ count }} writes"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -46,27 +46,28 @@
       watched_percent: 90
       log_lines: 10
   tasks:
-    - name: Check that a node without them needs a snapshot
+    - name: Check that count is large enough to force a snapshot
       assert:
         that: (count | int) > raft.log_keeps
-        fail_msg: "the log keeps {{ raft.log_keeps }} entries: -e count={{ raft.log_keeps * 13 // 10 }}"
+        fail_msg: "count is too small to force a snapshot, because the log keeps {{ raft.log_keeps }} entries.
+          Use -e count={{ raft.log_keeps * 13 // 10 }}"
         quiet: true
       run_once: true
 
-    - name: Check that a node may be wiped
+    - name: Check that the node can be wiped
       raft_wipe:
         node: "{{ victim }}"
       check_mode: true
       when: wiped | bool
 
-    - name: Have one node lead every group
+    - name: Make one node leader of every Raft group
       raft_gather:
         signal: "{{ stop_signal }}"
         grace: "{{ stop_grace }}"
       register: gathered
       when: wiped | bool
 
-    - name: End the play unless one node leads every group
+    - name: End the play unless one node is leader of every Raft group
       meta: end_play
       when: not (gathered.met | default(true))
 
@@ -77,18 +78,18 @@
         grace: "{{ stop_grace }}"
       register: stopped
 
-    - name: Wait until another node leads every group it led
+    - name: Wait for failover if the node was a leader
       raft_wait:
         for: failover
         node: "{{ stopped.node }}"
 
-    - name: Check that one node still leads every group
+    - name: Check that one node is still leader of every Raft group
       raft_gather:
         tries: 0
       register: gathered
       when: wiped | bool
 
-    - name: End the play unless one node leads every group
+    - name: End the play unless one node is leader of every Raft group
       meta: end_play
       when: not (gathered.met | default(true))
 
@@ -97,7 +98,7 @@
         node: "{{ stopped.node }}"
       when: wiped | bool
 
-    - name: "Write more than the log keeps"
+    - name: "Write more entries than the log retains"
       raft_write:
         count: "{{ count }}"
         exceed_budget: true

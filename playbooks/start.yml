@@ -1,5 +1,5 @@
-# Start every node that is down, one at a time: the next only when the one before is up and every live node sees it.
-# With --limit, these only.
+# Start every node that is down, one at a time. Each node must be up and visible to all running nodes before the next one
+# starts. With --limit, only the selected nodes are started.
 - name: Start
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
@@ -8,7 +8,7 @@
       raft_start:
         node: "{{ ansible_play_hosts }}"
 
-    - name: Wait until all agree
+    - name: Wait until all nodes agree
       raft_wait:
         for: agreement
       register: agreement

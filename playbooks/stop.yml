@@ -1,7 +1,7 @@
-# Stop every node gracefully, one after another, leaders last; with --limit, these only.
+# Stop all nodes gracefully, one at a time and leaders last. With --limit, only the selected nodes are stopped.
 #
-#   -e stop_signal=TERM     how (INT, TERM)
-#   -e stop_grace=25        seconds each node is given to exit
+#   -e stop_signal=TERM     signal that stops a node: INT or TERM (default: INT)
+#   -e stop_grace=25        seconds that a node is given to exit (default: 25)
 - name: Stop
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false

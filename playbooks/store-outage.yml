@@ -1,10 +1,10 @@
-# Store outage: no node reaches the store that chooses the leader for a while, as when it has lost its own quorum.
+# Store outage: partition all nodes temporarily from the DCS that holds the leader lock (such as etcd).
 #
-# The leader gives up, and nobody takes writes until the store is back. With Patroni's failsafe_mode it goes on, as long as
-# all other nodes answer it.
+# To the nodes, this looks like a DCS that has lost its quorum. The leader is expected to step down, so writes fail until
+# the DCS is back. With Patroni's failsafe_mode the leader keeps its role as long as it can reach all other nodes.
 #
-#   -e seconds=60           how long
-- name: "Store outage: nobody reaches the store for {{ seconds }} s"
+#   -e seconds=60           duration of the fault in seconds (default: 60)
+- name: "Store outage: the DCS is unreachable for {{ seconds }} s"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
@@ -35,12 +35,12 @@
       log_lines: 10
     allow_quorum_loss: true
   tasks:
-    - name: "Cut every node off from the store for {{ seconds }} s"
+    - name: "Partition every node from the DCS for {{ seconds }} s"
       raft_lose_store:
         node: all
         seconds: "{{ seconds }}"
 
-    - name: Wait until every group has a leader
+    - name: Wait until every Raft group has a leader
       raft_wait:
         for: leader
 

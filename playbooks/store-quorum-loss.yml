@@ -1,10 +1,10 @@
-# Store quorum loss: most members of the store that chooses the leader are stopped for a while, such as two of three etcds.
+# Store quorum loss: temporarily stop a majority of the DCS that holds the leader lock, such as two of three etcd members.
 #
-# The inventory has to have them, as the group store. The leader gives up, and nobody takes writes until they are back; with
-# Patroni's failsafe_mode it goes on, as long as all other nodes answer it.
+# The DCS members must be listed in the inventory group `store`. The leader is expected to step down, so writes fail until
+# the DCS is back. With Patroni's failsafe_mode the leader keeps its role as long as it can reach all other nodes.
 #
-#   -e seconds=60           how long
-- name: "Store quorum loss: most of the store is down for {{ seconds }} s"
+#   -e seconds=60           duration of the fault in seconds (default: 60)
+- name: "Store quorum loss: a majority of the DCS is down for {{ seconds }} s"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   vars:
@@ -35,11 +35,11 @@
       log_lines: 10
     allow_quorum_loss: true
   tasks:
-    - name: "Stop most members of the store for {{ seconds }} s"
+    - name: "Stop a majority of the DCS members for {{ seconds }} s"
       raft_stop_store:
         seconds: "{{ seconds }}"
 
-    - name: Wait until every group has a leader
+    - name: Wait until every Raft group has a leader
       raft_wait:
         for: leader
 

@@ -1,20 +1,24 @@
-# Upgrade: each node in turn gets another version while clients write, followers first and the leader last.
+# Upgrade: run a rolling upgrade while clients write, followers first and the leader last.
 #
-# Nodes that raftfleet deployed get what the variables of their role say, such as etcd_binary=/path/to/etcd.
+# For nodes that raftfleet deployed, set the new version in the role's variables, such as etcd_binary=/path/to/etcd.
 #
-#   -e upgrade=upgrade-one-node.yml   your own tasks for one node, or a command for this machine:
-#                                     -e 'upgrade="ansible-playbook upgrade.yml -l {{ inventory_hostname }}"'
-#   -e downgrade=...                  the same for the way back
-#   -e order=n3,n1,n2                 which nodes, in this order
-#   -e then=crash                     another drill half-way, while versions are mixed
-#   -e back=first                     go back after the first node; `all`: after all of them
-#   -e one_way=true                   upgrade also where the product has no way back
-#   -e same_version=true              only settings change
-#   -e stop_signal=TERM               how nodes are stopped (INT, TERM)
-#   -e stop_grace=25                  seconds a node is given to exit
+#   -e upgrade=upgrade-one-node.yml   a task file that upgrades one node, or a command to run on the controller
+#   -e downgrade=...                  the same for the rollback
+#   -e order=n3,n1,n2                 the nodes to upgrade, in this sequence
+#   -e then=crash                     run another drill halfway through, while versions are mixed
+#   -e back=first                     roll back after the first node (`all`: after all nodes)
+#   -e one_way=true                   upgrade even if the product does not support a downgrade
+#   -e same_version=true              change only the configuration, not the version
+#   -e stop_signal=TERM               signal that stops a node: INT or TERM (default: INT)
+#   -e stop_grace=25                  seconds that a node is given to exit (default: 25)
 #
-# If a node does not come up, it goes back, or forward again if it was to go back, and nothing more is touched.
-- name: "Upgrade: every node in turn gets another version"
+# Example of a command:
+#
+#   -e 'upgrade="ansible-playbook upgrade.yml -l {{ inventory_hostname }}"'
+#
+# If a node does not start after its upgrade, it is rolled back. If it does not start after a rollback, it is upgraded
+# again. In both cases the drill ends without changing other nodes.
+- name: "Upgrade: upgrade every node in turn"
   hosts: "{{ raft_group | default('raft') }}"
   gather_facts: false
   any_errors_fatal: true
@@ -28,7 +32,7 @@
     same_version: false
     stop_signal: INT
     stop_grace: 25
-    part: all                       # `first`: half of the nodes; `rest`: those that are left
+    part: all                       # `first`: the first half of the nodes; `rest`: the remaining nodes
     every: "{{ groups[raft_group | default('raft')] | length }}"
     wanted: "{{ (order.split(',') | map('trim') | list if order is string else order) if order else [] }}"
     goes_back: "{{ {'true': 'first', 'false': ''}[back | string | lower] | default(back) }}"
@@ -74,10 +78,10 @@
       watched_percent: 90
       log_lines: 10
   tasks:
-    - name: Check when it is to go back
+    - name: Validate the variable back
       assert:
         that: goes_back in ['', 'first', 'all']
-        fail_msg: "back is first (after the first node) or all, not {{ back }}"
+        fail_msg: "back must be first (roll back after the first node) or all, not {{ back }}"
         quiet: true
       run_once: true
 
@@ -86,7 +90,7 @@
         to_upgrade: "{{ (wanted or raft.leaders_last) | difference(raft.upgraded) }}"
       run_once: true
 
-    - name: See whether it can be done, and whether there is a way back
+    - name: Check that the upgrade and the rollback are possible
       raft_upgrade:
         node: "{{ to_upgrade[:1] if goes_back == 'first' else raft.upgraded + to_upgrade }}"
         state: planned
@@ -100,7 +104,7 @@
       loop: "{{ to_upgrade[:forward | int] }}"
       loop_control: {loop_var: node}
 
-    - name: Go back with a node
+    - name: Roll back a node
       include_tasks: steps/take-back-node.yml
       loop: "{{ (raft.upgraded | reverse)[:backward | int] }}"
       loop_control: {loop_var: node}

@@ -1,8 +1,8 @@
-# Stop a node, give it another program or other settings, start it, and wait until it has caught up.
+# Stop a node, change its binary or configuration, start it and wait until it has caught up.
 #
-# In: node, state (`begun`, or `undone` for the way back), way (a file of tasks, or a command for this machine; empty: what
-# the inventory and `-e` say), stop_signal, stop_grace.
-- name: "{{ {'begun': 'Keep what ' ~ node ~ ' runs', 'undone': 'Put back what ' ~ node ~ ' ran before'}[state] }}"
+# Inputs: node, state (`begun` for an upgrade, `undone` for a rollback), stop_signal, stop_grace and way. `way` is a task
+# file or a command to run on the controller. If it is empty, the node is deployed from the inventory and `-e` variables.
+- name: "{{ {'begun': 'Save the current', 'undone': 'Restore the previous'}[state] }} version of {{ node }}"
   raft_upgrade:
     node: "{{ node }}"
     state: "{{ state }}"
@@ -14,32 +14,32 @@
     grace: "{{ stop_grace }}"
   register: stopped
 
-- name: Kill it if it does not exit
+- name: Kill the node if it did not exit
   raft_kill:
     node: "{{ node }}"
   when: not stopped.exited
 
-- name: Wait until another node leads every group it led
+- name: Wait for failover if the node was a leader
   raft_wait:
     for: failover
     node: "{{ node }}"
   register: moved
   failed_when: not moved.met
 
-- name: "Bring {{ node }} its program"
+- name: "Install the binary and configuration on {{ node }}"
   include_tasks: "{{ 'deploy-node.yml' if way == '' else 'run-command.yml' if way is not search('[.]ya?ml$')
     else way if way is abs else lookup('env', 'PWD') ~ '/' ~ way }}"
   when: inventory_hostname == node and not raft.imagined and (way != '' or state == 'begun')
 
-- name: Note that this did not fail
+- name: Record that the installation succeeded
   set_fact:
     has_program: "{{ node }}, {{ state }}"
   when: inventory_hostname == node
 
-- name: Go on only then
+- name: Check that the installation succeeded
   assert:
     that: hostvars[node].has_program | default('') == node ~ ', ' ~ state
-    fail_msg: "{{ node }} did not get its program"
+    fail_msg: "the installation on {{ node }} failed; see the error of the failed task above"
     quiet: true
   run_once: true
 

@@ -1,24 +1,26 @@
-# End the play, before anything is changed, unless a node can be removed from its cluster and put back.
+# End the play before anything is changed, unless the node can be removed from its cluster and added back.
 #
-# In: victim (a node or a selector), stop_signal, stop_grace. Some systems change members only through a node that leads
-# every group, so one is made to.
-- name: "Check that {{ victim }} can be removed and put back"
+# Some systems accept membership changes only through a node that is leader of every Raft group, so these tasks also move
+# all leadership to one node.
+#
+# Inputs: victim (a node name or selector), stop_signal, stop_grace.
+- name: "Check that {{ victim }} can be removed and added back"
   raft_member:
     node: "{{ victim }}"
     state: absent
   check_mode: true
   register: possible
 
-- name: End the play if it cannot
+- name: End the play if the node cannot be removed
   meta: end_play
   when: possible is skipped
 
-- name: Have one node lead every group
+- name: Make one node leader of every Raft group
   raft_gather:
     signal: "{{ stop_signal }}"
     grace: "{{ stop_grace }}"
   register: gathered
 
-- name: End the play unless one node leads every group
+- name: End the play unless one node is leader of every Raft group
   meta: end_play
   when: not gathered.met

@@ -1,5 +1,5 @@
-# Bring one host's node what the inventory and `-e` say.
-- name: Install the program
+# Deploy the current host's node as configured by the inventory and `-e` variables.
+- name: Install the binary
   raft_install:
   when: &ours raft_service is not defined and raft_container is not defined and raft_commands is not defined
 
@@ -7,11 +7,11 @@
   raft_config:
   when: *ours
 
-- name: Write the unit of systemd
+- name: Write the systemd unit
   raft_unit:
   when: raft_service_manager | default('none') == 'systemd'
 
-- name: Apply the role of the inventory
+- name: Apply the role named in raft_role
   include_role:
     name: "{{ raft_role }}"
   when: raft_role is defined

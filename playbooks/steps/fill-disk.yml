@@ -1,6 +1,6 @@
-# Fill the disk of a node for a while, and restart the node if it does not recover.
+# Fill a node's data disk temporarily, and restart the node if it does not recover.
 #
-# In: victim (a node or a selector), seconds, free_mb, root_disk, catch_up (seconds that it may take to recover).
+# Inputs: victim (a node name or selector), seconds, free_mb, root_disk, catch_up (seconds allowed for recovery).
 - name: "Fill the disk of {{ victim }} for {{ seconds }} s"
   raft_fill_disk:
     node: "{{ victim }}"

@@ -1,6 +1,6 @@
-# Add a node that was removed to its cluster again, without its old data, and make it a voter once it has caught up.
+# Wipe a removed node, add it back as a learner and promote it to voter when it has caught up.
 #
-# In: removed (the result of the task that removed it).
+# Inputs: removed (the result of the task that removed the node).
 - name: "Wipe {{ removed.node }}"
   raft_wipe:
     node: "{{ removed.node }}"
@@ -10,12 +10,12 @@
     node: "{{ removed.node }}"
     state: learner
 
-- name: "Start {{ removed.node }}, until it answers"
+- name: "Start {{ removed.node }} and wait until it responds"
   raft_start:
     node: "{{ removed.node }}"
     until: answering
 
-- name: Wait until it has caught up
+- name: Wait until the node has caught up
   raft_wait:
     for: caught_up
     node: "{{ removed.node }}"
@@ -25,10 +25,10 @@
     node: "{{ removed.node }}"
     state: voter
 
-- name: Wait until it is up
+- name: Wait until the node is up
   raft_wait:
     for: ready
 
-- name: Wait until all agree
+- name: Wait until all nodes agree
   raft_wait:
     for: agreement

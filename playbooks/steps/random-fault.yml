@@ -1,8 +1,9 @@
-# One fault of a mix, chosen by its seed.
+# Inject one fault of the drill `mix`. The seed determines its kind, target node and duration.
 #
-# In: mix_seed, round (a number), mix_kinds, root_disk. All kinds have had their turn before any comes again.
-# It lasts 10 s at least, so that a mix lasts as long as it was asked to.
-- name: Choose what is done to which node
+# Every kind is used once before any kind repeats. A round takes at least 10 s, so that the mix lasts as long as requested.
+#
+# Inputs: mix_seed, round (a number), mix_kinds, root_disk.
+- name: Choose the fault and the target node
   set_fact:
     chosen_at: "{{ now(utc=true).timestamp() }}"
     chosen:
@@ -17,7 +18,7 @@
     seconds: "{{ chosen.seconds }}"
   when: chosen.kind == 'freeze'
 
-- name: "Cut {{ chosen.node }} off for {{ chosen.seconds }} s: {{ chosen.kind }}"
+- name: "Partition {{ chosen.node }} for {{ chosen.seconds }} s: {{ chosen.kind }}"
   raft_partition:
     node: "{{ chosen.node }}"
     direction: "{{ {'deaf': 'in', 'mute': 'out'}[chosen.kind] | default('both') }}"
@@ -43,19 +44,19 @@
     seconds: "{{ chosen.seconds }}"
   when: chosen.kind == 'slow link'
 
-- name: "Keep the host of {{ chosen.node }} busy for {{ chosen.seconds }} s"
+- name: "Load the CPUs on the host of {{ chosen.node }} for {{ chosen.seconds }} s"
   raft_cpu_load:
     node: "{{ chosen.node }}"
     seconds: "{{ chosen.seconds }}"
   when: chosen.kind == 'busy host'
 
-- name: "Put the clock of {{ chosen.node }} forward for {{ chosen.seconds }} s"
+- name: "Shift the clock of {{ chosen.node }} forward for {{ chosen.seconds }} s"
   raft_clock_jump:
     node: "{{ chosen.node }}"
     seconds: "{{ chosen.seconds }}"
   when: chosen.kind == 'wrong clock'
 
-- name: "Let the disk of {{ chosen.node }} hang for {{ chosen.seconds }} s"
+- name: "Block the disk syncs of {{ chosen.node }} for {{ chosen.seconds }} s"
   raft_disk:
     node: "{{ chosen.node }}"
     seconds: "{{ chosen.seconds }}"
@@ -75,7 +76,7 @@
     catch_up: 5
   when: chosen.kind == 'full disk'
 
-- name: Wait until all agree
+- name: Wait until all nodes agree
   raft_wait:
     for: agreement
 
@@ -83,9 +84,9 @@
   raft_wait:
     for: converged
 
-- name: Wait for the turn of the next fault
+- name: Wait until the next fault is due
   wait_for:
     timeout: "{{ [0, 10 - ([now(utc=true).timestamp() - chosen_at, lasted] | max)] | max }}"
   vars:
-    lasted: "{{ 0 if chosen.kind == 'kill' else chosen.seconds }}"    # a plan takes no time itself
+    lasted: "{{ 0 if chosen.kind == 'kill' else chosen.seconds }}"    # no real time passes under --plan
   run_once: true

@@ -1,18 +1,18 @@
-# Bring a node back whose disk was bad, and restart it if it does not recover.
+# Wait for a node to recover from a disk fault, and restart the node if it does not.
 #
-# In: stopped (what the task returned that made the disk bad), catch_up (seconds that it may take to recover).
-- name: Start it again if it has ended
+# Inputs: stopped (the result of the task that injected the fault), catch_up (seconds allowed for recovery).
+- name: Start the node if it has exited
   raft_start:
     node: "{{ stopped.node }}"
 
-- name: See whether it recovers by itself
+- name: Wait for the node to recover without a restart
   raft_wait:
     for: recovered
     node: "{{ stopped.node }}"
     timeout: "{{ catch_up }}"
   register: recovery
 
-- name: Stop it if it does not
+- name: Stop the node if it did not recover
   raft_stop:
     node: "{{ stopped.node }}"
   when: not recovery.met

@@ -1,6 +1,6 @@
-# Run a command on this machine that changes the program of one host's node.
+# Run a command on the controller that upgrades or downgrades the current host's node.
 #
-# In: way (the command).
+# Inputs: way (the command).
 - name: "Run {{ way }}"
   command: "{{ way }}"
   delegate_to: localhost

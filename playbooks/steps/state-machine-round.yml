@@ -1,6 +1,6 @@
-# One round of the state machine drill: write, stop and restart every node, the chosen group's leader first, read back.
+# Run one round of the drill `f-state-machine`: write, restart every node (the leader first) and read the data back.
 #
-# In: round, group, writes_per_round, and what stop-and-restart.yml needs.
+# Inputs: round, group, writes_per_round, and the inputs of stop-and-restart.yml.
 - name: "Round {{ round }}: write"
   raft_write:
     count: "{{ writes_per_round }}"
@@ -10,5 +10,5 @@
   loop: "{{ [raft.leaders[group]] + raft.nodes | difference([raft.leaders[group]]) }}"
   loop_control: {loop_var: node_to_stop}
 
-- name: "Round {{ round }}: compare every node's own store with what was acknowledged"
+- name: "Round {{ round }}: compare each node's local data with the acknowledged writes"
   raft_read_back:

@@ -1,6 +1,6 @@
-# Stop a node, wait until every group it led has another leader, start it again and let it catch up.
+# Stop a node and wait for the failover if it was a leader. Then start it and wait until it has caught up.
 #
-# In: node_to_stop (a node or a selector; or else victim), stop_signal, stop_grace.
+# Inputs: node_to_stop (a node name or selector; default: victim), stop_signal, stop_grace.
 - name: "Stop {{ node_to_stop | default(victim) }}"
   raft_stop:
     node: "{{ node_to_stop | default(victim) }}"
@@ -8,7 +8,7 @@
     grace: "{{ stop_grace }}"
   register: stopped
 
-- name: Wait until another node leads every group it led
+- name: Wait for failover if the node was a leader
   raft_wait:
     for: failover
     node: "{{ stopped.node }}"

@@ -1,6 +1,6 @@
-# Stop a node, start it, and stop it once more as soon as it answers: it has not caught up with anything yet.
+# Restart a node, and stop it again as soon as it responds, before it has caught up. Then start it and let it recover.
 #
-# In: node_to_stop (a node; or else victim), stop_signal, stop_grace.
+# Inputs: node_to_stop (a node name; default: victim), stop_signal, stop_grace.
 - name: "Stop {{ node_to_stop | default(victim) }}"
   raft_stop:
     node: "{{ node_to_stop | default(victim) }}"
@@ -8,12 +8,12 @@
     grace: "{{ stop_grace }}"
   register: stopped
 
-- name: Wait until another node leads every group it led
+- name: Wait for failover if the node was a leader
   raft_wait:
     for: failover
     node: "{{ stopped.node }}"
 
-- name: "Start {{ node_to_stop | default(victim) }}, until it answers"
+- name: "Start {{ node_to_stop | default(victim) }} and wait until it responds"
   raft_start:
     node: "{{ stopped.node }}"
     until: answering

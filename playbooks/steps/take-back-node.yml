@@ -1,7 +1,7 @@
-# Go back with a node that was upgraded. If it does not come up, it gets the new version again, and the play ends.
+# Roll back an upgraded node. If it does not start, upgrade it again and end the play.
 #
-# In: node, upgrade, downgrade, stop_signal, stop_grace.
-- name: "Go back with {{ node }}"
+# Inputs: node, upgrade, downgrade, stop_signal, stop_grace.
+- name: "Roll back {{ node }}"
   block:
     - include_tasks: change-program.yml
       vars: {state: undone, way: "{{ downgrade }}"}
@@ -10,7 +10,7 @@
     - include_tasks: change-program.yml
       vars: {state: begun, way: "{{ upgrade }}"}
 
-    - name: Touch nothing more
+    - name: End the play without changing other nodes
       fail:
-        msg: "{{ node }} could not go back. It is up again{{ ', with ' ~ started.version if started.version else '' }},
+        msg: "{{ node }} could not be rolled back. It is up again{{ ', with ' ~ started.version if started.version else '' }},
           and no other node was touched"

@@ -1,6 +1,6 @@
-# Upgrade a node. If it does not come up, it goes back to what it ran before, and the play ends.
+# Upgrade a node. If it does not start, roll it back and end the play.
 #
-# In: node, upgrade, downgrade, stop_signal, stop_grace.
+# Inputs: node, upgrade, downgrade, stop_signal, stop_grace.
 - name: "Upgrade {{ node }}"
   block:
     - include_tasks: change-program.yml
@@ -10,7 +10,7 @@
     - include_tasks: change-program.yml
       vars: {state: undone, way: "{{ downgrade }}"}
 
-    - name: Touch nothing more
+    - name: End the play without changing other nodes
       fail:
         msg: "{{ node }} could not be upgraded. It is up again{{ ', with ' ~ started.version if started.version else '' }},
           and no other node was touched"

@@ -34,7 +34,7 @@ def _list_drills(context: click.Context, _: click.Parameter, wanted: bool) -> No
         return
     from raftfleet.session.shipped_drills import FULL, drills
 
-    known = {**drills(), FULL: "A B D E C F in this order, as one run."}
+    known = {**drills(), FULL: "Run drills A, B, D, E, C and F in that sequence, as a single run."}
     width = max(map(len, known))
     for name, line in known.items():
         click.echo(f"{name:<{width}}  {line}")

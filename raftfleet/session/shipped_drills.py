@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
+from itertools import takewhile
 from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any
@@ -35,8 +36,14 @@ def drills() -> dict[str, str]:
     for path in sorted(shipped("playbooks").glob("*.yml")):
         text = path.read_text(encoding="utf-8")
         if _DECLARES.search(text):
-            found[path.stem] = text.partition("\n")[0].lstrip("# ")
+            found[path.stem] = _summary(text)
     return found
+
+
+def _summary(playbook: str) -> str:
+    """Return the first paragraph of a playbook's header comment as a single line."""
+    paragraph = takewhile(lambda line: line.startswith("# "), playbook.splitlines())
+    return " ".join(line.removeprefix("# ").strip() for line in paragraph)
 
 
 def playbook_of(name: str) -> Path:

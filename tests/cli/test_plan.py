@@ -34,13 +34,13 @@ all:
 
 
 SKIPPED = {
-    "store-quorum-loss": "Stop most members of the store for 60 s",
-    "replace-member": "Check that follower can be removed and put back",
-    "member-change": "Check that follower can be removed and put back",
+    "store-quorum-loss": "Stop a majority of the DCS members for 60 s",
+    "replace-member": "Check that follower can be removed and added back",
+    "member-change": "Check that follower can be removed and added back",
     "crash-process": "Kill a process of leader",
-    "lose-store": "Cut leader off from the store",
-    "store-outage": "Cut every node off from the store for 60 s",
-    "control-plane": "Kill all of the control plane on the host of leader",
+    "lose-store": "Partition leader from the DCS",
+    "store-outage": "Partition every node from the DCS for 60 s",
+    "control-plane": "Kill the whole control plane on the host of leader",
 }
 """Drills for other products, and what they skip here."""
 
@@ -203,7 +203,7 @@ def test_a_plan_names_the_steps_that_a_host_cannot_do_and_what_to_install(
     assert run(words) == 6
     said = capsys.readouterr().out
     assert "warning: n1, n2: its host lacks nft: apt-get install it" in said
-    assert "it would skip 'Cut leader off from the others', and be inconclusive" in said
+    assert "it would skip 'Partition leader from the other nodes', and be inconclusive" in said
     assert run([*words, "-e", "victim=n3"]) == 0
     assert "it would skip" not in capsys.readouterr().out
 

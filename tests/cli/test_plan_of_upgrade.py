@@ -62,7 +62,9 @@ def test_after_the_first_node_it_goes_back(plan: Plan) -> None:
 
 
 def test_nothing_else_is_taken_for_a_way_back(plan: Plan) -> None:
-    assert "back is first (after the first node) or all, not frist" in plan("back=frist", code=2)
+    assert "back must be first (roll back after the first node) or all, not frist" in plan(
+        "back=frist", code=2
+    )
     assert "upgrade to 3.7.1, 3 times" in plan("back=false")
 
 

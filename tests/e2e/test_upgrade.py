@@ -123,7 +123,7 @@ def test_a_node_that_cannot_go_back_goes_forward_again(cluster: Fleet) -> None:
     assert output.code == 3, output.text
     again = ("n2", False, True)
     assert upgrades(cluster) == [("n3", False, True), again, ("n2", True, False), again]
-    assert "n2 could not go back. It is up again" in output.unwrapped
+    assert "n2 could not be rolled back. It is up again" in output.unwrapped
     assert cluster.run("status", "-i", cluster.inventory).code == 0
 
 

@@ -68,6 +68,25 @@ def test_the_list_needs_no_inventory(capsys: pytest.CaptureFixture[str]) -> None
     assert {line.split()[0] for line in said.splitlines()} >= NAMED
 
 
+def test_the_list_describes_every_drill_in_complete_sentences(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    assert run(["drill", "--list"]) == 0
+    lines = capsys.readouterr().out.splitlines()
+    assert [line.split()[0] for line in lines] == [*drills(), "full"]
+    assert [line for line in lines if not line.endswith(".")] == []
+
+
+@pytest.mark.parametrize("details", ["", "#\n#   -e victim=n1   target node\n"])
+def test_a_description_is_the_whole_first_paragraph_of_the_header(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, details: str
+) -> None:
+    header = f"# Kill a node\n# and restart it.\n{details}"
+    (tmp_path / "wrapped.yml").write_text(f"{header}- hosts: raft\n  drill:\n# A later comment.\n")
+    monkeypatch.setattr("raftfleet.session.shipped_drills.shipped", lambda _: tmp_path)
+    assert drills() == {"wrapped": "Kill a node and restart it."}
+
+
 def test_wiping_a_part_of_a_cluster_is_refused(tmp_path: Path) -> None:
     hosts = tmp_path / "hosts.yml"
     hosts.write_text("raft: {hosts: {n1: {}}}\n")
