@@ -1,4 +1,4 @@
-"""What `drill:` in a play declares: read, checked, and completed from variables."""
+"""Parse and validate a play's `drill:` mapping, and resolve its variables and limits."""
 
 from __future__ import annotations
 
@@ -43,40 +43,39 @@ _CHECKS_OF_WRITES = frozenset(
 
 
 class Declaration(Record, frozen=True):
-    """What a drill expects, forbids and needs as evidence."""
+    """The settings of one drill: its checks, minimum evidence, limits and workload."""
 
     id: str
     expects: tuple[str, ...]
     forbids: tuple[str, ...] = ()
     evidence: Mapping[str, Any] = field(default_factory=dict)
-    """Counts; one may be a template until the play begins (`resolved`)."""
+    """Minimum count per kind of evidence. A count can be a template until `resolved` is called."""
     budget: Mapping[str, float] = field(default_factory=dict)
-    """Limits in seconds: ``outage`` is how long writes may stand still, ``failover`` how long a
-    group may be without a leader."""
+    """Limits in seconds on a write stall (``outage``) and on a leader failover (``failover``)."""
     stated: Mapping[str, str] = field(default_factory=dict)
-    """How each limit was set (`with_limits`)."""
+    """Where each limit in ``budget`` was set, as text for messages. `with_limits` fills it in."""
     watch: float | None = None
-    """Seconds of watching after the last undo; None: the longest that the system can take to react."""
+    """Observation period in seconds after the last undo. None: the system's longest reaction time."""
     leaves: str = "running"
-    """How the cluster is left: ``running`` or ``down``."""
+    """The state in which the drill leaves the cluster: ``running`` or ``down``."""
     allow_quorum_loss: bool = False
     rates: Rates = field(default_factory=Rates)
-    """How much is written; from the play's variables (`resolved`)."""
+    """The write rates of the workload. `resolved` reads them from the play's variables."""
     verification: Verification = field(default_factory=Verification)
     """How the writes are read back and the nodes' data is compared; from the play's variables."""
     keep_data: bool = False
-    """What was written stays in the cluster; from the play's variables too."""
+    """Whether the drill's keys stay in the cluster afterwards (the variable ``keep_data``)."""
 
     @property
     def writes(self) -> bool:
-        """Whether the drill expects anything of writes, so that it has to write."""
+        """Whether the drill needs a write workload for its checks, evidence or limits."""
         needed = any(name.startswith("acknowledged") for name in self.evidence)
         needed = needed or "outage" in self.budget
         return needed or bool(_CHECKS_OF_WRITES.intersection((*self.expects, *self.forbids)))
 
 
 def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
-    """Read the value of `drill:`; raise `SourceError` at the word that is wrong."""
+    """Parse the value of `drill:`. Raise `SourceError` with the position of an invalid entry."""
     if not isinstance(value, dict):
         raise SourceError("drill: must be a mapping", mark_of(value) or mark)
     for key in value:
@@ -144,15 +143,17 @@ def _budget(value: Mapping[str, Any]) -> dict[str, float]:
 def resolved(
     declaration: Declaration, template: Callable[[Any], Any], variables: Mapping[str, Any]
 ) -> Declaration:
-    """Return the declaration with its counts templated; a count of 0 demands nothing.
+    """Return the declaration with its evidence templates rendered and its workload settings.
 
-    What is written comes from the variables ``write_rate`` and ``create_rate`` (a second),
-    ``write_budget`` (entries while a node is down) and ``keep_data``. Raises `SourceError` for a
-    count that is not a number, and `UsageError` for such a variable.
+    An evidence count that renders to 0 is dropped. The workload settings come from the variables
+    ``write_rate`` and ``create_rate`` (per second), ``write_budget`` (log entries while a node is
+    down) and ``keep_data``.
+
+    Raises `SourceError` for an invalid count and `UsageError` for an invalid variable.
     """
     counts = {}
     for key, raw in declaration.evidence.items():
-        given = template(raw)  # a text where it is a variable of the command line: -e times=3
+        given = template(raw)  # a string if it was set with -e, as in -e times=3
         count = _count(int(given) if isinstance(given, str) and given.isdecimal() else given)
         if count < 0:
             raise SourceError(f"{key}: must be a count, not {given!r}", mark_of(raw))
@@ -174,7 +175,7 @@ def resolved(
 
 
 def _number(variables: Mapping[str, Any], name: str, default: float) -> float:
-    """Return what a variable says, a number above zero."""
+    """Return the write rate in the variable ``name``, which must be a positive number."""
     given = variables.get(name, default)
     try:
         number = float(given)
@@ -186,7 +187,7 @@ def _number(variables: Mapping[str, Any], name: str, default: float) -> float:
 
 
 def _entries(variables: Mapping[str, Any]) -> int | None:
-    """Return the entry budget that a variable sets, None without one."""
+    """Return the variable ``write_budget`` as a number of log entries, or None if it is unset."""
     given = variables.get("write_budget")
     if given is None or given == "":
         return None
@@ -196,7 +197,7 @@ def _entries(variables: Mapping[str, Any]) -> int | None:
 
 
 def _count(value: Any) -> int:
-    """Return a whole number, -1 for anything else."""
+    """Return ``value`` if it is an integer, and -1 otherwise."""
     return value if isinstance(value, int) and not isinstance(value, bool) else -1
 
 
@@ -230,9 +231,11 @@ def with_limits(
     commanded: Mapping[str, TimeLimit],
     project: Mapping[str, TimeLimit],
 ) -> Declaration:
-    """Return the declaration with every limit that applies to the drill, and how it was set.
+    """Return the declaration with all applicable time limits and the source of each.
 
-    ``commanded`` are those of the command line, ``project`` those of the project, by variable.
+    In descending precedence, a limit comes from the command line (``commanded``), the drill's
+    `budget:`, the inventory (``variables``) or the project settings (``project``). All three
+    mappings are keyed by variable name, such as ``max_outage``.
     """
     budget = dict(declaration.budget)
     stated = {key: f"budget {seconds:g} s" for key, seconds in budget.items()}

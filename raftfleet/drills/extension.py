@@ -1,4 +1,4 @@
-"""`drill:` in a play, the only key that raftfleet adds to playbooks."""
+"""The play keyword `drill:`, which is the only keyword that raftfleet adds to playbooks."""
 
 from __future__ import annotations
 
@@ -21,11 +21,12 @@ __all__ = ["DrillExtension"]
 
 
 class DrillExtension:
-    """Runs a play with `drill:` as a drill.
+    """The playbook extension that runs a play with a `drill:` keyword as a drill.
 
-    ``control`` is called when the drill begins: a playbook can be checked without a cluster.
-    ``commanded`` and ``project`` are the limits of the command line and of the project. ``foresee`` is
-    told which nodes are up, and raises an error if the drill cannot be done with these.
+    ``control`` is not called until a drill starts, so a playbook can be validated without a
+    cluster. ``commanded`` and ``project`` are the time limits from the command line and from the
+    project settings. ``foresee`` receives the cluster state before the drill, and raises an error
+    if the drill cannot run with the nodes that are up.
     """
 
     forbids: tuple[str, ...] = ("serial", "max_fail_percentage")
@@ -42,13 +43,13 @@ class DrillExtension:
         self._limits = (commanded or {}, project or {})
 
     def parse(self, value: Any, mark: Mark | None) -> Declaration:
-        """Read the declaration when the playbook is loaded."""
+        """Parse the value of `drill:` when the playbook is loaded."""
         from .declaration import parse_declaration  # noqa: PLC0415 - only for a drill
 
         return parse_declaration(value, mark)
 
     def wrap(self, parsed: Declaration, play: PlayInfo, proceed: Callable[[], None]) -> None:
-        """Run the drill, with the play's tasks in it; in check mode run only the tasks."""
+        """Run the play's tasks as a drill. In check mode, run only the tasks."""
         if play.check_mode:
             proceed()
             return
@@ -58,7 +59,7 @@ class DrillExtension:
         run_drill(declaration, self._control(), proceed, self._foresee)
 
     def _completed(self, parsed: Declaration, play: PlayInfo) -> Declaration:
-        """Return the declaration with the values of variables and all limits."""
+        """Return the declaration with its variables resolved and all time limits applied."""
         if not play.everyone:
             raise UsageError(
                 f"the drill {parsed.id} has no nodes: no host matches {play.pattern!r}",

@@ -1,8 +1,11 @@
-"""Refuse misspelt variables: a drill would ignore one, and might stop another node than meant.
+"""Detect misspelt variables, which a drill would otherwise ignore silently.
 
-Playbooks may have variables of their own. So a variable is refused only when it resembles one that
-the drill has, and its name is nowhere in the files that the drill could read. A drill that ships says
-in its `vars:` all that it reads, so a variable that only other drills have gets a warning there.
+A typo in `-e victim=...`, for example, would make the drill stop the wrong node.
+
+Playbooks can use arbitrary variables. A variable is therefore rejected only if it resembles a known
+drill variable and its name occurs in no file that the drill could read. Built-in drills declare all
+their variables in `vars:`, so a variable that belongs to a different built-in drill produces a
+warning.
 """
 
 from __future__ import annotations
@@ -62,13 +65,16 @@ _CLUSTER: Final = (
 """Variables that describe the cluster."""
 
 _SIMILARITY: Final = 0.88
-"""About one wrong letter in ten. An inventory has many variables that are meant for other tools."""
+"""The minimum similarity of a typo to a known name: about one wrong letter in ten.
+
+The threshold is high because an inventory has many variables that are meant for other tools.
+"""
 
 _INVENTORY_PREFIXES: Final = ("ansible_", "api_", "raft_")
 """Prefixes of variables that say where the cluster is and how to reach it."""
 
 _COMPUTED: Final = re.compile(r"""\bvars\[|\bvarnames\b|['"](ansible\.builtin\.)?vars['"]""")
-"""Reads variables by computed names, which need not be written anywhere."""
+"""Matches templates that look up variables by computed names, which a text search cannot find."""
 
 _VARIABLES: Final = re.compile(r"^  vars:\n((?:    .*\n)+)", re.MULTILINE)
 _NAME: Final = re.compile(r"^    (\w+):", re.MULTILINE)
@@ -86,12 +92,14 @@ def refuse_misspelt(
     folders: Iterable[Path],
     others: Iterable[str],
 ) -> Iterator[str]:
-    """Raise `UsageError` for a misspelt variable; yield a warning for one that may be meant for others.
+    """Raise `UsageError` for a misspelt extra variable, and yield warnings for doubtful cases.
 
-    That is one of another drill, or one in a file of `-e @FILE`, which may hold variables for several
-    purposes. Drills that do not ship could read the files in their playbooks' folders and in these
-    ``folders``; ``others`` are further texts. Variables that begin with the name of the ``system`` are
-    checked by its adapter.
+    A variable only produces a warning if it belongs to another built-in drill, or if it comes from
+    `-e @FILE`, because such a file can serve several purposes.
+
+    A variable is accepted if its name occurs in a file under ``folders`` or next to a user's
+    playbook, or in one of the texts in ``others``. Variables prefixed with the name of ``system``
+    are left to that system's adapter.
     """
     books = list(playbooks)
     defined = {name for book in books for play in book.plays for name in play.settings.variables}
@@ -160,16 +168,17 @@ def check_settings(
 
 @cache
 def _of_all_that_ship() -> frozenset[str]:
-    """Return the variables of every drill that ships."""
+    """Return the variable names that the built-in playbooks declare in `vars:`."""
     texts = [path.read_text(encoding="utf-8") for path in shipped("playbooks").glob("*.yml")]
     blocks = [found[1] for text in texts for found in _VARIABLES.finditer(text)]
     return frozenset(name for block in blocks for name in _NAME.findall(block))
 
 
 def _texts(folders: Iterable[Path]) -> list[str] | None:
-    """Return the texts of the files that a playbook may read, None when there are too many.
+    """Return the contents of the files that a playbook could read, or None if there are too many.
 
-    Hidden files are left out, and so are run folders: they contain the misspelt name from before.
+    Hidden directories are skipped. So are run directories, because they can contain the misspelt
+    name from an earlier run.
     """
     found, count = [], 0
     for folder in folders:

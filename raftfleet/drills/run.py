@@ -1,4 +1,4 @@
-"""Run one drill, from the steady state to the last log line. Judging comes later, from the journal."""
+"""Run one drill and record it in the journal. The verdict is computed later from the journal."""
 
 from __future__ import annotations
 
@@ -26,14 +26,17 @@ def run_drill(
     run_tasks: Callable[[], None],
     foresee: Callable[[RaftView], None] | None = None,
 ) -> None:
-    """Wait for a steady state, start writers, run the tasks, heal, watch, read back, collect logs.
+    """Run a drill: start the workload, run the tasks, undo the faults and collect the evidence.
 
-    Nodes that do not let us in are an error before that, and so is what ``foresee`` says of those that
-    are up. What dead runs left is undone first. A drill that finds no steady state, or whose first writes are not acknowledged, changes nothing
-    and is recorded as aborted, for an inconclusive verdict. Whatever happens to the tasks, what
-    they stopped is started again (unless the drill leaves the cluster down on purpose), the logs
-    are collected, and what was written is removed unless it is to be kept. Raises
-    `InterruptedRun` after healing.
+    Before it injects a fault, the drill undoes the residue of interrupted runs and waits until the
+    cluster is healthy and converged. It raises an error if a node rejects the credentials, or if
+    ``foresee`` rejects the cluster state. If the cluster does not become healthy, or the first
+    writes are not acknowledged, no task runs. The drill is then recorded as aborted, which makes
+    the verdict inconclusive.
+
+    Cleanup runs even if a task fails. Stopped nodes are restarted (unless the drill declares
+    ``leaves: down``), logs are collected, and the drill's keys are deleted (unless ``keep_data`` is
+    set). `InterruptedRun` is re-raised after the cleanup.
     """
     control.system.check(control.nodes)
     refuse_early(control, writes=declaration.writes)
@@ -45,7 +48,7 @@ def run_drill(
     with control.cluster.observing():
         control.given_up = ""
         unsteady = control.await_steady(foresee)
-        control.cluster.sample()  # the coverage of the drill begins here
+        control.cluster.sample()  # observation coverage is measured from this sample
         control.recorder.record(_started(declaration, control))
         if unsteady:
             _end(control, declaration, f"no steady state to begin with: {unsteady}")
@@ -90,9 +93,10 @@ def _run_and_heal(
 def _write_and_run(
     declaration: Declaration, control: Control, run_tasks: Callable[[], None]
 ) -> str:
-    """Run the tasks, once writes are acknowledged through every node; return why it was aborted.
+    """Start the workload and run the tasks. Return why the drill was aborted, or "".
 
-    A task may give up the drill when what it needs cannot be had.
+    The tasks start only after every node has acknowledged a write. A task can abort the drill if
+    one of its prerequisites is missing.
     """
     if declaration.writes and control.system.writes:
         error = control.writes.begin(declaration.rates, declaration.verification)
@@ -125,7 +129,7 @@ def _watch_seconds(declaration: Declaration, control: Control) -> float:
 
 
 def _heal(declaration: Declaration, control: Control, before: Collection[tuple[str, str]]) -> str:
-    """Undo the faults that were not there before the drill; return the error when that fails."""
+    """Undo all faults except those in ``before``. Return an error message, or "" on success."""
     if declaration.leaves == "down":
         return ""
     try:
@@ -137,9 +141,10 @@ def _heal(declaration: Declaration, control: Control, before: Collection[tuple[s
 
 
 def _read_back(control: Control, *, at_rest: bool) -> str:
-    """Stop the writers; when the drill ran to its end, wait for rest and read back what they wrote.
+    """Stop the workload and, if ``at_rest`` is set, read back the acknowledged writes.
 
-    A cluster that does not come to rest is read all the same: the journal says when what was read.
+    The nodes are read even if they do not converge in time, because the journal records the time of
+    each read. Returns an error message, or "" on success.
     """
     try:
         control.writes.end()
@@ -159,5 +164,5 @@ def _collect_logs(control: Control) -> str:
 
 
 def _end(control: Control, declaration: Declaration, aborted: str) -> None:
-    control.cluster.sample()  # also for a drill shorter than a second
+    control.cluster.sample()  # ensures a final sample even if the drill took less than a second
     control.recorder.record(DrillEnded(drill=declaration.id, aborted=aborted))

@@ -1,4 +1,4 @@
-"""Write often enough to see an outage as short as the drill's limit, or refuse the limit."""
+"""Raise the write rate so that the workload can detect an outage as short as the drill's limit."""
 
 from __future__ import annotations
 
@@ -24,9 +24,10 @@ __all__ = ["see_short_outages"]
 def see_short_outages(
     drill: Declaration, system: System, nodes: int, variables: Mapping[str, Any]
 ) -> Declaration:
-    """Return the declaration with as many writes as it takes to judge its limit for outages.
+    """Return the declaration with a write rate that is high enough to check its outage limit.
 
-    Raises `UsageError` for a limit that is too short for that, or for the user's own ``write_rate``.
+    Raises `UsageError` if the limit is too short to measure at any rate, or if the user has set a
+    ``write_rate`` that is too low for it.
     """
     limit = drill.budget.get("outage")
     if limit is None or system.writes is None:

@@ -1,8 +1,8 @@
-"""Limits that people set for their cluster: how long a failover and an outage may last.
+"""Parse the user's limits on the duration of a failover and of a write outage.
 
-A limit comes from the command line, a drill's `budget:`, a variable of the inventory, or the
-project's settings; the first of these that sets it wins. Only the command line can limit a percentile
-of many runs: "p95 10s".
+In descending precedence, a limit comes from the command line, a drill's `budget:`, an inventory
+variable or the project settings. A limit on a percentile over repeated runs, such as "p95 10s", can
+be set only on the command line.
 """
 
 from __future__ import annotations
@@ -20,21 +20,21 @@ if TYPE_CHECKING:
 __all__ = ["EXAMPLES", "LIMITS", "TimeLimit", "limit", "percentile_limit"]
 
 LIMITS = {"failover": "max_failover", "outage": "max_outage"}
-"""The keys of `budget:`, and the names of the variables and settings that mean the same."""
+"""Maps each key of `budget:` to the equivalent inventory variable or project setting."""
 _NUMBER = re.compile(r"\d+(\.\d+)?")
 _PERCENTILE = re.compile(r"p(\d+(?:\.\d+)?)\s+(\S.*)", re.IGNORECASE)
 EXAMPLES = "40s, 1m30s, or a number of seconds"
 
 
 class TimeLimit(NamedTuple):
-    """A limit in seconds, and how and where it was set."""
+    """A time limit in seconds, with a description of where it was set."""
 
     seconds: float
     source: str
 
 
 def limit(value: Any, source: str) -> TimeLimit:
-    """Return a value as a limit; raise `UsageError` for what is no duration."""
+    """Parse ``value`` as a time limit. Raise `UsageError` unless it is a positive duration."""
     if _PERCENTILE.fullmatch(str(value).strip()):
         raise UsageError(
             f"{source}: a percentile is of many runs",
@@ -47,7 +47,7 @@ def limit(value: Any, source: str) -> TimeLimit:
 
 
 def percentile_limit(what: str, value: str, source: str) -> PercentileLimit | None:
-    """Return the limit that a text such as "p95 10s" sets to ``what``, None for any other text."""
+    """Parse a percentile limit such as "p95 10s". Return None if ``value`` has another form."""
     said = _PERCENTILE.fullmatch(value.strip())
     if said is None:
         return None

@@ -1,4 +1,4 @@
-"""The faults of drills: one file for each, and functions to inject and undo them."""
+"""The faults that drills can inject, one per module, and functions to inject and undo them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The fault of a node whose clock has jumped."""
+"""The clock jump fault, which shifts the wall clock that a node's processes see."""
 
 from __future__ import annotations
 
@@ -25,16 +25,17 @@ __all__ = ["ClockJump"]
 
 _PROGRAM: Final = Path(__file__).with_name("shift_clock.py")
 _LATE: Final = 2.5
-"""Seconds by which the date of an answer may be late: it has no fractions, and may be a second old."""
+"""Seconds that an HTTP Date header can lag: it is truncated, and can be cached for a second."""
 _WITHIN: Final = 6.0
 _AGAIN: Final = 0.2
 _TIMEOUT: Final = 2.0
 
 
 class ClockJump(HostFault):
-    """Put the nodes' clocks forward by ``seconds``, or back; the clocks of their hosts stay right.
+    """A fault that shifts the nodes' wall clocks by ``seconds``, which can be negative.
 
-    Every answer of a node has a date, by which the jump is seen.
+    The hosts' clocks do not change. The effect is confirmed from the Date header of each node's
+    HTTP responses.
     """
 
     kind: ClassVar[str] = "clock-jump"
@@ -44,7 +45,7 @@ class ClockJump(HostFault):
         self.seconds = seconds
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return by how much they jump."""
+        """Return the host script and the offset for shifting each target node's clock."""
         program = _PROGRAM.read_text(encoding="utf-8")
         variables = {"program": program, "seconds": str(self.seconds)}
         way = "forward" if self.seconds > 0 else "back"
@@ -68,10 +69,11 @@ class ClockJump(HostFault):
         )
 
     def _seen(self, control: Control, node: str) -> bool:
-        """Whether a node shows the new time.
+        """Wait until the node's Date header shows the shifted time, and return whether it did.
 
-        After a jump back some programs repeat the last date until their clock has caught up. Then
-        that date gets older than it could be otherwise.
+        After a backward jump, some servers repeat their last cached date until the clock catches
+        up. A date that lags by more than the usual caching delay is therefore enough to confirm the
+        jump.
         """
         deadline = Deadline.after(_WITHIN, SystemClock())
         while True:
@@ -86,7 +88,7 @@ class ClockJump(HostFault):
 
 
 def _ahead(control: Control, node: str) -> float | None:
-    """Return by how many seconds the time of a node is ahead of its host's; None without a date."""
+    """Return how many seconds a node's clock is ahead of its host's, or None if that is unknown."""
     cluster = control.cluster
     shell, dated = cluster.process(node).shell, _Dated(cluster.access(node))
     cluster.clocks.fresh(shell)
@@ -100,7 +102,7 @@ def _ahead(control: Control, node: str) -> float | None:
 
 
 class _Dated:
-    """Access to a node that keeps the date of its last answer."""
+    """A wrapper around `Access` that remembers the Date header of the last HTTP response."""
 
     def __init__(self, access: Access) -> None:
         self._access = access
@@ -117,7 +119,7 @@ class _Dated:
         body: bytes = b"",
         headers: Mapping[str, str] | None = None,
     ) -> Answer:
-        """Send a request and return the answer."""
+        """Send an HTTP request, remember the Date header and return the response."""
         answer = self._access.request(
             port, method, path, timeout=timeout, body=body, headers=headers
         )
@@ -125,9 +127,9 @@ class _Dated:
         return answer
 
     def ask(self, question: Query, *, timeout: float) -> Response:
-        """Ask the node; such answers have no date."""
+        """Send a query to the node. Query responses have no Date header."""
         return self._access.ask(question, timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Return what the node said last."""
+        """Return the node's most recent responses to these queries."""
         return self._access.latest(questions, timeout=timeout)

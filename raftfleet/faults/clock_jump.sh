@@ -1,4 +1,5 @@
-# Lets a node's process and its children read another time of day. In: $program (shift_clock.py), $seconds (by how much).
+# Shifts the wall clock of a node's main process and its descendants.
+# Inputs: $program (the source of shift_clock.py), $seconds (the offset).
 clocks() {
   act=$1 by=$2
   as_root python3 -S -E -c "$program" "$act" "$by" $(family "$life_pid")
@@ -18,5 +19,5 @@ fault_lacks() {
 fault_inject() { [ "$life_pid" != 0 ] && clocks shift "$seconds"; }
 fault_holds() { [ "$life_pid" != 0 ] && clocks is "$seconds"; }
 
-# A process that has ended needs nothing.
+# There is nothing to undo if the process has exited.
 fault_undo() { [ "$life_pid" = 0 ] || clocks shift 0; }

@@ -1,4 +1,4 @@
-"""The fault of a node whose host is busy with something else."""
+"""The CPU load fault, which starves a node of processor time."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ __all__ = ["CpuLoad"]
 
 
 class CpuLoad(HostFault):
-    """Take ``percent`` of the time of so many ``cores`` from the nodes' hosts; None: of all cores."""
+    """A fault that consumes ``percent`` of the time of ``cores`` cores (None: all) on each host."""
 
     kind: ClassVar[str] = "cpu-load"
 
@@ -27,14 +27,14 @@ class CpuLoad(HostFault):
         self.cores = cores
 
     def missing(self, control: Control) -> str:
-        """Return why the hosts cannot be kept busy without harm to others."""
+        """Return why the load cannot be applied, for example because two nodes share a host."""
         for target in self.targets:
             if other := neighbour(control, target):
                 return f"{target} and {other} share a host, and would both lack its processor time"
         return super().missing(control)
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return how busy the hosts get."""
+        """Return the host script and the load settings for each target node."""
         del control
         load = {"percent": str(self.percent), "cores": str(self.cores or "")}
         which = f"{self.cores} of its host's cores" if self.cores else "every core of its host"

@@ -1,5 +1,6 @@
-# Takes processor time from everything else on the host: a process for each core goes first (chrt) for a part of every tenth
-# of a second, and sleeps for the rest. In: $fault, $cores (how many; empty: all), $percent (of the time of each).
+# Starves the host of CPU time. One real-time process (chrt) per core spins for a part of every 100 ms period and sleeps
+# for the rest.
+# Inputs: $fault, $cores (number of cores; empty means all), $percent (share of each core).
 cores=${cores:-$(nproc)}
 
 fault_lacks() {
@@ -12,7 +13,7 @@ fault_lacks() {
   fi
 }
 
-# /proc/uptime counts hundredths of a second. Parts of them are made up for in later periods.
+# /proc/uptime has a resolution of 10 ms. The rounding error of one period is carried over to later periods.
 load='
   while read -r now _ </proc/uptime; do
     now=${now%.*}${now#*.}
@@ -20,7 +21,8 @@ load='
     [ "$passed" -lt $(((period + 1) * $1 / 10 - period * $1 / 10)) ] || sleep "0.0$((10 - passed))"
   done'
 
-# each COMMAND: runs it for every process of the load, with its state in $stat, until it fails; fails unless all run.
+# each COMMAND: runs COMMAND for every load process, with its /proc/PID/stat line in $stat. Fails if COMMAND fails or if
+# a load process is not running.
 each() {
   running_now=0
   while read -r pid start; do
@@ -35,7 +37,8 @@ fault_inject() {
   within 500 each true
 }
 
-# Its processor time, and when it began, are in hundredths of a second.
+# Succeeds once the process has run for 0.5 s and has used at least 80% of its share. Times are in hundredths of a
+# second.
 has_its_part() {
   now
   set -- ${stat##*) }

@@ -1,7 +1,8 @@
-"""Cut the power of a disk at a moment: ``FOLDER MOMENT PID...``.
+"""Shut down a file system without flushing it. Arguments: ``DIRECTORY MOMENT PID...``.
 
-Runs on a host with any Python from 3.7 on, by ``python3 -S -E -c``. MOMENT is on the boot clock. The
-processes stand still first, so that none acknowledges anything afterwards. Prints when it was.
+This script runs on a host with ``python3 -S -E -c`` and needs Python 3.7 or later. MOMENT is the
+time of the shutdown on CLOCK_BOOTTIME. The processes are stopped first, so that they cannot
+acknowledge a write after the shutdown.
 """
 
 from __future__ import annotations
@@ -15,11 +16,11 @@ import time
 from contextlib import suppress
 
 SHUTDOWN = 0x8004587D  # _IOR('X', 125, __u32), for ext4 and XFS
-AT_ONCE = 2  # not even the log is written
+AT_ONCE = 2  # NOLOGFLUSH: flush neither the data nor the file system's journal
 
 
 def main(folder: str, moment: str, *pids: str) -> None:
-    """Wait for the moment, strike, and say between which times that was."""
+    """Wait until ``moment``, shut down the file system, and print the times before and after."""
     disk = os.open(folder, os.O_RDONLY)
     time.sleep(max(0.0, float(moment) - time.clock_gettime(time.CLOCK_BOOTTIME)))
     before = time.clock_gettime(time.CLOCK_BOOTTIME)

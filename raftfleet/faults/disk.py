@@ -1,4 +1,4 @@
-"""The fault of a node whose disk hangs, is slow, or fails."""
+"""The disk fault, which makes a node's sync system calls hang, slow down or fail."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ __all__ = ["Disk", "DiskEffect"]
 DiskEffect = Literal["hang", "delay", "error"]
 _SHOWN: Final = {"hang": "hanging-disk", "delay": "slow-disk", "error": "failing-disk"}
 _FOR_EVER: Final = 4000.0
-"""Seconds; strace takes no more than an hour and some minutes."""
+"""The delay in seconds that simulates a hang. strace accepts only slightly more than an hour."""
 
 
 class Disk(HostFault):
-    """Do something to all syncs of the nodes' processes: they hang, take ``delay`` seconds longer, or fail."""
+    """A fault that blocks, delays (by ``delay`` seconds) or fails every sync call of the nodes."""
 
     kind: ClassVar[str] = "disk"
 
@@ -34,7 +34,7 @@ class Disk(HostFault):
         self.delay = delay
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return what happens to syncs."""
+        """Return the host script and the strace injection for each target node."""
         del control
         delay = _FOR_EVER if self.effect == "hang" else self.delay
         inject = "error=EIO" if self.effect == "error" else f"delay_enter={delay * 1e6:.0f}"

@@ -1,8 +1,9 @@
-# Does something to the syncs of a node's processes: strace holds them, or lets them fail. When it ends, however it does, the
-# kernel lets the processes go on. In: $inject (what strace does to a sync).
+# Uses strace to delay or fail the sync system calls of a node's processes. If strace exits for any reason, the kernel
+# resumes the processes.
+# Inputs: $inject (the strace injection, such as error=EIO).
 syncs='fsync,fdatasync,sync,syncfs,msync,?sync_file_range,?sync_file_range2'
 
-# tracers: who traces the node's processes, 0 where nobody does.
+# tracers: prints the tracer's PID for each process of the node, or 0 if the process is not traced.
 tracers() {
   for one in $(processes); do
     while read -r key said; do [ "$key" != TracerPid: ] || echo "$said"; done <"/proc/$one/status"
@@ -33,7 +34,8 @@ fault_inject() {
   within 500 ours
 }
 
-# A node that syncs nothing has no use for its disk yet. One that ended over an error has felt it.
+# The fault is confirmed once strace has intercepted a sync, even if the node then exited. A node that never syncs is
+# not affected.
 fault_holds() { within 1000 test -s "$running.syncs"; }
 
 fault_undo() { end_all && rm -f "$running.syncs"; }

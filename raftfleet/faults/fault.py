@@ -1,4 +1,4 @@
-"""The protocol of a fault, and how faults are injected and undone."""
+"""The `Fault` protocol, and the functions that inject, list and undo faults."""
 
 from __future__ import annotations
 
@@ -40,25 +40,25 @@ class Fault(Protocol):
     targets: tuple[str, ...]
 
     def missing(self, control: Control) -> str:
-        """Return why it cannot be injected or undone here; empty when it can."""
+        """Return why the fault cannot be injected or undone on this cluster, or "" if it can."""
         ...
 
     def inject(self, control: Control) -> bool:
-        """Inject it; return whether its effect was confirmed.
+        """Inject the fault and return whether its effect was confirmed.
 
-        First, a record of how to undo it is written to the hosts, so that `raftfleet heal` can undo
-        it if this run dies.
+        An undo record is written to the hosts first, so that `raftfleet heal` can undo the fault if
+        this run is killed.
         """
         ...
 
     @classmethod
     def injected(cls, control: Control) -> tuple[str, ...]:
-        """Return the nodes with this fault from this run, according to the journal."""
+        """Return the nodes on which this run has an active fault of this kind."""
         ...
 
     @classmethod
     def undo(cls, control: Control, nodes: Sequence[str]) -> None:
-        """Undo it on these nodes; change nothing else."""
+        """Undo faults of this kind on ``nodes``, and change nothing else."""
         ...
 
 
@@ -91,16 +91,16 @@ def inject(control: Control, fault: Fault) -> bool:
 
 
 def injected_by(modules: Collection[str]) -> list[type[HostFault]]:
-    """Return the kinds of faults that tasks with these modules have hosts inject.
+    """Return the `HostFault` classes that the named task modules inject.
 
-    The module of a kind has its name: `raft_slow_link` injects a `slow-link`.
+    They are matched by name: the module `raft_slow_link` injects the kind `slow-link`.
     """
     hosts = [kind for kind in _KINDS if issubclass(kind, HostFault)]
     return [kind for kind in hosts if f"raft_{kind.kind.replace('-', '_')}" in modules]
 
 
 def strikes(modules: Collection[str]) -> bool:
-    """Whether tasks with these modules take nodes away, or may."""
+    """Return whether any of the named task modules stops a node or injects a host fault."""
     return bool(injected_by(modules) or {"raft_stop", "raft_kill"}.intersection(modules))
 
 
@@ -110,7 +110,7 @@ def stalls_nodes(modules: Collection[str]) -> bool:
 
 
 def injected(control: Control) -> frozenset[tuple[str, str]]:
-    """Return every fault of this run that is not undone: its kind and the node that has it."""
+    """Return this run's active faults as (kind, node) pairs."""
     return frozenset((kind.kind, node) for kind in _KINDS for node in kind.injected(control))
 
 
@@ -120,9 +120,9 @@ def undo(
     only: Collection[str] | None = None,
     keep: Collection[tuple[str, str]] = (),
 ) -> tuple[str, ...]:
-    """Undo the faults of this run, of all nodes or ``only`` these; return the nodes that had any.
+    """Undo this run's active faults and return the affected nodes.
 
-    Those in ``keep`` stay.
+    ``only`` restricts the undo to these nodes. The (kind, node) pairs in ``keep`` are not undone.
     """
     faults = {
         kind: [

@@ -1,4 +1,4 @@
-"""The fault of a node whose disk is full."""
+"""The full disk fault, which uses up the free space on a node's data disk."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ _MB: Final = 1024 * 1024
 
 
 class FillDisk(HostFault):
-    """Fill the disks with the nodes' data until ``free_mb`` are left.
+    """A fault that fills each node's data disk until only ``free_mb`` megabytes are free.
 
-    ``root_disk``: even where that is the disk of the whole host.
+    It refuses to fill a host's root file system unless ``root_disk`` is set.
     """
 
     kind: ClassVar[str] = "fill-disk"
@@ -35,23 +35,26 @@ class FillDisk(HostFault):
 
     @classmethod
     def of_all(cls, nodes: Sequence[str]) -> Self:
-        """Return one that any disk may have: which one a drill asks for is seen when it does."""
+        """Return an instance for checking prerequisites, which also accepts a root file system.
+
+        The task's actual ``root_disk`` argument is checked when the task runs.
+        """
         return cls(nodes, root_disk=True)
 
     @classmethod
     def lacking(cls, control: Control, node: str) -> str:
-        """Return why this node's disk cannot be filled, whichever it is."""
+        """Return why the node's data disk cannot be filled, even with ``root_disk`` set."""
         return lacking_with_data(control, cls.of_all([node]).plan(control))
 
     def missing(self, control: Control) -> str:
-        """Return why the disks are not known, or cannot be filled without harm to others."""
+        """Return why the disks cannot be filled, for example because two nodes share a host."""
         for target in self.targets:
             if other := neighbour(control, target):
                 return f"{target} and {other} share a host, and may share its disk"
         return lacking_with_data(control, self.plan(control))
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the directories in which to fill the disks."""
+        """Return the host script and the data directory of each target node."""
         data = {name: control.cluster.data_folder(name) for name in self.targets}
         even = ", even if the whole host lives on it" if self.root_disk else ""
         return FaultPlan(

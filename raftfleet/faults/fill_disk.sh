@@ -1,12 +1,14 @@
-# Fills the disk with a node's data, by a file in their folder that loses its name at once: a process keeps it open, so the
-# kernel removes it when that process ends, and after a reboot. In: $data (the folder, as the node sees it), $free
-# (bytes to leave), $root_disk (yes: even the disk that the whole host lives on).
+# Fills the disk that holds a node's data. The filler file is created in the data directory and then unlinked while a
+# process keeps it open, so the space is freed when that process exits or the host reboots.
+# Inputs: $data (the data directory as the node sees it), $free (bytes to leave free), $root_disk (yes: allow filling
+# the root file system).
 count
 lives "$state/life-$counter"
 folder=$(on_host "$data")
-file=$folder/raftfleet-full-disk # always the same, so that sudoers can name it
+file=$folder/raftfleet-full-disk  # a fixed name, so that a sudoers rule can match it
 
-# An ordinary user may not look into the folder: then the nearest one above it tells about the disk.
+# An unprivileged user may have no access to the directory. In that case, inspect the disk through the nearest
+# accessible parent.
 seen=${folder:-/}
 until stat -L "$seen" >/dev/null 2>&1; do
   seen=${seen%/*}
@@ -15,7 +17,8 @@ done
 
 device() { stat -L -c %d -- "$1" 2>/dev/null; }
 
-# room: the bytes that the node could still write; root may use the part that is reserved, but not what ext4 keeps for itself.
+# room: prints the number of bytes that the node can still write. A node that runs as root can also use the reserved
+# blocks, except those that ext4 reserves for itself.
 disk=$(readlink -f "$(df -P -- "$seen" | sed -n '2s/ .*//p')")
 kept=$(cat "/sys/fs/ext4/${disk##*/}/reserved_clusters" 2>/dev/null)
 room() {
@@ -35,7 +38,8 @@ allocate() {
   allocate "$1"
 }
 
-# fill: takes most of the room, or the rest of it. If others write meanwhile, and too little is left, all of one step fails.
+# fill: allocates 90% of the free space, or all of it if less than 16 MiB is left. It works in steps because an
+# allocation fails completely if other processes use up the space in the meantime.
 fill() {
   more=$(($(room) - free))
   [ "$more" -lt 16777216 ] || more=$((more / 10 * 9))
@@ -44,7 +48,8 @@ fill() {
 
 is_full() { [ "$(room)" -le $((free + 1048576)) ]; }
 
-# stays_full: a node that can no longer write may give back what it had reserved, hundreds of MB. That is taken too.
+# stays_full: succeeds once the disk has been full for one second, and refills it otherwise. A node that cannot write
+# may release hundreds of megabytes of preallocated space.
 stays_full() {
   if is_full; then
     [ $((now - full_since)) -ge 100 ]
@@ -74,7 +79,8 @@ fault_lacks() {
   fi
 }
 
-# tee keeps the file open for as long as the process lives that it reads from. Once it answers, it has opened it.
+# tee keeps the file open until the process that feeds its input exits. Output from tee proves that it has opened the
+# file.
 fault_inject() {
   rm -f "$running.pipe" && mkfifo "$running.pipe" || return
   run_apart '' sh -c '
@@ -83,7 +89,7 @@ fault_inject() {
     echo
     exec sleep infinity
   ' sh "$sudo" "$file" "$running"
-  taken=4096 full_since=0 # the first page has been used for what tee was told
+  taken=4096 full_since=0  # the newline that tee wrote occupies the first page
   within 500 test -s "$running.open" && within 1200 stays_full
   as_root rm -f "$file"
 }
@@ -92,5 +98,5 @@ fault_holds() { runs && is_full; }
 
 fault_undo() {
   rm -f "$running.pipe" "$running.open"
-  end_all && { [ -z "$folder" ] || as_root rm -f "$file"; } # a container that is gone has none
+  end_all && { [ -z "$folder" ] || as_root rm -f "$file"; }  # $folder is empty if the container no longer exists
 }

@@ -1,4 +1,7 @@
-"""The faults that scripts on the hosts inject and undo; see `raftfleet.cluster.host_faults`."""
+"""The base class of faults that shell scripts inject and undo on the hosts.
+
+`raftfleet.cluster.host_faults` runs the scripts.
+"""
 
 from __future__ import annotations
 
@@ -17,21 +20,21 @@ __all__ = ["HostFault", "functions_of", "lacking_with_data", "neighbour"]
 
 
 def functions_of(*scripts: str) -> str:
-    """Return shell scripts of this folder as one: what several kinds share, and that of the kind."""
+    """Return the named shell scripts of this package, concatenated and with includes expanded."""
     here = Path(__file__).parent
     texts = ((here / f"{name}.sh").read_text(encoding="utf-8") for name in scripts)
     return with_includes("".join(texts))
 
 
 def neighbour(control: Control, target: str) -> str:
-    """Return another node on the host of this one; empty when there is none."""
+    """Return the name of another node on the same host as ``target``, or "" if there is none."""
     machine = control.node(target).identity.machine
     others = (one for one in control.nodes if one.name != target)
     return next((one.name for one in others if one.identity.machine == machine), "")
 
 
 def lacking_with_data(control: Control, plan: FaultPlan) -> str:
-    """Return what is not known of the nodes' folders, or what their hosts lack."""
+    """Return why a disk fault cannot run: an unknown data directory or a missing prerequisite."""
     for name, given in plan.variables.items():
         if not given["data"]:
             system = control.system.name
@@ -40,42 +43,42 @@ def lacking_with_data(control: Control, plan: FaultPlan) -> str:
 
 
 class HostFault:
-    """A kind of fault that is described by a `FaultPlan`."""
+    """The base class of faults that are injected by a host script, described by a `FaultPlan`."""
 
     kind: ClassVar[str]
     targets: tuple[str, ...]
 
     @classmethod
     def of_all(cls, nodes: Sequence[str]) -> Self:
-        """Return some fault of this kind, of all these nodes, to ask their hosts what they lack for it."""
+        """Return an instance with default settings, used only to check the hosts' prerequisites."""
         return cls(nodes)
 
     def __init__(self, nodes: Sequence[str]) -> None:
         self.targets = tuple(nodes)
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return what is to be done on which hosts."""
+        """Return the script to run on the hosts, with its variables for each target node."""
         raise NotImplementedError
 
     @classmethod
     def lacking(cls, control: Control, node: str) -> str:
-        """Return what a node's host lacks for any fault of this kind."""
+        """Return why the node's host does not support this kind of fault, or "" if it does."""
         return control.host_faults.lacking(cls.of_all([node]).plan(control))
 
     def missing(self, control: Control) -> str:
-        """Return what the hosts lack for it."""
+        """Return the prerequisites that the target hosts are missing, or "" if there are none."""
         return control.host_faults.lacking(self.plan(control))
 
     def inject(self, control: Control) -> bool:
-        """Inject it; return whether it is in effect."""
+        """Inject the fault and return whether its effect was confirmed."""
         return control.host_faults.inject(self.plan(control))
 
     @classmethod
     def injected(cls, control: Control) -> tuple[str, ...]:
-        """Return the nodes that have it."""
+        """Return the nodes on which this run has an active fault of this kind."""
         return control.host_faults.nodes_with(cls.kind)
 
     @classmethod
     def undo(cls, control: Control, nodes: Sequence[str]) -> None:
-        """Undo it on these nodes, and on those that have it together with them."""
+        """Undo the fault on ``nodes`` and on all other nodes that the same injection targeted."""
         control.host_faults.undo(cls.kind, nodes)

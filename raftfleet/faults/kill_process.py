@@ -1,4 +1,4 @@
-"""The fault of a node that loses one of its processes, which the node's own program starts again."""
+"""The fault that kills one supervised process of a node, such as PostgreSQL under Patroni."""
 
 from __future__ import annotations
 
@@ -20,9 +20,10 @@ _SEEN_WITHIN: Final = 10.0
 
 
 class KillProcess(HostFault):
-    """Kill the process of a program that nodes run beside their own; by default the first of these.
+    """A fault that kills one process that the node's main process supervises.
 
-    There is nothing to undo: who watches over it starts it again, or lets another node take over.
+    ``process`` defaults to the system's first supervised process. There is nothing to undo, because
+    the supervisor either restarts the process or fails over to another node.
     """
 
     kind: ClassVar[str] = "kill-process"
@@ -33,17 +34,17 @@ class KillProcess(HostFault):
 
     @classmethod
     def lacking(cls, control: Control, node: str) -> str:
-        """Return why the node has no such process."""
+        """Return why the node has no supervised process that can be killed, or "" if it has one."""
         return cls([node]).missing(control)
 
     def missing(self, control: Control) -> str:
-        """Return why there is no such process."""
+        """Return why the process cannot be killed on the target nodes, or "" if it can."""
         if not control.system.processes[1:]:
             return f"a node of {control.system.name} has only one process"
         return super().missing(control)
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return which process ends."""
+        """Return the host script and the name of the process to kill on each target node."""
         process = self.process or next(iter(control.system.processes[1:]), "")
         led = [node for node in self.targets if control.view.led_by(node)]
         return FaultPlan(
@@ -59,7 +60,7 @@ class KillProcess(HostFault):
 
 
 def _lost_the_lead(control: Control, led: Sequence[str]) -> bool:
-    """Whether those that led have shown that they do not, for a moment at least."""
+    """Wait until each node in ``led`` has briefly stopped being leader. Return whether all did."""
     leading = set(led)
 
     def still(cluster_state: ClusterState) -> str | None:

@@ -1,7 +1,7 @@
-# Kills $process, a program that runs beside the node's own process, and nothing else.
+# Kills the process named $process, which the node's main process supervises. No other process is signalled.
 called() { { read -r name <"/proc/$1/comm"; } 2>/dev/null && [ "$name" = "$process" ]; }
 
-# first_ones: `PID START` of those in the node's control group that no other one of them has started.
+# first_ones: prints `PID START_TIME` for each $process in the node's cgroup whose parent is not also a $process.
 first_ones() {
   for one in /proc/[0-9]*; do
     one=${one#/proc/}
@@ -24,5 +24,5 @@ fault_inject() {
 is_gone() { ! same_process "$1" "$2"; }
 fault_holds() { read -r pid start <"$state/killed-$fault" && within 200 is_gone "$pid" "$start"; }
 
-# Who watches over it starts it again.
+# The node's supervisor restarts the process, so only the record needs to be removed.
 fault_undo() { rm -f "$state/killed-$fault"; }

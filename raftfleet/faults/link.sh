@@ -1,13 +1,14 @@
-# What faults of the links between nodes share; their own scripts follow. Whatever they do to packets is in a table of
-# nftables that is the fault's own, so that deleting it leaves the rules of others as they were. Only the ports of the system
-# are touched, so SSH goes on. In: $fault, $ports (this node's), $peers (ADDRESS PORT,PORT ...).
+# Shared functions of the network faults, prepended to each fault's script. Every fault puts its rules in a separate
+# nftables table, so deleting the table leaves all other firewall rules intact. Only the system's ports are matched, so
+# SSH keeps working.
+# Inputs: $fault, $ports (this node's ports), $peers (lines of ADDRESS PORT,PORT).
 PATH=$PATH:/usr/sbin:/sbin
 table=raftfleet_${fault##*-}
 count
 lives "$state/life-$counter"
 
-# A container may have a network of its own. What it sends and receives passes through that of its host all the same,
-# so that is where links are cut: before the host passes packets on to it, and after it has taken them from it.
+# A container can have a separate network namespace, but its traffic still passes through the host's. The rules are
+# therefore installed on the host, in the prerouting and postrouting hooks.
 as_net_admin() { with_right net_admin "$@"; }
 
 addresses() {
@@ -25,7 +26,8 @@ peer_addresses() {
   done | sort -u
 }
 
-# rules in|out VERDICT: reads such lines, and prints rules for what the node receives from there, or sends there.
+# rules in|out VERDICT: reads the output of peer_addresses and prints nftables rules for the node's inbound or outbound
+# traffic.
 rules() {
   both='meta l4proto { tcp, udp } th'
   while read -r address its_ports; do

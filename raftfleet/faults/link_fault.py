@@ -1,4 +1,4 @@
-"""What faults of the links between nodes share."""
+"""The base class of network faults between nodes: partitions and slow links."""
 
 from __future__ import annotations
 
@@ -26,11 +26,16 @@ _TIMEOUT: Final = 10.0
 
 
 class LinkFault(HostFault):
-    """A fault of the links between its targets and their peers.
+    """The base class of faults on the network links between the target nodes and ``peers``.
 
-    Clients, this machine and SSH are not concerned. ``connect_within`` is how many seconds a
-    connection may take, and ``before`` how long each took before the fault: a host that could not
-    connect then either shows no effect. Connections made ``concurrently`` hold each other up.
+    Clients, the controller and SSH are not affected. The effect is confirmed by opening TCP
+    connections between the hosts before and after the injection. A link that was already down
+    proves nothing.
+
+    Attributes:
+        connect_within: The timeout of a probe connection, in seconds.
+        concurrently: Whether the probes run in parallel, in which case they delay each other.
+        before: The duration of each probe before the fault, or None if it failed.
     """
 
     peers: tuple[str, ...]
@@ -46,23 +51,25 @@ class LinkFault(HostFault):
 
     @classmethod
     def of_all(cls, nodes: Sequence[str]) -> Self:
-        """Return a fault of all these nodes' links."""
+        """Return an instance that covers all links, used only to check the hosts' prerequisites."""
         return cls(nodes, nodes)
 
     def inject(self, control: Control) -> bool:
         """Measure the links, inject the fault, and measure them again."""
         self.addresses = _addresses(control, {*self.targets, *self.peers})
-        away = control.host_faults.nodes_with("partition")  # connections would only be waited for
+        away = control.host_faults.nodes_with(
+            "partition"
+        )  # probes to these nodes would only time out
         self._tried = tuple(peer for peer in self.peers if peer not in away) or self.peers
         self.before = self.usual(control)
         return super().inject(control)
 
     def usual(self, control: Control) -> list[float | None]:
-        """Return what `connections` does, as exactly as the fault's effect needs it."""
+        """Return the baseline connection times. Subclasses can measure them more precisely."""
         return self.connections(control)
 
     def missing(self, control: Control) -> str:
-        """Return why nothing can be done to these links, or not to them alone."""
+        """Return why the fault cannot be injected on exactly these links, or "" if it can."""
         nodes = {node.name: node.identity for node in control.nodes}
         for target in self.targets:
             for peer in self.peers:
@@ -78,7 +85,7 @@ class LinkFault(HostFault):
         return super().missing(control)
 
     def functions(self) -> str:
-        """Return the shell script of the kind, with what all kinds share."""
+        """Return the shell script of this fault, preceded by the shared functions in link.sh."""
         return functions_of("link", self.kind.replace("-", "_"))
 
     def variables(self, control: Control, target: str) -> dict[str, str]:
@@ -91,7 +98,7 @@ class LinkFault(HostFault):
         return {"ports": _numbers(control, target), "peers": peers}
 
     def connections(self, control: Control) -> list[float | None]:
-        """Connect targets and peers both ways; return the seconds that each took, None without success."""
+        """Probe each target-peer link in both directions. Return the seconds taken (None: failed)."""
         pairs = [(one, other) for one in self.targets for other in self._tried]
         ways = [*pairs, *((other, one) for one, other in pairs)]
         with ThreadPoolExecutor(len(ways) if self.concurrently else 1, "connect") as pool:
@@ -101,9 +108,10 @@ class LinkFault(HostFault):
 
 
 def _addresses(control: Control, nodes: Collection[str]) -> dict[str, list[str]]:
-    """Return the addresses of each node: nodes may talk through others than we know.
+    """Return all IP addresses of each node's host, since peers may not use the inventory address.
 
-    What several hosts have, or this machine too, does not tell them apart.
+    An additional address is omitted if it also exists on another host or on the controller, because
+    it does not identify the node.
     """
 
     def ask(node: str) -> set[str]:
@@ -127,7 +135,7 @@ def _addresses(control: Control, nodes: Collection[str]) -> dict[str, list[str]]
 
 
 def _ports(control: Control, node: str) -> list[Port]:
-    """Return the node's ports, never that of SSH."""
+    """Return the node's ports, excluding the SSH port."""
     ssh = control.node(node).identity.machine.rpartition(":")[2]
     return [port for port in control.system.ports(control.node(node)) if str(port.number) != ssh]
 
@@ -137,7 +145,7 @@ def _numbers(control: Control, node: str) -> str:
 
 
 def _connect(control: Control, source: str, target: str, within: float) -> float | None:
-    """Connect from a node's host to a port on which another node listens."""
+    """Return the seconds needed to connect from ``source`` to ``target``, or None on failure."""
     address = control.node(target).identity.address
     port = next(port for port in _ports(control, target) if port.protocol == "tcp")
     began = time.monotonic()
@@ -148,7 +156,7 @@ def _connect(control: Control, source: str, target: str, within: float) -> float
 
 
 def _is_ours(address: str) -> bool:
-    """Whether an address belongs to this machine."""
+    """Return whether the address belongs to the controller."""
     with suppress(OSError):
         family = socket.AF_INET6 if ":" in address else socket.AF_INET
         with socket.socket(family, socket.SOCK_DGRAM) as probe:

@@ -1,4 +1,4 @@
-"""The fault of a node that cannot reach the store in which leaders renew their lock."""
+"""The fault that partitions nodes from their coordinator (a DCS or Sentinels)."""
 
 from __future__ import annotations
 
@@ -18,16 +18,17 @@ _PORT = "store"
 
 
 class LoseStore(HostFault):
-    """Cut nodes off from who chooses their leader; they still reach each other, and clients reach them.
+    """A fault that partitions nodes from the coordinator that chooses their leader.
 
-    What a node sends to its store is dropped, wherever that is, or what it and watchers on other hosts
-    send each other.
+    With a DCS, all traffic from the node to the DCS port is dropped, whatever the destination. With
+    Sentinels on other hosts, traffic in both directions is dropped. The nodes still reach each
+    other, and clients still reach them.
     """
 
     kind: ClassVar[str] = "lose-store"
 
     def missing(self, control: Control) -> str:
-        """Return why there is no store to lose, or what the hosts lack."""
+        """Return why the nodes cannot be partitioned from a coordinator, or "" if they can."""
         system = control.system
         for target in self.targets:
             votes = system.votes(control.node(target))
@@ -44,11 +45,11 @@ class LoseStore(HostFault):
 
     @classmethod
     def lacking(cls, control: Control, node: str) -> str:
-        """Return why this node cannot lose its store."""
+        """Return why the node cannot be partitioned from its coordinator, or "" if it can."""
         return cls([node]).missing(control)
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the port of the store on each host, or the addresses and ports of the watchers."""
+        """Return the host script with the DCS port, or with the Sentinels' addresses and ports."""
         cuts = {node: _links_to_cut(control, node) for node in self.targets}
         return FaultPlan(
             self.kind,
@@ -62,7 +63,7 @@ class LoseStore(HostFault):
 
 
 def _links_to_cut(control: Control, name: str) -> tuple[str, dict[str, str]]:
-    """Return what is dropped, in words and as variables of the script."""
+    """Return a description of the traffic to drop, and the matching variables for the script."""
     node = control.node(name)
     if hosts := control.system.votes(node).hosts:
         ports = control.system.ports(node)

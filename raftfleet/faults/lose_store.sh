@@ -1,5 +1,5 @@
-# Drops what this host sends to the store that chooses the leader, wherever that is, or what it and watchers on other hosts
-# send each other. In: what link.sh needs, where $peers are the watchers, if any; and $store (its port), if there is one.
+# Drops the traffic from this host to the DCS port, or the traffic between the node and Sentinels on other hosts.
+# Inputs: those of link.sh, where $peers are the Sentinels (if any), and $store (the DCS port, if any).
 fault_lacks() { firewall_lacks; }
 
 watchers() { [ -z "$peers" ] || peer_addresses | rules "$1" 'counter drop'; }
@@ -15,7 +15,7 @@ table inet $table {
 END
 }
 
-# Holds once something was dropped: a node speaks with its store every few seconds, and watchers with it.
+# The fault is confirmed once a packet has been dropped. A node and its coordinator exchange packets every few seconds.
 fault_holds() {
   tries=0
   until as_net_admin nft list table inet "$table" 2>/dev/null | grep -q 'packets [1-9].* drop'; do

@@ -1,14 +1,15 @@
-# What faults share that do something to the processes of a node itself.
+# Shared functions of the faults that act on a node's processes.
 count
 lives "$state/life-$counter"
 
-# family PID: it and its children.
+# family PID: prints PID and the PIDs of all its descendants.
 family() {
   echo "$1"
   for child in $(cat "/proc/$1/task"/*/children 2>/dev/null); do family "$child"; done
 }
 
-# processes: all of the node's, each once: also those of its unit that no other one of them started, as PostgreSQL under Patroni.
+# processes: prints each PID of the node once. This includes processes in the node's systemd unit that do not descend
+# from the main process, such as PostgreSQL under Patroni.
 processes() {
   {
     family "$life_pid"

@@ -1,4 +1,4 @@
-"""The fault of a node that some others cannot reach, or cannot hear."""
+"""The network partition fault, in both directions or in one."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ if TYPE_CHECKING:
 __all__ = ["DIRECTIONS", "Partition"]
 
 DIRECTIONS: Final = {"both": "partition", "in": "partition-in", "out": "partition-out"}
-"""The kind of fault by what is dropped, seen from the targets."""
+"""Maps the direction of the dropped traffic, as seen by the target nodes, to the recorded kind."""
 
 
 class Partition(LinkFault):
-    """Drop what the targets and their peers send each other."""
+    """A fault that drops the traffic between the target nodes and their peers."""
 
     kind: ClassVar[str] = "partition"
     connect_within: ClassVar[float] = 0.4
@@ -33,7 +33,7 @@ class Partition(LinkFault):
         self.direction = direction
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the ports and addresses, and which way is cut."""
+        """Return the host script with the ports, peer addresses and directions to block."""
         drops = "in out" if self.direction == "both" else self.direction
         return FaultPlan(
             self.kind,
@@ -47,6 +47,6 @@ class Partition(LinkFault):
         )
 
     def _cut(self, control: Control) -> bool:
-        """Whether connections could be made before, and none can now."""
+        """Return whether a probe connection succeeded before the fault and all of them fail now."""
         could = any(took is not None for took in self.before)
         return could and all(took is None for took in self.connections(control))

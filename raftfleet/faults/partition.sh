@@ -1,4 +1,5 @@
-# Drops what a node and some others send each other. In: what link.sh needs, and $drops (in, out).
+# Drops the traffic between a node and its peers.
+# Inputs: those of link.sh, and $drops (the directions to block: in, out or both words).
 fault_lacks() { firewall_lacks; }
 
 fault_inject() {

@@ -1,4 +1,4 @@
-"""The fault of a node that is frozen: its processes stand still, and its connections stay open."""
+"""The pause fault, which freezes a node's processes while its connections stay open."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ __all__ = ["Pause"]
 
 
 class Pause(HostFault):
-    """Stop a node's process and its children (SIGSTOP), and continue them."""
+    """A fault that pauses a node's process tree with SIGSTOP. The undo resumes it."""
 
     kind: ClassVar[str] = "pause"
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return what is to be done."""
+        """Return the host script that pauses and resumes each target node."""
         del control
         nothing: dict[str, dict[str, str]] = {node: {} for node in self.targets}
         functions = functions_of("node_processes", "pause")

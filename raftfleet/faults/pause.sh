@@ -1,11 +1,11 @@
-# Stops a node's process and its children, and continues them: by the means of whoever runs the node, else with SIGSTOP.
+# Pauses and resumes a node's process tree, with the supervisor's pause command if there is one and otherwise with SIGSTOP.
 # include unit.sh
-# signal_all STOP|CONT OWN: OWN is the command with which others do that.
+# signal_all STOP|CONT COMMAND: runs the supervisor's COMMAND, or sends the signal if COMMAND is empty.
 signal_all() {
   if [ -n "$2" ]; then eval "as_root $2" >/dev/null 2>&1; else kill "-$1" $(family "$life_pid"); fi
 }
 
-# frozen PID: whether the kernel has frozen its control group, as `podman pause` does.
+# frozen PID: succeeds if the process's cgroup is frozen, as after `podman pause`.
 frozen() {
   while IFS=: read -r _ kind group; do
     case $kind in
@@ -16,7 +16,7 @@ frozen() {
   return 1
 }
 
-# stands_still PID: status 2 if it has ended.
+# stands_still PID: returns 0 if the process is paused, 1 if it is running and 2 if it has exited.
 stands_still() {
   { read -r stat <"/proc/$1/stat"; } 2>/dev/null || return 2
   set -- "$1" ${stat##*) }
@@ -33,7 +33,7 @@ fault_holds() {
   done
 }
 
-# A process that has ended needs nothing.
+# There is nothing to undo if the process has exited.
 fault_undo() {
   [ "$life_pid" != 0 ] || return 0
   signal_all CONT "$resume_command"

@@ -1,4 +1,4 @@
-"""The fault of nodes whose power goes: what they had not synced to their disks is gone."""
+"""The power loss fault, which kills nodes and discards the data that they have not synced."""
 
 from __future__ import annotations
 
@@ -18,28 +18,28 @@ if TYPE_CHECKING:
 __all__ = ["PowerOff"]
 
 _GRACE: Final = 10.0
-"""Seconds that a killed process may take to end: its last write may have to fail first."""
+"""Seconds that a killed process is given to exit. A pending write may have to fail first."""
 
 
 class PowerOff(HostFault):
-    """Cut the power of the nodes' disks at the same moment, and kill the nodes.
+    """A fault that shuts down the nodes' file systems simultaneously and kills the nodes.
 
-    The disks are mounted again by the undo, and the nodes are started then.
+    Unsynced data is lost. The undo remounts the file systems and starts the nodes.
     """
 
     kind: ClassVar[str] = "power-off"
 
     def missing(self, control: Control) -> str:
-        """Return why nobody knows the disks, or why their power cannot be cut without harm to others."""
+        """Return why a power loss cannot be simulated safely on the target nodes, or "" if it can."""
         return lacking_with_data(control, self.plan(control))
 
     @classmethod
     def lacking(cls, control: Control, node: str) -> str:
-        """Return why this node's disk cannot lose power."""
+        """Return why a power loss cannot be simulated on this node, or "" if it can."""
         return cls([node]).missing(control)
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the directories whose disks lose power."""
+        """Return the host script and the data directory of each target node."""
         data = {name: control.cluster.data_folder(name) for name in self.targets}
         here = Path(__file__).parent
         strikes = {
@@ -61,7 +61,7 @@ class PowerOff(HostFault):
         )
 
     def inject(self, control: Control) -> bool:
-        """Cut the power, then let the processes end that stand still since."""
+        """Pause the nodes and shut down their file systems, then kill the paused processes."""
         if not super().inject(control):
             control.cluster.start(self.targets)
             return False
@@ -70,19 +70,19 @@ class PowerOff(HostFault):
             self.targets,
             lambda name: control.cluster.stop(name, "KILL", _GRACE, heals=control.heals),
         )
-        control.cluster.led |= led  # when the power went, not now
+        control.cluster.led |= led  # keep the leadership as of the power loss, not as of the kill
         for error in failed.values():
             raise error
         return True
 
     @classmethod
     def restore(cls, control: Control, nodes: Sequence[str]) -> None:
-        """Mount the disks again, of all that lost power together with these nodes."""
+        """Remount the file systems of ``nodes`` and of all nodes that lost power with them."""
         super().undo(control, nodes)
 
     @classmethod
     def undo(cls, control: Control, nodes: Sequence[str]) -> None:
-        """Mount the disks again and start the nodes."""
+        """Remount the file systems and start the nodes."""
         if nodes:
             cls.restore(control, nodes)
             control.cluster.start(nodes)

@@ -1,22 +1,24 @@
-# Cuts the power of a node's disk: the file system forgets what was not synced, and is mounted anew by the undo. The node's
-# processes stand still from that moment on. In: $data (the folder, as the node sees it), $start_again and $undo (what
-# `stop.sh` arms), and to inject it $moment (on the boot clock) and $strikes_python, $strikes_perl (cut_power.py, .pl).
+# Simulates a power loss. It pauses the node's processes and shuts down its file system, which discards unsynced data.
+# The undo remounts the file system.
+# Inputs: $data (the data directory as the node sees it), $start_again and $undo (the automatic restart, as in stop.sh).
+# The injection also needs $moment (on the boot clock), $strikes_python (cut_power.py) and $strikes_perl (cut_power.pl).
 folder=$(on_host "$data")
 
-# What `disk.sh` noted, where it holds up the node's syncs.
+# These files exist while disk.sh intercepts the node's syncs.
 held_up=$(ls "$state"/runs-disk-*.syncs 2>/dev/null)
 
-# Only the last seconds are at stake: a node that also forgot how it was set up would not show what it loses. But nothing gets to a
-# disk that hangs.
+# Sync once beforehand, so that only the last seconds of writes are at risk. A node that also lost its initial setup
+# would not reveal which writes it loses. Skip this during a disk fault, because a hanging disk would not persist
+# anything.
 [ "$act" != arm ] || [ -n "$held_up" ] || sync -f "$folder"
 
-# disk_of FOLDER: the file system that it is on.
+# disk_of DIRECTORY: sets $place, $source, $kind, $part and $options to describe the mount that contains DIRECTORY.
 disk_of() {
   set -- $(findmnt -n -r -o TARGET,SOURCE,FSTYPE,FSROOT,OPTIONS -T "$1")
   place=$1 source=$2 kind=$3 part=$4 options=$5
 }
 
-# users: the processes with files open on the disk.
+# users: prints the PIDs of the processes that have files open on the file system.
 users() {
   number=$(stat -c %d -- "$place")
   stat -L -c '%d %n' /proc/[0-9]*/fd/* /proc/[0-9]*/cwd /proc/[0-9]*/exe 2>/dev/null |
@@ -51,10 +53,11 @@ other_mounts() {
       }'
 }
 
-# runs_as PID WORDS: whether these are in its command line.
+# runs_as PID TEXT: succeeds if the command line of the process contains TEXT.
 runs_as() { tr '\0' ' ' <"/proc/$1/cmdline" 2>/dev/null | grep -qF -e "$2"; }
 
-# strangers PID...: those that are neither the node's nor ours. Its waiter ends with it, and whoever follows its log begins anew.
+# strangers PID...: prints the processes that belong neither to the node nor to raftfleet. raftfleet's processes are
+# harmless: the exit waiter ends with the node, and the log follower is restarted.
 strangers() {
   own=" $(processes | tr '\n' ' ')"
   for one in $(printf '%s\n' "$@" | sort -un); do
@@ -87,7 +90,7 @@ fault_lacks() {
 }
 
 fault_inject() {
-  fault_lacks >"$running" # something may have changed since somebody asked
+  fault_lacks >"$running"  # the host may have changed since the prerequisite check
   [ ! -s "$running" ] || return
   for one in $(users); do
     ! runs_as "$one" "$state/waiter" && { read -r stat <"/proc/$one/stat"; } 2>/dev/null || continue
@@ -95,25 +98,26 @@ fault_inject() {
     echo "$one ${20}"
   done >"$running"
   echo "$place $source $kind $options" >"$running.disk"
-  # From here on the host starts the node again, should nobody else.
+  # Arm the automatic restart, so that the host starts the node if the controller does not.
   if [ -n "$undo" ]; then
     printf '%s\n' "$undo" >"$state/undo" && printf '%s\n' "# boot $boot" "$start_again" >"$state/armed/stop" || return
   fi
-  first='chrt -f 1' # the moment counts
+  first='chrt -f 1'  # real-time priority keeps the hosts in step
   $first true 2>/dev/null || first=
   if command -v python3 >/dev/null; then
     $first python3 -S -E -c "$strikes_python" "$place" "$moment" $(processes)
   else
     $first perl -e "$strikes_perl" "$place" "$moment" $(processes)
   fi
-  for one in $held_up; do (running=${one%.syncs} && end_all); done # who holds up a sync holds up the exit, too
+  for one in $held_up; do (running=${one%.syncs} && end_all); done  # a sync that strace blocks would also block the exit
 }
 
 works() { mkdir "$place/raftfleet-$fault" 2>/dev/null && rmdir "$place/raftfleet-$fault"; }
 
 fault_holds() { read -r place _ <"$running.disk" && ! works; }
 
-# comes_back: the file system is only read from the disk again once nobody uses the old one.
+# comes_back: remounts the file system. The kernel reads it from the disk again only after the last user of the old
+# mount is gone.
 comes_back() {
   ! mountpoint -q "$place" || umount "$place" || return
   mount -t "$kind" -o "$options" "$source" "$place" && works
@@ -122,7 +126,7 @@ comes_back() {
 fault_undo() {
   [ -f "$running.disk" ] || return 0
   read -r place source kind options <"$running.disk"
-  exec 8<"$source" || return # a loop device would be gone with its last user
+  exec 8<"$source" || return  # keep the device open, or a loop device would be detached on unmount
   end_all
   within 1000 comes_back
   back=$?

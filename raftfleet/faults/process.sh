@@ -1,7 +1,9 @@
-# What faults share that last as long as processes of theirs. Their undo ends these, and so does a reboot.
+# Shared functions of the faults that last as long as a background process runs. The undo kills the process, and so does
+# a reboot.
 running=$state/runs-$fault
 
-# run_apart RIGHT COMMAND...: runs it apart from this login, and notes which process it is. RIGHT is as for with_right.
+# run_apart RIGHT COMMAND...: runs COMMAND detached from the SSH session, and records its PID and start time. RIGHT is
+# the capability that COMMAND needs (see with_right).
 run_apart() {
   right=$1
   shift
@@ -13,7 +15,7 @@ run_apart() {
   ' "$running" "$@" </dev/null >/dev/null 2>&1 7>&- 9>&-
 }
 
-# runs: whether the only one does; its pid is in $pid then.
+# runs: succeeds if the fault's only background process is running, and sets $pid to its PID.
 runs() { { read -r pid start <"$running"; } 2>/dev/null && same_process "$pid" "$start"; }
 
 none_runs() {

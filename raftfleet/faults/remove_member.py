@@ -1,4 +1,4 @@
-"""The fault of a node that was removed from its cluster; putting it back undoes it."""
+"""The fault that removes a node from the cluster's membership. The undo adds it back."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ __all__ = ["RemoveMember"]
 
 
 class RemoveMember:
-    """Remove a node from its cluster, whether it runs or not.
+    """A fault that removes a node, running or stopped, from the cluster's membership.
 
-    It has no ``targets``: the voters that remain need no quorum with it. Whether they have one
-    without it is what `Members.check_removal` checks.
+    ``targets`` is empty, because a removed node no longer counts towards the quorum.
+    `Members.check_removal` checks that the remaining voters have a quorum.
     """
 
     kind: ClassVar[str] = "remove-member"
@@ -30,12 +30,12 @@ class RemoveMember:
         self.timeout = timeout
 
     def missing(self, control: Control) -> str:
-        """Return why the node could not be put back, where a drill has to."""
+        """Return why the node could not be added back, if the drill must restore it at its end."""
         return self.cannot_put_back(control, self.node) if control.heals else ""
 
     @staticmethod
     def cannot_put_back(control: Control, node: str) -> str:
-        """Return why a node could not be put back: that takes empty data, and a start."""
+        """Return why a removed node could not be wiped and restarted to rejoin, or "" if it could."""
         system = control.system
         if system.deploy is None:
             return (
@@ -49,17 +49,17 @@ class RemoveMember:
         return ""
 
     def inject(self, control: Control) -> bool:
-        """Remove it."""
+        """Remove the node from the membership."""
         control.change_member(self.node, MemberState.ABSENT, self.timeout)
         return True
 
     @classmethod
     def injected(cls, control: Control) -> tuple[str, ...]:
-        """Return the nodes that this run removed and that are no voters again."""
+        """Return the nodes that this run removed and that have not become voters again."""
         return control.removed
 
     @classmethod
     def undo(cls, control: Control, nodes: Sequence[str]) -> None:
-        """Put them back."""
+        """Add the nodes back to the cluster as voters."""
         for node in nodes:
             control.members.put_back(node)

@@ -1,4 +1,4 @@
-"""The fault of hosts that are reset: whatever they had not written to a disk is gone."""
+"""The host reset fault, which reboots hosts immediately and discards their unsynced data."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ __all__ = ["ResetHost"]
 
 
 class ResetHost(HostFault):
-    """Reset the hosts of the nodes at the same moment, and wait until they are back.
+    """A fault that resets the nodes' hosts simultaneously and waits until they have rebooted.
 
-    Nothing is left to undo: the hosts start the nodes as they boot.
+    There is nothing to undo, because the hosts start the nodes at boot.
     """
 
     kind: ClassVar[str] = "reset-host"
 
     def missing(self, control: Control) -> str:
-        """Return what the hosts lack for it, or who else would lose its host."""
+        """Return why the hosts cannot be reset, for example because another node shares one."""
         for node in self.targets:
             other = neighbour(control, node)
             if other and other not in self.targets:
@@ -32,7 +32,7 @@ class ResetHost(HostFault):
         return super().missing(control)
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return which hosts are reset."""
+        """Return the host script that resets each target node's host."""
         del control
         controller = boot_id()
         return FaultPlan(
@@ -50,7 +50,7 @@ class ResetHost(HostFault):
         )
 
     def inject(self, control: Control) -> bool:
-        """Reset them; return whether they were, once they are back and the nodes are up again."""
+        """Reset the hosts and wait until the nodes are up. Return whether the reset was confirmed."""
         if not super().inject(control):
             return False
         control.cluster.start(self.targets)

@@ -1,8 +1,9 @@
-# Resets the host: its kernel ends at once, and writes nothing more to any disk. In: $controller (the boot of the machine that
-# raftfleet runs on), $unit (what runs the node, empty if no unit does), and to inject it $moment (on the boot clock).
+# Resets the host through SysRq. The kernel reboots immediately, without syncing any disk.
+# Inputs: $controller (the controller's boot ID), $unit (the node's systemd unit, or empty). The injection also needs
+# $moment (on the boot clock).
 
-# has_own_machine: whether there is nothing around this host that would end with it. The kernel's first process namespace has
-# this number.
+# has_own_machine: succeeds unless this host is a container, in which case the reset would hit the surrounding machine.
+# 4026531836 is the fixed inode number of the initial PID namespace.
 has_own_machine() {
   [ "$(readlink /proc/self/ns/pid)" = 'pid:[4026531836]' ] &&
     [ "$(readlink /proc/self/ns/net)" = "$(readlink /proc/1/ns/net)" ]
@@ -20,7 +21,7 @@ fault_lacks() {
 }
 
 fault_inject() {
-  [ -z "$(fault_lacks)" ] || return # something may have changed since somebody asked
+  [ -z "$(fault_lacks)" ] || return  # the host may have changed since the prerequisite check
   now
   left=$((${moment%.*}${moment#*.} / 10000 - now))
   [ "$left" -gt 0 ] || left=0

@@ -1,4 +1,4 @@
-"""Undoes what dead runs did to nodes, by the records of that on their hosts."""
+"""Undo the faults that interrupted runs left behind, using the undo records on the hosts."""
 
 from __future__ import annotations
 
@@ -20,7 +20,11 @@ __all__ = ["undo_first", "undo_leftovers"]
 def undo_leftovers(
     control: Control, left: Sequence[Leftover], report: Callable[[str], None]
 ) -> None:
-    """Undo what is left: first what lets nodes answer. Each step is reported."""
+    """Undo the residue of interrupted runs, and pass a message for each step to ``report``.
+
+    Host faults are undone first, so that the nodes can respond. Then stopped nodes are started and
+    removed members are added back.
+    """
 
     def end(one: Leftover) -> None:
         control.host_faults.undo_on(one.fault, [one.node])
@@ -46,7 +50,10 @@ def undo_leftovers(
 
 
 def undo_first(control: Control) -> None:
-    """Undo what dead runs left, before a drill: their hosts would undo it in the middle of it."""
+    """Undo the residue of interrupted runs before a drill starts.
+
+    Otherwise the hosts would undo it automatically in the middle of the drill.
+    """
     lock = control.cluster.lock
     us = lock.holder.lines() if lock else ""
     left = [one for one in control.cluster.leftovers()[0] if one.by.lines() != us]

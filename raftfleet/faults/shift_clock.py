@@ -1,8 +1,8 @@
-"""Runs on hosts: lets processes read another time of day, and no others.
+"""Shift the wall clock of selected processes. This script runs on the hosts.
 
-A process reads its clocks in the vdso, code that the kernel maps into it. What is written there goes
-into a copy of the process's own. The host's clock stays as it is, and so does time that is only
-counted (CLOCK_MONOTONIC). It needs nothing but Python 3, on x86-64.
+A process reads the time through the vDSO, a library that the kernel maps into its memory. This
+script patches the vDSO of each process, which is copy-on-write. The host's clock and
+CLOCK_MONOTONIC do not change. It needs only Python 3 on x86-64.
 """
 
 from __future__ import annotations
@@ -25,17 +25,17 @@ FUNCTIONS = {
     # mov eax, 201; syscall; add rax, SECONDS; test rdi, rdi; je 1f; mov [rdi], rax; 1: ret
     b"__vdso_time": ("b8c90000000f054805", "4885ff7403488907c3"),
 }
-"""What replaces the functions that return the time of day: the bytes before and after the seconds."""
+"""Machine code that replaces each wall clock function: the bytes before and after the offset."""
 
 TRIES = 5.0
-"""Seconds in which there must be a moment when no thread reads a clock."""
+"""Seconds to keep trying to stop the process while none of its threads is inside the vDSO."""
 STANDS = 0.02
-"""Seconds for which a process stands still at most, before it may go on for as long."""
+"""The longest time in seconds that one attempt stops the process, and the pause between attempts."""
 PAGE = 4096
 
 
 def vdso(pid: int | str) -> tuple[int, bytes]:
-    """Return where the vdso of a process is, and what is in it."""
+    """Return the start address and the contents of a process's vDSO."""
     for line in Path(f"/proc/{pid}/maps").read_text().splitlines():
         if line.endswith("[vdso]"):
             start, end = (int(one, 16) for one in line.split()[0].split("-"))
@@ -45,7 +45,7 @@ def vdso(pid: int | str) -> tuple[int, bytes]:
 
 
 def functions(image: bytes) -> dict[bytes, int]:
-    """Return where the functions of a vdso begin; it is an ELF file that is mapped from 0 on."""
+    """Return the offset of each symbol in a vDSO image, which is an ELF file mapped at offset 0."""
     (headers,) = struct.unpack_from("<Q", image, 32)
     size, count = struct.unpack_from("<HH", image, 54)
     places = [struct.unpack_from("<IIQQQQ", image, headers + size * n) for n in range(count)]
@@ -54,16 +54,16 @@ def functions(image: bytes) -> dict[bytes, int]:
     known = dict(struct.unpack_from("<QQ", image, at) for at in entries)
     names, symbols = known[5], known[6]
     found = {}
-    for at in range(symbols, names, 24):  # the names follow the symbols
+    for at in range(symbols, names, 24):  # the string table follows the symbol table
         name, _, _, _, value = struct.unpack_from("<IBBHQ", image, at)
         found[image[names + name : image.index(b"\0", names + name)]] = value
     return found
 
 
 def shifted(image: bytes, seconds: int) -> bytes:
-    """Return a vdso whose time of day is so many seconds later.
+    """Return a patched vDSO image whose wall clock is ``seconds`` ahead.
 
-    The functions jump to their replacements, which are in the unused rest of the last page.
+    Each clock function jumps to its replacement in the unused space at the end of the last page.
     """
     changed = bytearray(image)
     free = len(image.rstrip(b"\0")) + 32 & ~15
@@ -80,25 +80,25 @@ def shifted(image: bytes, seconds: int) -> bytes:
 
 
 def state(process: Path) -> str:
-    """Return the state of a process or thread in the kernel's letters."""
+    """Return the one-letter state of a process or thread from /proc."""
     return (process / "stat").read_text().rpartition(") ")[2][0]
 
 
 def stopped_at(process: Path) -> list[int] | None:
-    """Return the next instruction of every thread; None while any of them runs."""
+    """Return the instruction pointer of every thread, or None if a thread is still running."""
     threads = []
     try:
         for thread in (process / "task").iterdir():
             if state(thread) not in "Tt":
                 return None
             threads.append(int((thread / "syscall").read_text().split()[-1], 16))
-    except (OSError, ValueError):  # a thread has ended, or is about to stop
+    except (OSError, ValueError):  # a thread has exited or has not stopped yet
         return None
     return threads
 
 
 def replace(pid: int, start: int, image: bytes) -> None:
-    """Replace the vdso of a process while it stands still, and no thread is in there."""
+    """Stop a process and replace its vDSO at a moment when none of its threads is executing it."""
     process, deadline = Path(f"/proc/{pid}"), time.monotonic() + TRIES
     paused = state(process) in "Tt"
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGHUP, signal.SIGINT, signal.SIGTERM})
@@ -114,14 +114,14 @@ def replace(pid: int, start: int, image: bytes) -> None:
         finally:
             if not paused:
                 os.kill(pid, signal.SIGCONT)
-        time.sleep(STANDS)  # it goes on meanwhile
+        time.sleep(STANDS)  # let the process run before the next attempt
     sys.exit(f"process {pid} reads its clocks all the time")
 
 
 def write(pid: int | str, start: int, image: bytes) -> None:
-    """Write into the memory of a process, also where it may only read.
+    """Write ``image`` into the memory of a process, even if the pages are read-only.
 
-    The last page comes first: no function may jump to what is not there yet.
+    Pages are written last to first, so that the replacement code exists before any jump to it.
     """
     with Path(f"/proc/{pid}/mem").open("r+b", buffering=0) as memory:
         for at in reversed(range(0, len(image), PAGE)):
@@ -129,7 +129,10 @@ def write(pid: int | str, start: int, image: bytes) -> None:
 
 
 def lacks(pids: list[int]) -> str:
-    """Return what is missing to do this to these processes; it is tried on this one first."""
+    """Return the missing prerequisite for shifting the clocks of ``pids``, or "" if there is none.
+
+    The patch is tested on the current process first.
+    """
     if os.uname().machine != "x86_64":
         return "an x86-64 processor, the only kind on which a process can have a time of its own"
     start, ours = vdso("self")
@@ -151,7 +154,11 @@ def lacks(pids: list[int]) -> str:
 
 
 def main(act: str, seconds: int, pids: list[int]) -> None:
-    """Act on these processes: say what it ``lacks``, ``shift`` them, or tell whether each ``is``."""
+    """Run one action on ``pids``.
+
+    ``lacks`` prints the missing prerequisite. ``shift`` sets the clock offset to ``seconds``.
+    ``is`` exits with status 1 unless every process has that offset.
+    """
     if act == "lacks":
         sys.stdout.write(lacks(pids))
         return

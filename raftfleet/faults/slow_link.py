@@ -1,4 +1,4 @@
-"""The fault of a node that hears others late, and not always."""
+"""The slow link fault, which adds latency and packet loss to a node's inbound traffic."""
 
 from __future__ import annotations
 
@@ -19,14 +19,15 @@ __all__ = ["SlowLink"]
 
 _PROGRAM: Final = Path(__file__).with_name("slow_queue.py")
 _SEEN: Final = 0.8
-"""How much of the least delay connections must show: they also vary by themselves."""
+"""The fraction of the minimum delay that probes must show. It is below 1 to allow for noise."""
 _TRIES: Final = 20
 
 
 class SlowLink(LinkFault):
-    """Delay what the targets receive from their peers by ``delay`` seconds, more or less ``jitter``.
+    """A fault that delays the traffic that the target nodes receive from their peers.
 
-    ``loss`` percent of it are lost.
+    The delay is ``delay`` seconds, plus or minus ``jitter``. ``loss`` is the packet loss in
+    percent.
     """
 
     kind: ClassVar[str] = "slow-link"
@@ -45,7 +46,7 @@ class SlowLink(LinkFault):
         self.delay, self.jitter, self.loss = delay, jitter, loss
 
     def plan(self, control: Control) -> FaultPlan:
-        """Return the ports and addresses, and how slow they get."""
+        """Return the host script with the ports, peer addresses, delay, jitter and loss."""
         link = {"delay": str(self.delay), "jitter": str(self.jitter), "loss": str(self.loss)}
         program = _PROGRAM.read_text(encoding="utf-8")
         varies = f" +/- {self.jitter * 1000:g}" if self.jitter else ""
@@ -68,7 +69,10 @@ class SlowLink(LinkFault):
         )
 
     def usual(self, control: Control) -> list[float | None]:
-        """Connect until the two quickest tries of each way agree: a busy machine only makes them longer."""
+        """Return the baseline time of each link, probing until its two fastest probes agree.
+
+        The minimum is used because load on a machine can only make a probe slower.
+        """
         close = (1 - _SEEN) / 2 * self._least
         ways = [[] if took is None else [took] for took in self.connections(control)]
         for _ in range(_TRIES):
@@ -83,9 +87,9 @@ class SlowLink(LinkFault):
         return self.delay - self.jitter
 
     def _slower(self, control: Control) -> bool:
-        """Whether every connection takes longer than before, by the delay at least.
+        """Return whether every probe is slower than its baseline by about the injected delay.
 
-        One that could not be made before, as to a node that is down, says nothing.
+        Links without a baseline, such as those to a stopped node, are ignored.
         """
         least = _SEEN * self._least
         slower = [

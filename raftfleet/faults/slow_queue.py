@@ -1,6 +1,6 @@
-"""Runs on hosts: delays the packets of a netfilter queue, and loses some.
+"""Delay and randomly drop the packets in a netfilter queue. This script runs on the hosts.
 
-It needs nothing but Python 3. Packets keep their order. Once it has ended they pass as before.
+It needs only Python 3 and does not reorder packets. After it exits, packets bypass the queue.
 """
 
 from __future__ import annotations
@@ -19,43 +19,43 @@ BEGIN, END, NEW_RULE = 16, 17, 10 << 8 | 6
 REQUEST, ACKNOWLEDGE, CREATE, APPEND = 1, 4, 1 << 10, 1 << 11
 INET = 1
 BYPASS = 1
-"""Packets pass when nobody serves the queue."""
+"""The queue flag that accepts packets while no process is bound to the queue."""
 
 
 def attribute(kind: int, value: bytes) -> bytes:
-    """Return an attribute as netlink has it; it may hold others."""
+    """Encode a netlink attribute. ``value`` can contain nested attributes."""
     return struct.pack("=HH", 4 + len(value), kind) + value + bytes(-len(value) % 4)
 
 
 def message(kind: int, flags: int, family: int, resource: int, attributes: bytes = b"") -> bytes:
-    """Return a message to netfilter."""
+    """Encode a netfilter netlink message."""
     head = struct.pack("=IHHII", 20 + len(attributes), kind, flags, 0, 0)
     return head + struct.pack("!BBH", family, 0, resource) + attributes
 
 
 def refused(netfilter: socket.socket, messages: bytes) -> str:
-    """Send messages, one of which is acknowledged; return the kernel's error, if any."""
+    """Send messages and read one acknowledgement. Return the kernel's error text, or ""."""
     netfilter.send(messages)
     (error,) = struct.unpack_from("=i", netfilter.recv(1 << 16), 16)
     return os.strerror(-error) if error else ""
 
 
 def connect() -> socket.socket:
-    """Return a connection to netfilter."""
+    """Open a netlink socket to netfilter."""
     netfilter = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, 12)
     netfilter.bind((0, 0))
     return netfilter
 
 
 def open_queue(queue: int) -> socket.socket:
-    """Take the queue; end if the kernel refuses."""
+    """Bind to the netfilter queue and return its socket. Exit if the kernel refuses."""
     netfilter = connect()
     netfilter.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 22)
-    netfilter.setsockopt(270, 5, 1)  # a full buffer loses packets, and is no error
+    netfilter.setsockopt(270, 5, 1)  # NETLINK_NO_ENOBUFS: drop packets silently on overflow
     for kind, value in (
-        (1, struct.pack("!BBH", 1, 0, 0)),  # it is ours
-        (2, struct.pack("!IB", 0, 1)),  # we need no contents
-        (3, struct.pack("!I", 1 << 16)),  # how many packets may wait
+        (1, struct.pack("!BBH", 1, 0, 0)),  # bind this socket to the queue
+        (2, struct.pack("!IB", 0, 1)),  # copy only metadata, not packet contents
+        (3, struct.pack("!I", 1 << 16)),  # maximum queue length
     ):
         settings = message(CONFIGURE, REQUEST | ACKNOWLEDGE, 0, queue, attribute(kind, value))
         if error := refused(netfilter, settings):
@@ -64,9 +64,10 @@ def open_queue(queue: int) -> socket.socket:
 
 
 def fill(table: str, queue: int) -> None:
-    """Add a rule to the table's chain ``late`` that hands all packets to the queue.
+    """Add a rule to the table's chain ``late`` that sends all packets to the queue.
 
-    Some kernels only have the queue of iptables, which nft cannot ask for.
+    The rule is added through netlink because some kernels have only the iptables NFQUEUE target,
+    which the nft command cannot create.
     """
     of_nftables = b"".join(
         attribute(kind, struct.pack("!H", value))
@@ -95,7 +96,7 @@ def fill(table: str, queue: int) -> None:
 
 
 def packets(data: bytes) -> list[int]:
-    """Return the numbers of the packets in what the kernel sent."""
+    """Return the IDs of the queued packets in a buffer of netlink messages."""
     found = []
     while len(data) >= 28:
         length, kind = struct.unpack_from("=IH", data)
@@ -106,7 +107,7 @@ def packets(data: bytes) -> list[int]:
 
 
 def main(table: str, delay: float, jitter: float, loss: float) -> None:
-    """Let packets wait; delay and jitter are in seconds, loss is in percent."""
+    """Delay packets until killed. ``delay`` and ``jitter`` are in seconds, ``loss`` in percent."""
     queue = int(table.rpartition("_")[2][:4], 16)
     netfilter = open_queue(queue)
     fill(table, queue)

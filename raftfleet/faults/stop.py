@@ -1,4 +1,4 @@
-"""The fault of a stopped node; starting the node undoes it."""
+"""The fault that stops or kills a node. The undo starts the node again."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ __all__ = ["Stop"]
 
 
 class Stop:
-    """Signal a node's process and wait ``grace`` seconds for its end; KILL simulates a crash.
+    """A fault that signals a node's process and waits up to ``grace`` seconds for it to exit.
 
-    The node stays down until the drill starts it, or its host when the run is dead. ``with_all`` kills the
-    whole control plane of Kubernetes on its host.
+    KILL simulates a crash. The node stays down until the drill starts it. If the run is killed, the
+    host starts it instead. ``with_all`` kills the whole Kubernetes control plane on the host.
     """
 
     kind: ClassVar[str] = "stop"
@@ -31,7 +31,7 @@ class Stop:
         self.with_all = with_all
 
     def missing(self, control: Control) -> str:
-        """Return a reason if nothing can start the node again."""
+        """Return why the node cannot be stopped as requested and restarted, or "" if it can."""
         node, system = self.targets[0], control.system
         if control.heals and system.deploy is None and not is_foreign(control.node(node).variables):
             return (
@@ -46,7 +46,7 @@ class Stop:
         return ""
 
     def inject(self, control: Control) -> bool:
-        """Stop it; return whether the process is gone."""
+        """Stop the node and return whether its process has exited."""
         more = {"with_all": True} if self.with_all else {}
         stopped = control.cluster.stop(
             self.targets[0], self.signal, self.grace, heals=control.heals, **more
@@ -55,13 +55,14 @@ class Stop:
 
     @classmethod
     def injected(cls, control: Control) -> tuple[str, ...]:
-        """Return the nodes that this run stopped and nobody started.
+        """Return the nodes that this run stopped and that have not been started since.
 
-        Without those that it removed from the cluster: they are started when they are put back.
+        Nodes that were removed from the membership are excluded, because `RemoveMember.undo` starts
+        them.
         """
         return tuple(name for name in control.stopped if name not in control.removed)
 
     @classmethod
     def undo(cls, control: Control, nodes: Sequence[str]) -> None:
-        """Start them."""
+        """Start the nodes."""
         control.cluster.start(nodes)

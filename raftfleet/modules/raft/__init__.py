@@ -1,4 +1,4 @@
-"""The modules that act on a cluster, one file each."""
+"""The `raft_*` task modules, which act on the cluster. Each module has its own file."""
 
 from __future__ import annotations
 
@@ -46,5 +46,5 @@ _MODULES: Final[Mapping[str, str]] = {
 
 
 def raft_modules(control: Callable[[], Control]) -> LazyModules:
-    """Return them by name; ``control`` is called when one of them runs."""
+    """Return the `raft_*` modules by name. ``control`` is not called until a module runs."""
     return LazyModules(_MODULES, control)

@@ -1,4 +1,4 @@
-"""What the modules that act on the cluster have in common."""
+"""The base class of the `raft_*` task modules."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ __all__ = ["RaftModule"]
 
 
 class RaftModule(TaskModule):
-    """A module that acts on the cluster of the run; it runs once per task by default.
+    """A task module that acts on the cluster. By default it runs once per task, not per host.
 
-    ``control`` is called when the module runs, so that a playbook can be loaded without a cluster.
+    ``control`` is not called until the module runs, so a playbook can be loaded without a cluster.
     """
 
     once = True
@@ -31,15 +31,15 @@ class RaftModule(TaskModule):
 
     @property
     def control(self) -> Control:
-        """The controls of this run's cluster; `UsageError` when the inventory has none."""
+        """The `Control` of this run's cluster. Raises `UsageError` if the inventory has no cluster."""
         return self._control()
 
     def control_as(self, context: ModuleContext) -> Control:
-        """Return the controls for a task, which acts as the user that its nodes belong to.
+        """Return the cluster's `Control` after validating the task's `become` user.
 
-        That user is the same for every command, also those without a playbook (`heal`, `down`) and
-        the lock, so the inventory sets it. Raises `TaskError` when the task or its play would
-        become another user: every module begins with this, in check mode too.
+        Every module calls this first, also in check mode. The inventory sets the user that manages
+        a node, because the cluster lock and commands without a playbook (`heal`, `down`) must use
+        the same user. Raises `TaskError` if the task or its play would become a different user.
         """
         control = self.control
         wanted = context.become
@@ -54,9 +54,10 @@ class RaftModule(TaskModule):
         return control
 
     def deployable(self, context: ModuleContext) -> Control:
-        """Return the controls like `control_as`, for a module that writes files of nodes.
+        """Return the cluster's `Control`, like `control_as`, for a module that changes node files.
 
-        Raises `TaskError` when others deployed any of them: these are never changed.
+        Raises `TaskError` if any node is externally managed, because raftfleet never changes the
+        files of such nodes.
         """
         control = self.control_as(context)
         for node in control.nodes:
@@ -70,16 +71,16 @@ class RaftModule(TaskModule):
         return control
 
     def without(self, part: str) -> Result:
-        """Skip a task that needs a part the system's adapter lacks; a drill cannot be judged then."""
+        """Skip the task because the adapter does not implement ``part``. The drill is inconclusive."""
         return self.skipped(f"the adapter of {self.control.system.name} has no part {part}")
 
     def skipped(self, reason: str) -> Result:
-        """Skip a task without which a drill cannot be judged."""
+        """Skip the task for ``reason`` and mark the running drill as inconclusive."""
         self.control.give_up(f"{self.name}: {reason}")
         return Result(Status.SKIPPED, reason)
 
     def within_limit(self, nodes: Iterable[str]) -> list[str]:
-        """Return the nodes that are about to be changed; `TaskError` when `--limit` excludes any."""
+        """Return ``nodes`` as a list. Raise `TaskError` if `--limit` excludes any of them."""
         wanted, limit = list(nodes), self.control.limit
         if limit is not None and (excluded := [node for node in wanted if node not in limit]):
             raise TaskError(

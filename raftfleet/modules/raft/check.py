@@ -1,4 +1,4 @@
-"""`raft_check`: report what cannot work before anything is changed."""
+"""`raft_check`: validate settings and hosts before anything is deployed."""
 
 from __future__ import annotations
 
@@ -26,22 +26,22 @@ _LOOK = 20.0
 
 
 class RaftCheck(RaftModule):
-    """Check all nodes' settings together, the program, and every host.
+    """Validate the settings of all nodes, the binary and every host.
 
-    Arguments: none. Returns: nodes (list). Check mode: the same, it changes nothing.
-    Idempotence: never "changed".
+    The module takes no arguments. The result has the key `nodes` (a list of names). It never
+    changes anything, and behaves the same in check mode.
     """
 
     name = "raft_check"
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Fail with every problem of every host at once, not only the first."""
+        """Run the validation, and fail with a list of the problems on all hosts."""
         del arguments
         return check_cluster(self.deployable(context))
 
 
 def check_cluster(control: Control) -> Result:
-    """Check settings and hosts, outside of any task too; raise `TaskError` with all problems."""
+    """Validate the nodes' settings and hosts. Raise `TaskError` with all problems found."""
     control.system.check(control.nodes)
     view = control.look()
     problems = [
@@ -58,7 +58,7 @@ def check_cluster(control: Control) -> Result:
 
 
 def _host(control: Control, node: Node, *, running: bool) -> Sequence[Problem]:
-    # What may be written there depends on who asks.
+    # Write permissions depend on the user, so run the check as the node's user.
     become = user_to_become(node.variables)
     deploy = needed(control.system.deploy, "deploy", control.system)
     command = replace(deploy.host_check(node), become=become, resumable=True)

@@ -1,4 +1,4 @@
-"""`raft_clock_jump`: a node whose clock is wrong for a while."""
+"""`raft_clock_jump`: shift the wall clock of nodes temporarily."""
 
 from __future__ import annotations
 
@@ -24,22 +24,27 @@ _LEAST, _MOST = 5, 10**9
 
 
 class RaftClockJump(FaultModule):
-    """Put the clocks of nodes forward or back, and later right again.
+    """Shift the wall clock of nodes forward or back, and restore it later.
 
-    Only the node's own processes see that: the clock of the host stays right, and so does time that
-    is only counted, as timers do. In a drill the quorum guard comes first. If raftfleet dies the
-    hosts end it by themselves.
-    Arguments: ``node`` (whose, wanted), ``ahead`` (by how many whole seconds, below zero: back;
-    at least 5 either way, default 3600), ``seconds`` (for how long; default: until `raft_heal` or the
-    end of the drill). Returns: node (the first), nodes, groups (those the first one led). Check
-    mode: "changed" when a clock would jump.
+    Only the node's processes see the shift. The host's clock and monotonic timers are not affected.
+    In a drill, the task fails if the fault would break the quorum. If raftfleet is killed, the
+    hosts undo the fault automatically.
+
+    Arguments:
+        node: The target nodes (required).
+        ahead: The offset in whole seconds (default 3600). At least 5, or at most -5 to go back.
+        seconds: The duration (default: until `raft_heal` or the end of the drill).
+
+    The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
+    Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if
+    the fault would be injected.
     """
 
     name = "raft_clock_jump"
     arguments = fault_arguments(ahead=Argument("int", default=3600), seconds=SECONDS)
 
     def check(self, arguments: Mapping[str, Any]) -> None:
-        """Raise `TaskError` for a jump that could not be seen."""
+        """Raise `TaskError` if ``ahead`` is too small to be confirmed, or too large."""
         ahead = arguments["ahead"]
         if not _LEAST <= abs(ahead) <= _MOST:
             raise TaskError(
@@ -50,7 +55,7 @@ class RaftClockJump(FaultModule):
     def strike(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Let them jump."""
+        """Shift the clocks of the selected nodes."""
         nodes = self.within_limit(select(view, arguments["node"]))
         fault = ClockJump(nodes, arguments["ahead"])
         return for_a_while(self.control, nodes, fault, arguments["seconds"], context)

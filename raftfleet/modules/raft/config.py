@@ -1,4 +1,4 @@
-"""`raft_config`: each node's configuration, rendered by its system's adapter."""
+"""`raft_config`: write each node's configuration files, as rendered by the system's adapter."""
 
 from __future__ import annotations
 
@@ -26,18 +26,21 @@ _MODE = "0600"  # configurations hold passwords
 
 
 class RaftConfig(RaftModule):
-    """Write the configuration files of this host's node below its home, and how it is started.
+    """Write the configuration files and the start command of the current host's node.
 
-    That is what every start uses from then on, whatever the inventory says by then.
-    Arguments: none. Returns: files (list of paths). Check mode: nothing is written, "changed" when
-    something would be. Diff: yes, without the values of secret keys. Idempotence: by digest.
+    The files are placed in the node's home directory. Every later start uses them, even if the
+    inventory has changed since.
+
+    The module takes no arguments. The result has the key `files` (a list of paths). A file is
+    written only if its checksum differs. Check mode writes nothing, and reports "changed" if a file
+    would be written. Diff mode masks the values of secret keys.
     """
 
     name = "raft_config"
     once = False
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Write what differs."""
+        """Write the configuration files whose contents differ from those on the host."""
         del arguments
         control = self.deployable(context)
         node = control.node(context.host.name)
@@ -47,7 +50,9 @@ class RaftConfig(RaftModule):
             self._write(node.name, node.home / name, text.encode(), context)
             for name, text in {**files, START: start_file(control.system, node)}.items()
         ]
-        differing = [one.diff for one in done[:-1] if one.diff]  # an environment may hold passwords
+        differing = [
+            one.diff for one in done[:-1] if one.diff
+        ]  # omit the start file: it can hold passwords
         changed = any(one.status is Status.CHANGED for one in done)
         return Result(
             Status.CHANGED if changed else Status.OK,
@@ -58,7 +63,7 @@ class RaftConfig(RaftModule):
     def _write(
         self, node: str, path: PurePosixPath, content: bytes, context: ModuleContext
     ) -> Result:
-        """Look first: only what differs is a change, and needs the cluster lock."""
+        """Write one file if it differs. The cluster lock is acquired only in that case."""
         looking = OnHost(replace(context, check_mode=True))
         wanted = Attributes(mode=_MODE)
         folder_exists = looking.run(f"test -d {word(str(path.parent))}").ok
@@ -76,7 +81,7 @@ class RaftConfig(RaftModule):
         return write_file(host, content, str(path), wanted)
 
     def _difference(self, diffs: list[tuple[str, str]]) -> tuple[str, str] | None:
-        """Join the differences of all files, secrets masked."""
+        """Join the diffs of all files and mask the secrets in them."""
         if not diffs:
             return None
         before, after = ("\n".join(side) for side in zip(*diffs, strict=True))

@@ -1,4 +1,4 @@
-"""`raft_cpu_load`: a node whose host is busy with something else for a while."""
+"""`raft_cpu_load`: put the hosts of nodes under CPU load temporarily."""
 
 from __future__ import annotations
 
@@ -21,18 +21,25 @@ if TYPE_CHECKING:
 __all__ = ["RaftCpuLoad"]
 
 _MOST = 90
-"""Percent: what is left is for SSH, the host's own services, and the node."""
+"""The maximum load in percent. The remainder keeps SSH, system services and the node running."""
 
 
 class RaftCpuLoad(FaultModule):
-    """Take processor time from the hosts of nodes, as busy neighbours do.
+    """Consume CPU time on the hosts of nodes, as a noisy neighbour would.
 
-    Everything on the host gets less: never less than what ``percent`` leaves of these cores. In a
-    drill the quorum guard comes first. If raftfleet dies the hosts end it by themselves.
-    Arguments: ``node`` (whose host, wanted), ``percent`` (of the time of each core, up to 90; default
-    80), ``cores`` (how many; default: all), ``seconds`` (for how long; default: until `raft_heal` or
-    the end of the drill). Returns: node (the first), nodes, groups (those the first one led). Check
-    mode: "changed" when a host would be busy.
+    All other processes on the host share the CPU time that remains. In a drill, the task fails if
+    the fault would break the quorum. If raftfleet is killed, the hosts undo the fault
+    automatically.
+
+    Arguments:
+        node: The target nodes (required).
+        percent: The share of each core to consume, at most 90 (default 80).
+        cores: The number of cores to load (default: all).
+        seconds: The duration (default: until `raft_heal` or the end of the drill).
+
+    The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
+    Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if
+    the fault would be injected.
     """
 
     name = "raft_cpu_load"
@@ -43,7 +50,7 @@ class RaftCpuLoad(FaultModule):
     )
 
     def check(self, arguments: Mapping[str, Any]) -> None:
-        """Raise `TaskError` for a load that no host could have, or none could bear."""
+        """Raise `TaskError` if ``percent`` or ``cores`` is out of range."""
         percent, cores = arguments["percent"], arguments["cores"]
         if not 1 <= percent <= _MOST:
             raise TaskError(f"{self.name}: percent is {percent}", hint=f"1 to {_MOST}")
@@ -53,7 +60,7 @@ class RaftCpuLoad(FaultModule):
     def strike(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Keep them busy."""
+        """Start the CPU load on the hosts of the selected nodes."""
         nodes = self.within_limit(select(view, arguments["node"]))
         fault = CpuLoad(nodes, arguments["percent"], arguments["cores"])
         return for_a_while(self.control, nodes, fault, arguments["seconds"], context)

@@ -1,4 +1,4 @@
-"""`raft_disk`: a node whose disk hangs, is slow, or fails for a while."""
+"""`raft_disk`: make the disk syncs of nodes hang, slow down or fail temporarily."""
 
 from __future__ import annotations
 
@@ -25,13 +25,20 @@ _LONGEST = 60.0
 
 
 class RaftDisk(FaultModule):
-    """Do something to everything that nodes sync to their disks; other processes are left alone.
+    """Block, delay or fail every disk sync of nodes. Other processes are not affected.
 
-    In a drill the quorum guard comes first. If raftfleet dies the hosts end it by themselves.
-    Arguments: ``node`` (whose disk, wanted), ``effect`` (``hang``: no sync returns, which is the
-    default; ``delay``: each takes ``delay`` seconds longer, 0.2 by default; ``error``: each fails),
-    ``seconds`` (for how long; default: until `raft_heal` or the end of the drill). Returns: node (the
-    first), nodes, groups (those the first one led). Check mode: "changed" when a disk would be bad.
+    In a drill, the task fails if the fault would break the quorum. If raftfleet is killed, the
+    hosts undo the fault automatically.
+
+    Arguments:
+        node: The target nodes (required).
+        effect: ``hang`` (the default) blocks syncs, ``delay`` slows them, ``error`` fails them.
+        delay: The seconds added to each sync with ``effect: delay`` (default 0.2).
+        seconds: The duration (default: until `raft_heal` or the end of the drill).
+
+    The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
+    Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if
+    the fault would be injected.
     """
 
     name = "raft_disk"
@@ -42,7 +49,7 @@ class RaftDisk(FaultModule):
     )
 
     def check(self, arguments: Mapping[str, Any]) -> None:
-        """Raise `TaskError` for a delay that is none."""
+        """Raise `TaskError` if ``delay`` is out of range."""
         if not 0 < arguments["delay"] <= _LONGEST:
             raise TaskError(
                 f"{self.name}: delay is {arguments['delay']:g}",
@@ -52,7 +59,7 @@ class RaftDisk(FaultModule):
     def strike(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Make their disks bad."""
+        """Inject the disk fault into the selected nodes."""
         nodes = self.within_limit(select(view, arguments["node"]))
         fault = Disk(nodes, arguments["effect"], arguments["delay"])
         return for_a_while(self.control, nodes, fault, arguments["seconds"], context)

@@ -1,4 +1,4 @@
-"""What the modules that break something share: they can wait until a node does something."""
+"""The base class of task modules that inject a fault, immediately or when a condition occurs."""
 
 from __future__ import annotations
 
@@ -30,11 +30,11 @@ WAITING: Final = MappingProxyType(
         "within": Argument("float"),
     }
 )
-"""The arguments by which any fault can wait."""
+"""The arguments that make a fault module wait for a condition before it injects the fault."""
 
 
 def fault_arguments(**declared: Argument) -> Mapping[str, Argument]:
-    """Return the arguments of a module that breaks something: ``node``, its own, and `WAITING`."""
+    """Return a fault module's argument specification: ``node``, ``declared`` and `WAITING`."""
     return MappingProxyType({"node": Argument("raw", required=True), **declared, **WAITING})
 
 
@@ -46,18 +46,22 @@ def _can_choose(view: RaftView, wanted: str | Sequence[str]) -> bool:
 
 
 class FaultModule(RaftModule):
-    """A module that breaks something: at once, or while a node is as ``while`` says.
+    """A task module that injects a fault, either immediately or when a condition occurs.
 
-    ``who`` is the node of which that is awaited; without it, it is one of those that ``node`` may
-    mean, and that one is struck. ``within`` is how many seconds it may take (default: a few
-    elections); if it does not come, nothing is broken and a drill is inconclusive. With `async` and
-    `poll: 0` the tasks that follow are run meanwhile.
+    Arguments:
+        while: The condition to wait for, such as ``newly elected``.
+        who: The node that must meet the condition. By default, the fault is injected into the
+            first node that matches ``node`` and meets the condition.
+        within: The timeout in seconds (default: the time for a few elections).
+
+    If the condition does not occur in time, no fault is injected and the drill is inconclusive.
+    With `async` and `poll: 0`, the module waits in the background while the next tasks run.
     """
 
     can_run_in_background = True
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Break it, now or when the condition is seen."""
+        """Inject the fault now, or as soon as the ``while`` condition is observed."""
         control, condition = self.control_as(context), arguments["while"]
         self.check(arguments)
         if condition is None:
@@ -76,12 +80,12 @@ class FaultModule(RaftModule):
         return Result(msg="it waits beside the tasks that follow")
 
     def _strike_now(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Break it; where any node will do, say which one it was, so that it can be repeated."""
+        """Inject the fault now. For ``node: any``, report the chosen node so a rerun can use it."""
         view = self.look()
         led = context.check_mode or None not in view.leaders.values()
         selectors = [arguments["node"], *filter(None, [arguments.get("others")])]
         if not led and not all(_can_choose(view, selector) for selector in selectors):
-            self.control.waits.leaders()  # a busy cluster may seem to have none for a moment
+            self.control.waits.leaders()  # a busy cluster can appear leaderless for a moment
             view = self.look()
         if arguments["node"] != "any":
             return self.strike(view, arguments, context)
@@ -91,20 +95,20 @@ class FaultModule(RaftModule):
         return replace(result, values={**result.values, "warnings": [chosen]})
 
     def check(self, arguments: Mapping[str, Any]) -> None:
-        """Raise `TaskError` for arguments that make no sense, before anything is waited for."""
+        """Raise `TaskError` for invalid arguments. This is called before any waiting starts."""
 
     def look(self) -> RaftView:
-        """Ask for the state of the cluster by which the nodes are chosen."""
+        """Return the cluster state against which node selectors such as ``leader`` are resolved."""
         return self.control.look()
 
     def strike(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Break it now; ``view`` is the state of the cluster."""
+        """Inject the module's fault into the nodes that ``arguments`` select from ``view``."""
         raise NotImplementedError
 
     def _refuse_waiting(self, arguments: Mapping[str, Any], context: ModuleContext) -> None:
-        """Raise `TaskError` for what says how to wait when nothing is waited for."""
+        """Raise `TaskError` if ``who``, ``within`` or ``poll: 0`` is given without ``while``."""
         given = [name for name in ("who", "within") if arguments[name] is not None]
         given += ["poll: 0"] if context.leave_after is not None else []
         if given:

@@ -1,4 +1,4 @@
-"""`raft_fill_disk`: a node whose disk is full for a while."""
+"""`raft_fill_disk`: fill the data disk of nodes temporarily."""
 
 from __future__ import annotations
 
@@ -22,14 +22,21 @@ __all__ = ["RaftFillDisk"]
 
 
 class RaftFillDisk(FaultModule):
-    """Fill the disk with a node's data.
+    """Fill the disk that holds a node's data.
 
-    The node may stop or fall behind, so in a drill the quorum guard comes first. If raftfleet dies
-    the host makes room again by itself, and so does a reboot.
-    Arguments: ``node`` (whose, wanted), ``free_mb`` (how much to leave, default 0), ``root_disk``
-    (``true``: even if the whole host lives on that disk), ``seconds`` (for how long; default: until
-    `raft_heal` or the end of the drill). Returns: node (the first), nodes, groups (those the first
-    one led). Check mode: "changed" when a disk would be filled.
+    The node can exit or lag as a result. In a drill, the task fails if the fault would break the
+    quorum. If raftfleet is killed, the hosts undo the fault automatically. A reboot also frees the
+    space.
+
+    Arguments:
+        node: The target nodes (required).
+        free_mb: The megabytes to leave free (default 0).
+        root_disk: Whether to fill the disk even if it holds the host's root file system.
+        seconds: The duration (default: until `raft_heal` or the end of the drill).
+
+    The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
+    Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if
+    the fault would be injected.
     """
 
     name = "raft_fill_disk"
@@ -40,14 +47,14 @@ class RaftFillDisk(FaultModule):
     )
 
     def check(self, arguments: Mapping[str, Any]) -> None:
-        """Raise `TaskError` for a disk with less than nothing on it."""
+        """Raise `TaskError` if ``free_mb`` is negative."""
         if arguments["free_mb"] < 0:
             raise TaskError(f"{self.name}: free_mb is {arguments['free_mb']:g}", hint="0 or more")
 
     def strike(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Fill them."""
+        """Fill the data disks of the selected nodes."""
         nodes = self.within_limit(select(view, arguments["node"]))
         fault = FillDisk(nodes, arguments["free_mb"], root_disk=arguments["root_disk"])
         return for_a_while(self.control, nodes, fault, arguments["seconds"], context)

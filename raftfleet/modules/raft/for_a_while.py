@@ -1,4 +1,4 @@
-"""Faults that last for a time, or until they are healed."""
+"""Inject a fault on behalf of a task, and undo it after a given duration."""
 
 from __future__ import annotations
 
@@ -27,11 +27,11 @@ def for_a_while(
     seconds: float | None,
     context: ModuleContext,
 ) -> Result:
-    """Inject a fault into nodes, and undo it after some seconds; without them it stays.
+    """Inject a fault, undo it after ``seconds`` (None: leave it), and return the task's result.
 
-    A drill goes on without a fault that a host cannot have, or that shows no effect, and is
-    inconclusive. Outside of drills the task fails. In check mode it is skipped where a host cannot have
-    the fault.
+    If a host does not support the fault, or its effect cannot be confirmed, a drill continues
+    without it and is inconclusive. Outside a drill, the task fails instead. Check mode only checks
+    the prerequisites, and skips the task if one is missing.
     """
     first = nodes[0] if nodes else ""
     values = {"node": first, "nodes": list(nodes), "groups": list(control.view.led_by(first))}

@@ -1,4 +1,4 @@
-"""`raft_gather`: one node that leads every group."""
+"""`raft_gather`: make one node the leader of every Raft group."""
 
 from __future__ import annotations
 
@@ -22,18 +22,24 @@ __all__ = ["RaftGather"]
 
 
 class RaftGather(RaftModule):
-    """Have one node lead every group: restart leaders until one leads them all.
+    """Restart leaders until a single node is the leader of every Raft group.
 
-    Who leads the fewest is restarted; when that has brought no node more groups, who leads the
-    most. Where a group goes is the election's choice, and election timeouts may be drawn once in
-    a process's life: a node that drew a long one never wins while only others are restarted.
-    Three groups on three nodes take two or three restarts on average, more than 20 once in some
-    thousand times. Some changes of membership go only through a node that leads all groups. Where that
-    cannot be had the drill is given up: nothing more should be done, and its verdict is
-    inconclusive.
-    Arguments: ``tries`` (how many restarts at most, default 20; with 0 it only looks), ``signal``
-    (default INT), ``grace`` (seconds, default 25). Returns: met (bool), node (who leads all),
-    nodes (those restarted). Check mode: only looks. Idempotence: what is gathered stays.
+    Some systems accept membership changes only through such a node. If the attempt fails, the drill
+    is marked inconclusive and the playbook should end.
+
+    The module restarts the leader with the fewest Raft groups. If that does not help, it restarts
+    the leader with the most. This is needed because some systems draw the election timeout once per
+    process, so a node with a long timeout never wins until it is restarted. Three Raft groups on
+    three nodes take two or three restarts on average, and more than 20 once in several thousand
+    runs.
+
+    Arguments:
+        tries: The maximum number of restarts (default 20). With 0, the module only checks.
+        signal: The signal that stops a node (default INT).
+        grace: The seconds that a node is given to exit (default 25).
+
+    The result has the keys `met` (whether it succeeded), `node` (the leader) and `nodes` (the
+    restarted nodes). Nothing is restarted in check mode, or if there is already a single leader.
     """
 
     name = "raft_gather"
@@ -46,7 +52,7 @@ class RaftGather(RaftModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Restart leaders until one node leads all groups; else give up the drill."""
+        """Restart leaders until there is a single leader, or mark the drill as inconclusive."""
         restarted: list[str] = []
         self.control_as(context)
         tries = 0 if context.check_mode else arguments["tries"]
@@ -80,7 +86,7 @@ class RaftGather(RaftModule):
         )
 
     def _restart(self, victim: str, signal: str, grace: float) -> None:
-        """Stop a node until its groups have moved, and let it come back."""
+        """Stop a node, wait for the failover, restart the node and wait for convergence."""
         control = self.control
         if not inject(control, Stop(victim, signal, grace)):
             raise TaskError(f"{victim} is still alive {grace:g} s after SIG{signal}")
@@ -92,12 +98,12 @@ class RaftGather(RaftModule):
 
 
 def _counts(view: RaftView) -> Counter[str]:
-    """Return how many groups each leader leads."""
+    """Return the number of Raft groups per leader."""
     return Counter(leader for leader in view.leaders.values() if leader)
 
 
 def _scattered(view: RaftView) -> str:
-    """Return who leads what, nothing when one node leads all."""
+    """Describe the leader of each Raft group, or return "" if all have the same leader."""
     if len(set(view.leaders.values())) == 1 and view.leader:
         return ""
     return ", ".join(f"{view.leaders[group] or 'nobody'} leads {group}" for group in view.groups)

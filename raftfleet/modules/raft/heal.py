@@ -1,4 +1,4 @@
-"""`raft_heal`: undo what this run did to the cluster."""
+"""`raft_heal`: undo the faults that this run has injected."""
 
 from __future__ import annotations
 
@@ -20,12 +20,17 @@ __all__ = ["RaftHeal"]
 
 
 class RaftHeal(RaftModule):
-    """End the faults of this run: start what it stopped, put back what it removed.
+    """Undo this run's faults, start the nodes that it stopped and add back removed members.
 
-    A drill does this at its end by itself, and removes what it wrote only then: what is gone earlier
-    cannot be looked for in the nodes' stores.
-    Arguments: ``node`` (whose faults; default: all), ``keep_data`` (accepted, and changes nothing).
-    Returns: nodes (those that had a fault), left (0: no key was to be removed). Check mode: nothing is done.
+    A drill does this automatically at its end. The module does not delete the drill's keys, because
+    they are still needed to verify the nodes' data.
+
+    Arguments:
+        node: The nodes whose faults are undone (default: all).
+        keep_data: Accepted for compatibility. It has no effect.
+
+    The result has the keys `nodes` (the nodes that had a fault) and `left` (always 0). Check mode
+    does nothing.
     """
 
     name = "raft_heal"
@@ -34,7 +39,7 @@ class RaftHeal(RaftModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Heal."""
+        """Undo the faults on the selected nodes."""
         control, wanted = self.control_as(context), arguments["node"]
         if context.check_mode:
             return Result(values={"nodes": [], "left": 0})

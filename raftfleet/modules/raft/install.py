@@ -1,4 +1,4 @@
-"""`raft_install`: the system's program on the node's host."""
+"""`raft_install`: install the system's binary on a node's host."""
 
 from __future__ import annotations
 
@@ -22,19 +22,21 @@ __all__ = ["RaftInstall"]
 
 
 class RaftInstall(RaftModule):
-    """Bring the program to this host's node; every host in parallel.
+    """Install the binary for the current host's node. All hosts are handled in parallel.
 
-    Makes the install root and the data directories with our marker in them first. A file whose
-    digest is there already is not sent; what is sent arrives whole or not at all.
-    Arguments: none. Returns: files (path -> SHA-256). Check mode: nothing is sent, "changed" when
-    something would be. Idempotence: "changed" only when a digest or a directory was missing.
+    The module first creates the installation and data directories, each with raftfleet's marker
+    file. A file is uploaded atomically, and only if its checksum or mode differs.
+
+    The module takes no arguments. The result has the key `files`, which maps each path to its
+    SHA-256. It reports "changed" only if a file or directory had to be written. Check mode reports
+    the same without writing anything.
     """
 
     name = "raft_install"
     once = False
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Make the directories, then send what differs."""
+        """Create the directories and upload the files that differ."""
         del arguments
         control = self.deployable(context)
         node = control.node(context.host.name)
@@ -51,7 +53,7 @@ class RaftInstall(RaftModule):
         return Result(Status.CHANGED if changed else Status.OK, values={"files": files})
 
     def _fenced(self, node: str, context: ModuleContext) -> OnHost:
-        """Return the host as one that is about to be changed, the cluster lock taken."""
+        """Acquire the cluster lock and return a host whose commands carry the lock's token."""
         control = self.control
         control.acquire_lock()
         return OnHost(context, fenced=control.cluster.process(node).shell.fenced)
@@ -72,7 +74,7 @@ class RaftInstall(RaftModule):
         return True
 
     def _claim(self, node: str, directory: PurePosixPath, context: ModuleContext) -> bool:
-        """Mark a directory as raftfleet's; refuse another's that is not empty."""
+        """Create a directory with raftfleet's marker. Fail if it is unmarked and not empty."""
         path, marker = word(str(directory)), word(str(directory / MARKER))
         if OnHost(context).run(f"test -e {marker}").ok:
             return False

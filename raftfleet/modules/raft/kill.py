@@ -1,4 +1,4 @@
-"""`raft_kill`: SIGKILL, and the exit measured on the host."""
+"""`raft_kill`: kill nodes with SIGKILL, and measure the time of the exit on the host."""
 
 from __future__ import annotations
 
@@ -11,12 +11,16 @@ __all__ = ["RaftKill"]
 
 
 class RaftKill(RaftStop):
-    """Kill nodes one after another, leaders last, as a crash would; see `raft_stop`.
+    """Kill nodes one at a time, leaders last, to simulate a crash. See also `raft_stop`.
 
-    Arguments: ``node`` (whom, wanted), ``grace`` (seconds until the process must be gone, default
-    10), ``control_plane`` (whether the kubelet and all static pods of its host are killed at the same
-    moment, default no). Returns: node (the first), nodes, groups (those the first one led), exited (bool).
-    Check mode: "changed" when something would be killed. Idempotence: what is down stays down.
+    Arguments:
+        node: The target nodes (required). Nodes that are already down are skipped.
+        grace: The seconds to wait for the process to exit (default 10).
+        control_plane: Whether to also kill the kubelet and all static pods on the host.
+
+    The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
+    Raft groups of which that node was leader). `exited` is true if all processes exited. Check mode
+    changes nothing, and reports "changed" if the fault would be injected.
     """
 
     name = "raft_kill"

@@ -1,4 +1,4 @@
-"""`raft_kill_process`: a node loses one of its processes, and the others are to cope with that."""
+"""`raft_kill_process`: kill one supervised process of a node that runs several."""
 
 from __future__ import annotations
 
@@ -22,20 +22,25 @@ __all__ = ["RaftKillProcess"]
 
 
 class RaftKillProcess(FaultModule):
-    """Kill one process of a node that has several, such as the database that an agent watches over.
+    """Kill one supervised process of a node, such as PostgreSQL under Patroni.
 
-    The node's own process goes on, and starts it again or lets another node take over. In a drill the
-    quorum guard comes first.
-    Arguments: ``node`` (whose, wanted), ``process`` (the name of its program; default: the first that
-    the system names after the node's own). Returns: node (the first), nodes, groups (those the first
-    one led). Check mode: "changed" when something would be killed.
+    The node's main process keeps running, and either restarts the killed process or fails over. In
+    a drill, the task fails if the fault would break the quorum.
+
+    Arguments:
+        node: The target nodes (required).
+        process: The process name (default: the system's first supervised process).
+
+    The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
+    Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if
+    the fault would be injected.
     """
 
     name = "raft_kill_process"
     arguments = fault_arguments(process=Argument())
 
     def check(self, arguments: Mapping[str, Any]) -> None:
-        """Raise `TaskError` for a process that nodes do not have, or that is not watched over."""
+        """Raise `TaskError` unless ``process`` names one of the system's supervised processes."""
         system, process = self.control.system, arguments["process"]
         own, *beside = system.processes or ("",)
         if process is None or process in beside:
@@ -52,7 +57,7 @@ class RaftKillProcess(FaultModule):
     def strike(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Kill it on each of them."""
+        """Kill the process on each selected node that is up."""
         nodes = self.within_limit(n for n in select(view, arguments["node"]) if n in view.up)
         fault = KillProcess(nodes, arguments["process"] or "")
         return for_a_while(self.control, nodes, fault, None, context)

@@ -1,4 +1,4 @@
-"""`raft_lose_store`: nodes cut off from the store that chooses their leader."""
+"""`raft_lose_store`: partition nodes from the coordinator that chooses their leader."""
 
 from __future__ import annotations
 
@@ -20,13 +20,18 @@ __all__ = ["RaftLoseStore"]
 
 
 class RaftLoseStore(FaultModule):
-    """Drop what nodes send to the store in which their leader renews its lock.
+    """Drop the traffic between nodes and their coordinator (a DCS or Sentinels).
 
-    They still reach each other. In a drill the quorum guard comes first. If raftfleet dies the hosts end
-    it by themselves.
-    Arguments: ``node`` (whom, wanted), ``seconds`` (for how long; default: until `raft_heal` or the end of
-    the drill). Returns: node (the first), nodes, groups (those the first one led). Check mode:
-    "changed" when something would be cut.
+    The nodes still reach each other. In a drill, the task fails if the fault would break the
+    quorum. If raftfleet is killed, the hosts undo the fault automatically.
+
+    Arguments:
+        node: The target nodes (required).
+        seconds: The duration (default: until `raft_heal` or the end of the drill).
+
+    The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
+    Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if
+    the fault would be injected.
     """
 
     name = "raft_lose_store"
@@ -35,6 +40,6 @@ class RaftLoseStore(FaultModule):
     def strike(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Cut them off from it."""
+        """Partition the selected nodes from their coordinator."""
         nodes = self.within_limit(n for n in select(view, arguments["node"]) if n in view.up)
         return for_a_while(self.control, nodes, LoseStore(nodes), arguments["seconds"], context)

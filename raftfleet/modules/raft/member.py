@@ -1,4 +1,4 @@
-"""`raft_member`: a node as a voter or a learner of its cluster, or not in it."""
+"""`raft_member`: add a node as a learner, promote it to voter or remove it from the cluster."""
 
 from __future__ import annotations
 
@@ -23,16 +23,21 @@ __all__ = ["RaftMember"]
 
 
 class RaftMember(RaftModule):
-    """Add nodes to their cluster or remove them, one after another, through the leader.
+    """Change the membership of nodes, one at a time, through the leader.
 
-    A node is removed only if a majority of the voters that remain is up and has caught up, and in a
-    drill only if it could be put back, which the drill does at its end. A removed node is wiped
-    before it is added again.
-    Arguments: ``node`` (whom, wanted), ``state`` (``learner``: it receives the log and does not
-    vote; ``voter``; ``absent``: it is no member), ``timeout`` (seconds for each; default: from the
-    system's timing), ``allow_lag`` (make a learner a voter though it has not caught up; default
-    no). Returns: node (the first), nodes (those changed), groups (those the first one led).
-    Check mode: the same checks, nothing is changed. Idempotence: by what the leaders see.
+    A node is removed only if a majority of the remaining voters is up and has caught up. A drill
+    adds removed nodes back at its end, so it removes a node only if that will be possible. A
+    removed node must be wiped before it is added again.
+
+    Arguments:
+        node: The nodes to change (required).
+        state: ``learner`` (receives the log but does not vote), ``voter`` or ``absent``.
+        timeout: The seconds allowed per node (default: derived from the system's timing).
+        allow_lag: Whether to promote a learner that has not caught up (default: no).
+
+    The result has the keys `nodes` (the changed nodes), `node` (the first selected node) and
+    `groups` (the Raft groups of which that node was leader). A node is left alone if the leaders
+    already report it in the requested state. Check mode runs the same checks and changes nothing.
     """
 
     name = "raft_member"
@@ -46,7 +51,7 @@ class RaftMember(RaftModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Change each that is not yet what it should be."""
+        """Change the membership of each selected node that is not in the requested state."""
         control, to = self.control_as(context), MemberState(arguments["state"])
         if control.system.membership is None:
             return self.without("membership")
@@ -78,7 +83,7 @@ class RaftMember(RaftModule):
 
 
 def _check_addition(control: Control, node: str, to: MemberState, *, allow_lag: bool) -> None:
-    """Raise `TaskError` for what cannot work, or would harm the cluster."""
+    """Raise `TaskError` if adding or promoting the node is impossible or risks the quorum."""
     state = control.members.state(node)
     if to is MemberState.VOTER:
         if state is MemberState.ABSENT:

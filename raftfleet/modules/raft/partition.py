@@ -1,4 +1,4 @@
-"""`raft_partition`: nodes cut off from others."""
+"""`raft_partition`: partition nodes from their peers."""
 
 from __future__ import annotations
 
@@ -22,15 +22,21 @@ __all__ = ["RaftPartition"]
 
 
 class RaftPartition(FaultModule):
-    """Drop what nodes and others send each other.
+    """Drop the network traffic between the target nodes and other nodes.
 
-    Only the ports of the system are cut, on the hosts of these nodes; SSH, clients and raftfleet
-    itself go on. In a drill the quorum guard comes first. If raftfleet dies the hosts end it by
-    themselves.
-    Arguments: ``node`` (whom to cut off, wanted), ``others`` (from whom; default: all others),
-    ``direction`` (``both``; ``in``: they hear nothing; ``out``: nobody hears them), ``seconds`` (for
-    how long; default: until `raft_heal` or the end of the drill). Returns: node (the first), nodes,
-    groups (those the first one led). Check mode: "changed" when something would be cut.
+    The firewall rules are installed on the target nodes' hosts and match only the system's ports.
+    SSH, clients and raftfleet are not affected. In a drill, the task fails if the fault would break
+    the quorum. If raftfleet is killed, the hosts undo the fault automatically.
+
+    Arguments:
+        node: The target nodes (required).
+        others: The nodes on the other side of the partition (default: all other nodes).
+        direction: The target nodes' traffic to drop: ``both`` (the default), ``in`` or ``out``.
+        seconds: The duration (default: until `raft_heal` or the end of the drill).
+
+    The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
+    Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if
+    the fault would be injected.
     """
 
     name = "raft_partition"
@@ -43,7 +49,7 @@ class RaftPartition(FaultModule):
     def strike(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Cut them off."""
+        """Partition the selected nodes from ``others``."""
         nodes = self.within_limit(select(view, arguments["node"]))
         chosen = view.nodes if arguments["others"] is None else select(view, arguments["others"])
         others = [name for name in chosen if name not in nodes]

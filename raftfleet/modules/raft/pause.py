@@ -1,4 +1,4 @@
-"""`raft_pause`: a node frozen for a while."""
+"""`raft_pause`: pause the processes of nodes temporarily."""
 
 from __future__ import annotations
 
@@ -20,13 +20,19 @@ __all__ = ["RaftPause"]
 
 
 class RaftPause(FaultModule):
-    """Freeze nodes with SIGSTOP, and continue them later.
+    """Pause nodes with SIGSTOP, and resume them later.
 
-    Their connections stay open, so the others notice only that they say nothing. In a drill the
-    quorum guard comes first. If raftfleet dies the host continues them by itself.
-    Arguments: ``node`` (whom, wanted), ``seconds`` (for how long; default: until `raft_heal` or the end of
-    the drill). Returns: node (the first), nodes, groups (those the first one led). Check mode:
-    "changed" when something would be paused.
+    Their connections stay open, so their peers notice only that messages stop arriving. In a drill,
+    the task fails if the fault would break the quorum. If raftfleet is killed, the hosts undo the
+    fault automatically.
+
+    Arguments:
+        node: The target nodes (required).
+        seconds: The duration (default: until `raft_heal` or the end of the drill).
+
+    The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
+    Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if
+    the fault would be injected.
     """
 
     name = "raft_pause"
@@ -35,6 +41,6 @@ class RaftPause(FaultModule):
     def strike(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Pause them."""
+        """Pause the selected nodes that are up."""
         nodes = self.within_limit(n for n in select(view, arguments["node"]) if n in view.up)
         return for_a_while(self.control, nodes, Pause(nodes), arguments["seconds"], context)

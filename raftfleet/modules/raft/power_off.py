@@ -1,4 +1,4 @@
-"""`raft_power_off`: nodes that lose their power, all at the same moment."""
+"""`raft_power_off`: simulate a simultaneous power loss on nodes."""
 
 from __future__ import annotations
 
@@ -20,13 +20,19 @@ __all__ = ["RaftPowerOff"]
 
 
 class RaftPowerOff(FaultModule):
-    """Cut the power of nodes: they end, and their disks forget what was not synced in the seconds before.
+    """Simulate a power loss: kill nodes and discard the recent writes that they have not synced.
 
-    Their data must lie on a file system that nothing else uses, ext4 or XFS, and it takes root. In a
-    drill the quorum guard comes first. If raftfleet dies the hosts mount the disks and start the nodes.
-    Arguments: ``node`` (whose, wanted), ``seconds`` (for how long; default: until `raft_start`, `raft_heal`
-    or the end of the drill). Returns: node (the first), nodes, groups (those the first one led). Check mode:
-    "changed" when power would be cut.
+    The module needs root, and each node's data must be on a dedicated ext4 or XFS file system. In a
+    drill, the task fails if the fault would break the quorum. If raftfleet is killed, the hosts
+    remount the file systems and start the nodes automatically.
+
+    Arguments:
+        node: The target nodes (required).
+        seconds: The duration (default: until `raft_start`, `raft_heal` or the end of the drill).
+
+    The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
+    Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if
+    the fault would be injected.
     """
 
     name = "raft_power_off"
@@ -35,6 +41,6 @@ class RaftPowerOff(FaultModule):
     def strike(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Cut it."""
+        """Simulate a power loss on the selected nodes that are up."""
         nodes = self.within_limit(n for n in select(view, arguments["node"]) if n in view.up)
         return for_a_while(self.control, nodes, PowerOff(nodes), arguments["seconds"], context)

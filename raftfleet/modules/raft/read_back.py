@@ -1,4 +1,4 @@
-"""`raft_read_back`: what every node's own store holds of what was written, at rest."""
+"""`raft_read_back`: compare each node's local data with the acknowledged writes."""
 
 from __future__ import annotations
 
@@ -18,23 +18,25 @@ __all__ = ["RaftReadBack"]
 
 
 class RaftReadBack(RaftModule):
-    """Pause the writers, wait until all agree and have caught up, and read every node's own store.
+    """Pause the workload, wait for the nodes to converge, and read each node's local data.
 
-    What is missing is a finding of `writes-survive` or `stores-equal`, not a failed task. A drill
-    does this once more at its end by itself.
-    Arguments: ``timeout`` (seconds to come to rest; default: from the system's timing).
-    Without a quorum nothing can agree: then the live nodes are read at once, and what they hold
-    may be outdated.
-    Returns: lacks (node -> how many acknowledged writes it lacks), at_rest (bool), without_quorum
-    (the nodes that were read without one).
-    Check mode: nothing is read. Idempotence: never "changed".
+    A missing write does not fail the task. The checks `writes-survive` and `stores-equal` report
+    it. A drill also reads the data back automatically at its end. Without a quorum the nodes cannot
+    converge, so the running nodes are read immediately and their data may be stale.
+
+    Arguments:
+        timeout: The seconds to wait for convergence (default: derived from the system's timing).
+
+    The result has the keys `lacks` (the number of missing acknowledged writes per node), `at_rest`
+    (whether the nodes converged) and `without_quorum` (the nodes that were read without a quorum).
+    The module never reports "changed". Check mode reads nothing.
     """
 
     name = "raft_read_back"
     arguments = MappingProxyType({"timeout": Argument("float")})
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Read."""
+        """Read each node's local data and count the missing writes."""
         control = self.control_as(context)
         if control.system.writes is None:
             return self.without("writes")

@@ -1,4 +1,4 @@
-"""`raft_reset_host`: whole hosts that end without warning, and boot again."""
+"""`raft_reset_host`: hard-reset the hosts of nodes."""
 
 from __future__ import annotations
 
@@ -20,12 +20,18 @@ __all__ = ["RaftResetHost"]
 
 
 class RaftResetHost(FaultModule):
-    """Reset the hosts of nodes: all that runs there ends, and what was not on their disks is lost.
+    """Hard-reset the hosts of nodes. This kills all their processes and discards unsynced data.
 
-    It takes root, and units that start the nodes as their hosts boot. In a drill the quorum guard comes
-    first. The task ends when the hosts are back and the nodes are up. Arguments: ``node`` (whose hosts,
-    wanted). Returns: node (the first), nodes, groups (those the first one led). Check mode: "changed" when a
-    host would be reset.
+    The module needs root, and the nodes' systemd units must be enabled at boot. The task ends when
+    the hosts have rebooted and the nodes are up. In a drill, the task fails if the fault would
+    break the quorum.
+
+    Arguments:
+        node: The target nodes (required).
+
+    The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
+    Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if
+    the fault would be injected.
     """
 
     name = "raft_reset_host"
@@ -34,6 +40,6 @@ class RaftResetHost(FaultModule):
     def strike(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Reset them."""
+        """Reset the hosts of the selected nodes that are up."""
         nodes = self.within_limit(n for n in select(view, arguments["node"]) if n in view.up)
         return for_a_while(self.control, nodes, ResetHost(nodes), None, context)

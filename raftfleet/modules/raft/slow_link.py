@@ -1,4 +1,4 @@
-"""`raft_slow_link`: nodes that hear others late."""
+"""`raft_slow_link`: add latency and packet loss to the inbound traffic of nodes."""
 
 from __future__ import annotations
 
@@ -22,16 +22,23 @@ __all__ = ["RaftSlowLink"]
 
 
 class RaftSlowLink(FaultModule):
-    """Delay what nodes receive from others, and lose part of it.
+    """Add latency and packet loss to the traffic that nodes receive from other nodes.
 
-    Only the ports of the system are slowed down, on the hosts of these nodes; SSH, clients and
-    raftfleet itself are not. In a drill the quorum guard comes first. If raftfleet dies the hosts
-    end it by themselves.
-    Arguments: ``node`` (whose links, wanted), ``others`` (to whom; default: all others), ``delay``
-    (seconds, default 0.1), ``jitter`` (seconds by which the delay varies, less than it; default 0),
-    ``loss`` (percent, default 0), ``seconds`` (for how long; default: until `raft_heal` or the end of
-    the drill). Returns: node (the first), nodes, groups (those the first one led). Check mode:
-    "changed" when something would be slowed down.
+    The fault is applied on the target nodes' hosts and only to the system's ports. SSH, clients and
+    raftfleet are not affected. In a drill, the task fails if the fault would break the quorum. If
+    raftfleet is killed, the hosts undo the fault automatically.
+
+    Arguments:
+        node: The target nodes (required).
+        others: The nodes whose traffic is delayed (default: all other nodes).
+        delay: The added latency in seconds (default 0.1).
+        jitter: The variation of the latency in seconds, less than ``delay`` (default 0).
+        loss: The packet loss in percent (default 0).
+        seconds: The duration (default: until `raft_heal` or the end of the drill).
+
+    The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
+    Raft groups of which that node was leader). Check mode changes nothing, and reports "changed" if
+    the fault would be injected.
     """
 
     name = "raft_slow_link"
@@ -44,7 +51,7 @@ class RaftSlowLink(FaultModule):
     )
 
     def check(self, arguments: Mapping[str, Any]) -> None:
-        """Raise `TaskError` for a link that would be too bad."""
+        """Raise `TaskError` if ``delay``, ``jitter`` or ``loss`` is out of range."""
         delay, jitter, loss = (arguments[name] for name in ("delay", "jitter", "loss"))
         if not (0 <= jitter < delay <= 2 and 0 <= loss <= 50):
             raise TaskError(
@@ -55,7 +62,7 @@ class RaftSlowLink(FaultModule):
     def strike(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Slow them down."""
+        """Delay the traffic from ``others`` to the selected nodes."""
         delay, jitter, loss = (arguments[name] for name in ("delay", "jitter", "loss"))
         nodes = self.within_limit(select(view, arguments["node"]))
         chosen = view.nodes if arguments["others"] is None else select(view, arguments["others"])

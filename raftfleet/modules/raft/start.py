@@ -1,4 +1,4 @@
-"""`raft_start`: nodes up, one at a time."""
+"""`raft_start`: start stopped nodes, one at a time."""
 
 from __future__ import annotations
 
@@ -22,15 +22,20 @@ __all__ = ["RaftStart"]
 
 
 class RaftStart(RaftModule):
-    """Start nodes that are down: the next only when the one before is really up.
+    """Start stopped nodes, waiting until each one is up before starting the next.
 
-    Up means: alive in the same incarnation, holding all its ports, and seen as a voter of every
-    group by every live node's own view. Logs are never trusted.
-    Arguments: ``node`` (what to start, default ``down``), ``timeout`` (seconds for
-    each; default: from the system's timing), ``until`` (``ready``; ``answering``: it says what it
-    knows, caught up or not; ``started``: its process exists; `raft_wait` waits for the rest).
-    Returns: nodes (those started). Check mode: "changed" when something would be started.
-    Idempotence: a node that is up is left alone.
+    A node is up when the started process is still running, it listens on all its ports, and every
+    running node reports it as a voter of every Raft group. Log messages are not used as evidence.
+
+    Arguments:
+        node: The nodes to start (default ``down``). Nodes that are already up are skipped.
+        timeout: The seconds allowed per node (default: derived from the system's timing).
+        until: The state to wait for. ``ready`` (the default) means up as defined above,
+            ``answering`` that the node responds to status requests, and ``started`` that its
+            process exists. Use `raft_wait` afterwards to wait for more.
+
+    The result has the key `nodes` (the started nodes). Check mode changes nothing, and reports
+    "changed" if a node would be started.
     """
 
     name = "raft_start"
@@ -43,7 +48,7 @@ class RaftStart(RaftModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Start each in turn."""
+        """Start the selected nodes that are down."""
         control = self.control_as(context)
         view = control.look()
         down = (node for node in select(view, arguments["node"]) if node in view.down)

@@ -1,4 +1,4 @@
-"""`raft_status`: every node's own view."""
+"""`raft_status`: query the current state of the cluster."""
 
 from __future__ import annotations
 
@@ -17,10 +17,11 @@ __all__ = ["RaftStatus"]
 
 
 class RaftStatus(RaftModule):
-    """Ask every node for its own view of every group, never a forwarded one.
+    """Query each node directly for its local view of every Raft group.
 
-    Arguments: none. Returns: what `raft` holds: nodes, groups, up, down, leader, leaders,
-    terms, followers, leaders_last. Check mode: the same. Idempotence: never "changed".
+    The module takes no arguments. The result has the same keys as the template variable `raft`,
+    including `nodes`, `groups`, `up`, `down`, `leader`, `leaders`, `terms`, `followers` and
+    `leaders_last`. It never reports "changed", and behaves the same in check mode.
     """
 
     name = "raft_status"

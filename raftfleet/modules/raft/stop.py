@@ -1,4 +1,4 @@
-"""`raft_stop`: a signal, and the exit measured on the host."""
+"""`raft_stop`: stop nodes with a signal, and measure the time of the exit on the host."""
 
 from __future__ import annotations
 
@@ -21,16 +21,23 @@ __all__ = ["RaftStop"]
 
 
 class RaftStop(FaultModule):
-    """Signal nodes one after another and wait until each is gone, leaders last.
+    """Signal nodes one at a time, leaders last, and wait until each has exited.
 
-    In a drill the quorum guard comes first: what stays must be a majority of every voter set
-    of every group. A node that is still alive when its grace is over is a finding, not a failure.
-    Where hosts do not answer the nodes on others are stopped all the same, except in a drill; the
-    host is unreachable then if one of its nodes was to be stopped.
-    Arguments: ``node`` (whom to stop, wanted), ``signal`` (default INT), ``grace`` (seconds,
-    default 25).
-    Returns: node (the first), nodes, groups (those the first one led), exited (bool: all gone).
-    Check mode: "changed" when something would be stopped. Idempotence: what is down stays down.
+    In a drill, the task fails unless the remaining nodes are a majority of every voter set of every
+    Raft group. A node that is still running after ``grace`` seconds is reported as a finding and
+    does not fail the task.
+
+    Outside a drill, an unreachable host does not prevent the nodes on other hosts from being
+    stopped. The task then ends as unreachable if a target node is on that host.
+
+    Arguments:
+        node: The target nodes (required). Nodes that are already down are skipped.
+        signal: The signal to send (default INT).
+        grace: The seconds that a node is given to exit (default 25).
+
+    The result has the keys `nodes` (the target nodes), `node` (the first of them) and `groups` (the
+    Raft groups of which that node was leader). `exited` is true if all processes exited. Check mode
+    changes nothing, and reports "changed" if a node would be stopped.
     """
 
     name = "raft_stop"
@@ -40,13 +47,16 @@ class RaftStop(FaultModule):
     )
 
     def look(self) -> RaftView:
-        """Return the state of the cluster; `strike` asks again where a host may be silent."""
+        """Return the cluster state, freshly queried only if the quorum guard is active.
+
+        Otherwise `strike` runs its own query, which tolerates unreachable hosts.
+        """
         return self.control.look() if self.control.guarded else self.control.view
 
     def strike(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Stop each in turn."""
+        """Stop the selected nodes one at a time."""
         control = self.control
         silent = {} if control.guarded else control.look_at_reachable()
         view = view if control.guarded else control.view
@@ -54,12 +64,15 @@ class RaftStop(FaultModule):
         if not (control.heals or context.check_mode) and control.keep_down(
             chosen.intersection(view.down)
         ):
-            control.look_at_reachable()  # a host may have started its node just before
+            control.look_at_reachable()  # a host may have just restarted its node automatically
             view = control.view
         up = (node for node in view.leaders_last if node in chosen and node in view.up)
         wanted = self.within_limit(node for node in up if node not in silent)
         led = list(view.led_by(wanted[0])) if wanted else []
-        signal, grace = arguments.get("signal", "KILL"), arguments["grace"]  # `raft_kill` has none
+        signal, grace = (
+            arguments.get("signal", "KILL"),
+            arguments["grace"],
+        )  # `raft_kill` has no signal
         alive = []
         for node in tuple(wanted) if not context.check_mode else ():
             context.progress(f"stopping {node}")

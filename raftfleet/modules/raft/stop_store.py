@@ -1,4 +1,4 @@
-"""`raft_stop_store`: members of the store beside the cluster stopped for a while."""
+"""`raft_stop_store`: stop members of the DCS temporarily."""
 
 from __future__ import annotations
 
@@ -19,12 +19,18 @@ __all__ = ["RaftStopStore"]
 
 
 class RaftStopStore(RaftModule):
-    """Stop members of the store in which the nodes' leader renews its lock, and start them again.
+    """Stop members of the DCS that holds the leader lock, and restart them later.
 
-    The store is a cluster of its own: the inventory's group `store`, or what `store_group` names. If
-    raftfleet dies its hosts start them by themselves.
-    Arguments: ``seconds`` (for how long, wanted), ``members`` (how many, its leader first; default: as
-    many as cost its quorum). Returns: stopped (their names). Check mode: "changed", and nothing is stopped.
+    The DCS is a separate cluster, defined by the inventory group `store` or by the inventory group
+    named in `store_group`. If raftfleet is killed, the hosts restart the members automatically.
+
+    Arguments:
+        seconds: How long the members stay down (required).
+        members: The number of members to stop, starting with the DCS leader (default: enough to
+            break its quorum).
+
+    The result has the key `stopped` (the names of the members). Check mode stops nothing and
+    reports "changed".
     """
 
     name = "raft_stop_store"
@@ -33,7 +39,7 @@ class RaftStopStore(RaftModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Stop them, wait, and start them."""
+        """Stop the DCS members, wait for ``seconds`` and start them again."""
         control = self.control_as(context)
         if not control.system.votes(control.nodes[0]).elsewhere:
             name = control.system.name

@@ -1,4 +1,4 @@
-"""`raft_unit`: each node's unit of systemd, where the inventory says that systemd runs the nodes."""
+"""`raft_unit`: install a node's systemd unit, if the inventory selects systemd."""
 
 from __future__ import annotations
 
@@ -23,24 +23,26 @@ if TYPE_CHECKING:
 __all__ = ["RaftUnit"]
 
 _UNIT: Final = Attributes(mode="0644")
-_ENVIRONMENT: Final = Attributes(mode="0600")  # it may hold passwords
+_ENVIRONMENT: Final = Attributes(mode="0600")  # the environment file can contain passwords
 
 
 class RaftUnit(RaftModule):
-    """Write the unit file of this host's node, and have systemd read it.
+    """Write the systemd unit of the current host's node, and run `systemctl daemon-reload`.
 
-    Does something only where the inventory says ``raft_service_manager: systemd``. Starts,
-    stops and enables nothing. A file of this name that is not ours is refused.
+    The task is skipped unless the inventory sets ``raft_service_manager: systemd``. It does not
+    start, stop or enable the unit. It refuses to overwrite a unit file that raftfleet did not
+    write.
 
-    Arguments: none. Returns: unit (name), path; skipped elsewhere. Check mode: nothing is written,
-    "changed" when something would be. Diff: of the unit. Idempotence: by digest.
+    The module takes no arguments. The result has the keys `unit` (the name) and `path`. A file is
+    written only if its checksum differs. Check mode writes nothing, and reports "changed" if a file
+    would be written. Diff mode shows the unit file.
     """
 
     name = "raft_unit"
     once = False
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Write what differs."""
+        """Write the unit and its supporting files if they differ from those on the host."""
         del arguments
         control = self.deployable(context)
         node = control.node(context.host.name)
@@ -71,7 +73,7 @@ class RaftUnit(RaftModule):
 
 
 def _check(host: OnHost, path: PurePosixPath) -> None:
-    """Refuse a host that systemd does not run, and a unit that raftfleet did not write."""
+    """Raise `TaskError` if the host does not run systemd, or raftfleet did not write the unit."""
     name = host.transport.host
     if not host.run("test -d /run/systemd/system").ok:
         raise TaskError(

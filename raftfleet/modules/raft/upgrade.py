@@ -1,4 +1,4 @@
-"""`raft_upgrade`: the beginning and the end of a node's upgrade, and its way back."""
+"""`raft_upgrade`: mark the start, the end or the rollback of a node's upgrade."""
 
 from __future__ import annotations
 
@@ -25,17 +25,22 @@ _TASKS: Final = (".yml", ".yaml")
 
 
 class RaftUpgrade(RaftModule):
-    """Say that a node is being upgraded, so that a drill can judge it, and that it can go back.
+    """Record the phases of a node's upgrade, so that a drill can check it and roll it back.
 
-    The tasks in between stop the node and bring what is new.
-    Arguments: ``node`` (whom, wanted), ``state`` (``planned``: refuse what cannot be done; ``begun``: keep
-    the program and the settings that raftfleet deployed; ``undone``: put these back; ``done``: start the
-    node unless it runs, and wait until it has caught up and all agree), ``ways`` (with ``planned``: files of
-    tasks, or commands, for the upgrade and for the way back), ``one_way`` and ``same_version`` (with
-    ``planned``: accept that there is no way back, or that only settings change), ``back`` (with ``planned``: they are to go back;
-    with ``done``: it runs what it ran before).
-    Returns: nodes, version (what the first says; with ``done`` only). Check mode: nothing is done.
-    Idempotence: "changed" except when planned.
+    Other tasks stop the node and install the new version between the phases ``begun`` and ``done``.
+
+    Arguments:
+        node: The nodes to upgrade (required).
+        state: The phase (required). ``planned`` validates the upgrade. ``begun`` saves the binary
+            and configuration that raftfleet deployed, and ``undone`` restores them. ``done`` starts
+            the node if necessary, and waits until it has caught up and all nodes agree.
+        ways: With ``planned``, the task files or commands for the upgrade and the rollback.
+        one_way: With ``planned``, accept an upgrade that cannot be rolled back.
+        same_version: With ``planned``, accept that only the configuration changes.
+        back: With ``planned``, a rollback will follow. With ``done``, this was a rollback.
+
+    The result has the keys `nodes` and, with ``done``, `version` (as reported by the first node).
+    Every phase except ``planned`` reports "changed". Check mode changes nothing.
     """
 
     name = "raft_upgrade"
@@ -51,7 +56,7 @@ class RaftUpgrade(RaftModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Take the step for each node."""
+        """Carry out the phase in ``state`` for each selected node."""
         control, state = self.control_as(context), arguments["state"]
         nodes = self.within_limit(select(control.view, arguments["node"]))
         if state == "planned":
@@ -73,9 +78,9 @@ class RaftUpgrade(RaftModule):
 
 
 def _check_ways(control: Control, ways: Sequence[str], *, back: bool) -> list[str]:
-    """Raise `TaskError` if nothing says how nodes are upgraded, or a file with that cannot be read.
+    """Validate the upgrade and rollback procedures, and return warnings about them.
 
-    Return what is to be known before.
+    Raises `TaskError` if a required procedure is missing, or if its file is not a task list.
     """
     first, (there, again) = control.nodes[0].variables, (*ways, "", "")[:2]
     others = is_foreign(first)

@@ -1,4 +1,4 @@
-"""`raft_wait`: wait for the cluster, on a condition, until a deadline."""
+"""`raft_wait`: wait until the cluster meets a condition or a timeout expires."""
 
 from __future__ import annotations
 
@@ -33,19 +33,29 @@ _CONDITIONS = (
 
 
 class RaftWait(RaftModule):
-    """Wait until the cluster is as wanted; a deadline that passes is a sample, not a failure.
+    """Wait until the cluster meets a condition. A timeout is recorded but does not fail the task.
 
-    Arguments: ``for`` (agreement: in every group every live node names the same leader, term and
-    voters, sees who could take over, and none lags; failover: every group that ``node`` led when it
-    was stopped has another leader in a higher term, and the drill's clients write again; leader: every group has a leader; ready: every node that was started is
-    up; converged: every live node has applied what its leaders had at the start of the wait;
-    caught_up: the same for ``node`` alone; recovered: ``node`` has acknowledged new writes, has
-    caught up, and all live nodes agree; fault: what tasks left to wait in the background has
-    struck, see `FaultModule`), ``node`` (for failover, caught_up and recovered), ``timeout``
-    (seconds; default: from the system's timing; a fault has its own).
-    Returns: met (bool), last_seen (what stood in the way when the deadline passed); for a fault also
-    node (the first that it was done to), nodes, groups (those the first one led).
-    Check mode: does not wait. Idempotence: never "changed".
+    The argument ``for`` is one of these conditions:
+
+    - ``agreement``: In every Raft group, all running nodes report the same leader, term and
+      voters, and see the nodes that could become leader. No node lags.
+    - ``failover``: Every Raft group that had ``node`` as its leader has a new leader in a higher
+      term, and writes are acknowledged again.
+    - ``leader``: Every Raft group has a leader.
+    - ``ready``: Every started node is up.
+    - ``converged``: Every running node has applied the entries that its leaders had when the wait
+      began.
+    - ``caught_up``: The same as ``converged``, but only for ``node``.
+    - ``recovered``: ``node`` has acknowledged new writes and caught up, and all nodes agree.
+    - ``fault``: The faults that wait in the background have been injected (see `FaultModule`).
+
+    ``timeout`` is in seconds, and by default derived from the system's timing. A background fault
+    uses its own timeout instead.
+
+    The result has the keys `met` (a boolean) and `last_seen` (why the condition was unmet at the
+    timeout). With ``fault`` it also has `nodes` (the target nodes), `node` (the first of them) and
+    `groups` (the Raft groups of which that node was leader). Only ``fault`` reports "changed".
+    Check mode does not wait.
     """
 
     name = "raft_wait"
@@ -58,7 +68,7 @@ class RaftWait(RaftModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Wait."""
+        """Wait for the condition in the argument ``for``."""
         control, timeout = self.control_as(context), arguments["timeout"]
         if context.check_mode:
             return Result(values={"met": True, "last_seen": ""})
@@ -110,5 +120,5 @@ class RaftWait(RaftModule):
 
 
 def _together(missing: Iterable[str | None]) -> str:
-    """Return what is missing of several nodes, empty when nothing is."""
+    """Join the non-empty messages about unmet conditions into one string."""
     return "; ".join(filter(None, missing))

@@ -1,4 +1,4 @@
-"""`raft_wipe`: empty a stopped node's data directories."""
+"""`raft_wipe`: empty the data directories of stopped nodes."""
 
 from __future__ import annotations
 
@@ -21,19 +21,23 @@ __all__ = ["RaftWipe"]
 
 
 class RaftWipe(RaftModule):
-    """Remove what a node has stored, but only below directories that carry our marker.
+    """Delete a node's data. Only directories that contain raftfleet's marker file are emptied.
 
-    A node that runs is refused, and so is a member that its cluster would not take back without its
-    data. Wiping every node begins a new generation of the cluster.
-    Arguments: ``node`` (whose data, wanted). Returns: nodes. Check mode: nothing is removed.
-    Idempotence: "changed" when a directory held anything.
+    The module refuses to wipe a running node, or a member that could not rejoin without its data.
+    After all nodes are wiped, the next start creates a new cluster.
+
+    Arguments:
+        node: The nodes to wipe (required).
+
+    The result has the key `nodes`. The module reports "changed" if a directory was not empty. Check
+    mode deletes nothing.
     """
 
     name = "raft_wipe"
     arguments = MappingProxyType({"node": Argument("raw", required=True)})
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Wipe each in turn."""
+        """Wipe the selected nodes one at a time."""
         control = self.deployable(context)
         wanted = self.within_limit(select(control.look(), arguments["node"]))
         self._check_members(wanted)
@@ -42,7 +46,7 @@ class RaftWipe(RaftModule):
         return Result(status, values={"nodes": wanted}, acted_on=tuple(wanted))
 
     def _check_members(self, nodes: list[str]) -> None:
-        """Refuse members, where only a request can add a node; elsewhere it joins by itself."""
+        """Raise `TaskError` for a current member, unless the system lets empty nodes rejoin."""
         if self.control.system.membership is None:
             return
         for node in nodes:

@@ -1,4 +1,4 @@
-"""`raft_write`: a number of writes at once, in addition to those that a drill's writers send."""
+"""`raft_write`: send a burst of writes in addition to the drill's continuous workload."""
 
 from __future__ import annotations
 
@@ -20,13 +20,19 @@ __all__ = ["RaftWrite"]
 
 
 class RaftWrite(RaftModule):
-    """Write as fast as the cluster takes it, through several nodes in turn; every write is recorded.
+    """Send writes as fast as the cluster accepts them, round-robin through several nodes.
 
-    What is written is read back with everything else, and removed at the end of the drill.
-    Arguments: ``count`` (how many, wanted), ``kind`` (``create``: keys made once; ``register``: a
-    few keys set again and again; default: create where the system has it), ``node`` (through which nodes; default: all that
-    are up), ``exceed_budget`` (write more while a node is away than the entry budget allows; default
-    no: such a count is refused). Returns: acknowledged (how many). Check mode: nothing is written.
+    Every write is recorded. The keys are verified and deleted with the rest of the drill's data.
+
+    Arguments:
+        count: The number of writes (required).
+        kind: ``create`` writes each key once, and ``register`` overwrites a few keys repeatedly
+            (default: ``create`` if the system supports it).
+        node: The nodes to write through (default: all that are up).
+        exceed_budget: Whether to allow more writes than ``write_budget`` while a node is down,
+            which can force a snapshot transfer (default: no).
+
+    The result has the key `acknowledged` (a count). Check mode writes nothing.
     """
 
     name = "raft_write"
@@ -40,7 +46,7 @@ class RaftWrite(RaftModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Write; failed when nothing was acknowledged."""
+        """Send the writes. The task fails if none of them is acknowledged."""
         control, count = self.control_as(context), arguments["count"]
         writes = control.system.writes
         if writes is None:
