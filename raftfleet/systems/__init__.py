@@ -1,9 +1,9 @@
-"""The systems that raftfleet can drill: one adapter for each, and their protocol.
+"""Adapters for the systems that raftfleet can test, and the protocol that they implement.
 
-Only ``systems/<name>/`` depends on a product; all other code knows only hosts, nodes, groups and
-terms. To add one, describe it in a YAML file (see `described`), create a folder whose ``__init__``
-has a class ``Adapter``, a `protocol.System`, or offer the class from a package of your own (see
-`installed`).
+Only ``systems/<name>/`` depends on a product. All other code works with hosts, nodes, Raft groups
+and terms. There are three ways to add a system: describe it in a YAML file (see `described`), add a
+subpackage that exports a `protocol.System` named ``Adapter``, or register such a class from your
+own package (see `installed`).
 """
 
 from __future__ import annotations
@@ -67,28 +67,29 @@ __all__ = [
 ]
 
 
-_DESCRIBED = "described"  # the folder here that is no system
+_DESCRIBED = "described"  # the only subpackage that is not a system
 
 SYSTEMS = tuple(
     sorted(one.name for one in iter_modules(__path__) if one.ispkg and one.name != _DESCRIBED)
 )
-"""The systems whose adapters ship with raftfleet: the other folders in this package."""
+"""The names of the Python adapters that ship with raftfleet, one per subpackage."""
 
 DEFAULT = "robustmq"
-"""The system of an inventory without `raft_system`: the first inventories had none."""
+"""The system to use if the inventory does not set `raft_system`, as early inventories did not."""
 
 
 def system_names(folders: Iterable[Path] = ()) -> tuple[str, ...]:
-    """Return the names that `system_named` accepts: ours, of installed packages, and of files."""
+    """Return the names of all systems: built in, from installed packages and from YAML files."""
     from .described.files import described_names  # noqa: PLC0415 - only where it is needed
 
     return tuple(sorted({*SYSTEMS, *installed_names(), *described_names(folders)}))
 
 
 def system_named(name: str, folders: Iterable[Path] = ()) -> System:
-    """Return the adapter of a system; raise `UsageError` for an unknown name or a broken package.
+    """Return the adapter for the system with the given name.
 
-    A file ``systems/NAME.yml`` in one of the ``folders`` counts more than what ships.
+    A description ``systems/NAME.yml`` in any of ``folders`` takes precedence over a built-in
+    system. Raises `UsageError` if the name is unknown or the adapter's package is broken.
     """
     folders = tuple(folders)
     from .described.files import described_file, shipped_file  # noqa: PLC0415 - as above
@@ -106,7 +107,10 @@ def system_named(name: str, folders: Iterable[Path] = ()) -> System:
 
 
 def system_described(given: object) -> System:
-    """Return the adapter of a system that the inventory itself describes; raise `SourceError`."""
+    """Return an adapter for a description that is written inline in the inventory.
+
+    Raises `SourceError` if the description is invalid.
+    """
     from .described import Described, read_description  # noqa: PLC0415 - as above
 
     return Described(read_description(given))
@@ -119,7 +123,7 @@ def demo_variables(era: str) -> Mapping[str, str]:
 
 
 def read_recording(folder: Path) -> Recording:
-    """Read the recording in a folder, of any system; raise `UsageError` when there is none."""
+    """Read a recorded drill of any system from a directory, or raise `UsageError`."""
     if not folder.is_dir():
         raise UsageError(f"there is no folder {folder}", hint="name the folder of a recording")
     broken = []

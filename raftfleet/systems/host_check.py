@@ -1,6 +1,6 @@
-"""Checks whether a node can run on its host: its directories, ports, disk space and tools.
+"""Preflight check of a node's host: directories, ports, disk space and required tools.
 
-One shell command reads everything and changes nothing. Each line of its output is a key and values.
+A single read-only shell command collects the facts. Each output line is a key followed by values.
 """
 
 from __future__ import annotations
@@ -53,11 +53,11 @@ echo end
 
 @dataclass(frozen=True, slots=True)
 class Needs:
-    """What a node needs of its host.
+    """The requirements that a node places on its host.
 
-    ``directories`` are those that it owns, its home first. ``ports`` are given with the settings
-    that choose them, and ``program_setting`` is the one that names the program. ``tools`` maps
-    programs that must be there to the problem to report when they are not.
+    ``directories`` are the directories that the node owns, starting with its home. ``ports`` pairs
+    each port with the setting that configures it. ``program_setting`` is the setting that selects
+    the binary. ``tools`` maps each required command to the problem to report if it is missing.
     """
 
     node: str
@@ -74,7 +74,7 @@ class Needs:
 
 @dataclass(slots=True)
 class _Answer:
-    """The host's output, by key."""
+    """The output of the check script, as a list of values for each key."""
 
     words: dict[str, list[str]] = field(default_factory=dict)
 
@@ -86,7 +86,7 @@ class _Answer:
 
 
 def host_command(needs: Needs, program: PurePosixPath) -> Command:
-    """Return the command to run on the node's host; ``program`` is a path below the node's home."""
+    """Return the read-only check command. ``program`` is the binary's path under the home."""
     directories = " ".join(shlex.quote(str(path)) for path in needs.directories)
     script = (
         _SCRIPT.replace("@directories@", directories)
@@ -101,9 +101,9 @@ def host_command(needs: Needs, program: PurePosixPath) -> Command:
 def problems_of(
     needs: Needs, output: str, program: Artifact | None, *, running: bool
 ) -> list[Problem]:
-    """Return why the node cannot run on the host with this output, the worst problem first.
+    """Return the problems in the output of `host_command`, most serious first.
 
-    ``program`` is what will be installed, None when the node will only be started.
+    ``program`` is the binary that will be installed, or None if the node will only be started.
     """
     answer = _read(output)
     if not answer.all("end"):
@@ -187,10 +187,11 @@ def _ephemeral(needs: Needs, answer: _Answer) -> Iterator[Problem]:
 
 
 def ephemeral_conflicts(ports: Iterable[Port], range_text: str, reserved_text: str) -> list[Port]:
-    """Return the ports that an outgoing connection of the host may happen to use.
+    """Return the ports that the host's kernel could assign to outgoing connections.
 
-    The texts are those of /proc/sys/net/ipv4/ip_local_port_range ("32768 60999") and
-    ip_local_reserved_ports ("8080,9148-9150", often empty). Raises `ValueError` for other texts.
+    ``range_text`` is the content of /proc/sys/net/ipv4/ip_local_port_range ("32768 60999").
+    ``reserved_text`` is that of ip_local_reserved_ports ("8080,9148-9150", often empty). Raises
+    `ValueError` if either is malformed.
     """
     limits = range_text.split()
     if len(limits) != 2:

@@ -1,7 +1,7 @@
-"""Adapters that installed packages bring, by entry points of the group `raftfleet.systems`.
+"""Loads third-party adapters from the `raftfleet.systems` entry point group.
 
-The name of the entry point is what `raft_system` says, its value is the class. A package is
-imported only when its system is asked for, so a broken one is in nobody else's way.
+The entry point's name is the value to use for `raft_system`, and its value is the adapter class. A
+package is imported only when its system is requested, so a broken package affects no other system.
 """
 
 from __future__ import annotations
@@ -27,15 +27,16 @@ _NEEDED: Final = ("ports", "status")
 
 
 def installed_names() -> set[str]:
-    """Return the names of the systems that installed packages have adapters for."""
+    """Return the names of the systems for which installed packages provide adapters."""
     return {offer.name for offer in offers(GROUP)}
 
 
 def installed_system(name: str, shipped: Collection[str]) -> System | None:
-    """Return the adapter that an installed package has for a system; None when there is none.
+    """Return the adapter that an installed package provides for a system, or None.
 
-    ``shipped`` are the names of our own adapters. Raises `UsageError` naming the package when the
-    adapter cannot be imported, is none, or has the name of another one.
+    ``shipped`` lists the names of the built-in adapters. Raises `UsageError`, with the package's
+    name, if the adapter cannot be imported, is not a valid `System`, or has the name of another
+    adapter.
     """
     found = [offer for offer in offers(GROUP) if offer.name == name]
     if not found:

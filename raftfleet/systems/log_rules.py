@@ -1,6 +1,7 @@
-"""Reads and checks the log rules in `config/logs/<system>.yml`.
+"""Reads and validates the log rules in `config/logs/<system>.yml`.
 
-The file is a list of rules, tried in this order; `config/logs/robustmq.yml` explains the keys.
+The file is a list of rules, and the first matching rule applies. The keys are documented in
+`config/logs/robustmq.yml`.
 """
 
 from __future__ import annotations
@@ -29,17 +30,17 @@ LEVELS = ("TRACE", "DEBUG", "INFO", "WARN", "ERROR")
 _KEYS = tuple(field.name for field in msgspec.structs.fields(LogRule))
 _LISTS = {"levels": LEVELS, "during": tuple(LogWindow)}
 _WITHOUT_EFFECT = ("before", "after", "after_cut", "by", "most")
-"""Keys that limited when a line was harmless; files that have them mean the same without."""
+"""Keys of earlier releases that restricted when a line was harmless. They are now ignored."""
 
 
 @cache
 def load_log_rules(system: str) -> tuple[LogRule, ...]:
-    """Return the rules that ship for a system; raise `SourceError` for an invalid file."""
+    """Return a system's built-in log rules. Raises `SourceError` if the file is invalid."""
     return read_log_rules(shipped("config", "logs", f"{system}.yml"))
 
 
 def read_log_rules(path: Path) -> tuple[LogRule, ...]:
-    """Read a file of rules; raise `SourceError` with the position of a mistake."""
+    """Read log rules from a file. Raises `SourceError` with the location of any mistake."""
     loaded = load_yaml(path=path)
     if not isinstance(loaded, list) or not loaded:
         raise SourceError(f"{path}: wants a list of rules", mark_of(loaded))

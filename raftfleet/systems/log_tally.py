@@ -1,7 +1,7 @@
-"""Summarises a node's log: its lines counted by rule and template, with their times.
+"""Summarises a node's log as line counts per rule and message template, with time ranges.
 
-A leader writes over a thousand lines while a peer is down. The checks only need to know which node
-logged what, from when to when, and how often.
+A leader can log over a thousand lines while a peer is down. The checks only need each kind of
+message, the node that logged it, its time range and its count.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 __all__ = ["Line", "tally", "template_of"]
 
 _BURST_GAP = 2.0
-"""Seconds without a line that end a burst."""
+"""A burst of log lines ends after this many seconds without another line."""
 _ROUTINE = ("TRACE", "DEBUG", "INFO")
 _EXAMPLES = 3
 _LONGEST = 300
@@ -34,7 +34,7 @@ _NO_TIME = -1.0
 
 
 class Line(NamedTuple):
-    """A log record; ``t`` is on our clock, None when the host's time could not be converted."""
+    """A log record. ``t`` is on the controller's clock, or None if it could not be converted."""
 
     t: float | None
     level: str
@@ -43,9 +43,9 @@ class Line(NamedTuple):
 
 
 def template_of(message: str) -> str:
-    """Return a message without the parts that differ from line to line.
+    """Return a log message with its variable parts replaced by placeholders.
 
-    These are quoted texts, and words with a digit: numbers, addresses, ids.
+    The variable parts are quoted strings and words that contain a digit, such as addresses and ids.
     """
     return _NUMBERED.sub("#", _QUOTED.sub("'*'", message[: 4 * _TEMPLATE]))[:_TEMPLATE]
 
@@ -64,9 +64,10 @@ def tally(
     *,
     t: float = 0.0,
 ) -> Iterator[LogTally]:
-    """Yield the counts for one node's lines, which may come in any order.
+    """Group one node's log lines by rule and template, and yield a count for each group.
 
-    ``nodes`` are used to find the node that a line names by id or address.
+    The lines may be in any order. ``nodes`` is used to resolve ids and addresses in messages to
+    node names.
     """
     finder = _RuleFinder(rules, _names(nodes))
     counts: dict[tuple[str, ...], _Count] = {}
@@ -92,14 +93,14 @@ def tally(
 
 
 def _names(nodes: Sequence[NodeIdentity]) -> dict[str, str]:
-    """Map ids and addresses to nodes, without addresses that several nodes share."""
+    """Map node ids and addresses to node names, omitting addresses that several nodes share."""
     shared = Counter(one.address for one in nodes)
     by_address = {one.address: one.name for one in nodes if shared[one.address] == 1}
     return by_address | {one.id: one.name for one in nodes}
 
 
 class _RuleFinder:
-    """Finds the rule of a line; caches the possible rules for each level and target."""
+    """Matches log lines to rules, and caches the candidate rules for each level and target."""
 
     def __init__(self, rules: Sequence[LogRule], names: dict[str, str]) -> None:
         self._rules = [(rule, re.compile(rule.message)) for rule in rules]
@@ -107,7 +108,7 @@ class _RuleFinder:
         self._candidates: dict[tuple[str, str], list[tuple[LogRule, re.Pattern[str]]]] = {}
 
     def rule_of(self, line: Line) -> tuple[str, str]:
-        """Return the name of the first rule that matches, and the node that the line names."""
+        """Return the name of the first matching rule and the peer that the line mentions."""
         key = (line.level, line.target)
         candidates = self._candidates.get(key)
         if candidates is None:

@@ -1,6 +1,7 @@
-"""Checks of all nodes of a cluster together: that they reach each other, and what they share.
+"""Validates a cluster's nodes against each other.
 
-Nodes on one machine share its ports and its directories.
+Each node must advertise an address that its peers can reach. Nodes on the same machine must not use
+the same ports or directories.
 """
 
 from __future__ import annotations
@@ -28,9 +29,10 @@ _HIGHEST = 0xFFFF
 
 @dataclass(frozen=True, slots=True)
 class Neighbour:
-    """What a node uses of its machine: ports and directories, each with the setting that names it.
+    """The ports and directories that a node uses, each paired with the setting that configures it.
 
-    ``home_setting`` is that of its home, which may contain the homes of other nodes.
+    ``home_setting`` is the setting for the node's home directory. Unlike its other directories, the
+    home is allowed to contain the homes of other nodes.
     """
 
     node: Node
@@ -40,12 +42,12 @@ class Neighbour:
 
     @property
     def uses(self) -> dict[tuple[str, int], str]:
-        """The setting of each port, by protocol and number."""
+        """A map from (protocol, port number) to the setting that configures the port."""
         return {(port.protocol, port.number): setting for setting, port in self.ports}
 
 
 def check_addresses(nodes: Sequence[Node]) -> None:
-    """Check that every other machine can reach each node at the address it advertises."""
+    """Raise `UsageError` if a node advertises an address that other machines cannot reach."""
     machines = {node.identity.machine for node in nodes}
     for node in nodes:
         address = node.identity.address
@@ -72,7 +74,7 @@ def _is(address: str, what: str) -> bool:
 
 
 def check_machines(every: Sequence[Neighbour]) -> None:
-    """Check that no two nodes on one machine use the same port or the same directory."""
+    """Raise `UsageError` if two nodes on one machine use the same port or directory."""
     for one, other in combinations(every, 2):
         if one.node.identity.machine == other.node.identity.machine:
             _check_ports(one, other, every)

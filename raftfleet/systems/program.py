@@ -1,7 +1,7 @@
-"""Programs for the hosts, as files on the controller.
+"""Validates the binaries on the controller that are to be installed on hosts.
 
-They are checked before any host is changed: that the file exists, that it is a program for Linux,
-for which architecture, and that it has the expected digest.
+Before any host is changed, raftfleet checks that the file exists, is a Linux executable and has the
+expected digest. It also reads the file's architecture.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ __all__ = ["architecture", "existing_file", "file_digest", "program_artifact"]
 
 _MODE = 0o755
 
-# ELF's e_machine -> what `uname -m` says (elf.h).
+# Maps ELF's e_machine (elf.h) to the output of `uname -m`.
 _MACHINES = {
     3: "i686",
     21: "ppc64le",
@@ -32,9 +32,9 @@ _MACHINES = {
 
 
 def existing_file(path: str, setting: str, digest: str = "") -> Path:
-    """Return the file that a setting names; ``digest`` is the SHA-256 it must have, if any.
+    """Return the file that a setting refers to, after verifying its SHA-256 ``digest`` if given.
 
-    Raises `UsageError` when it is missing or another one.
+    Raises `UsageError` if the file is missing or the digest does not match.
     """
     found = Path(path).expanduser()
     if not found.is_file():
@@ -54,9 +54,9 @@ def existing_file(path: str, setting: str, digest: str = "") -> Path:
 
 
 def program_artifact(path: Path, target: PurePosixPath, wants: str) -> Artifact:
-    """Return a program to install; ``wants`` tells people what the file must be.
+    """Return the `Artifact` that installs a binary at ``target``.
 
-    Raises `UsageError` for a file that Linux cannot run.
+    Raises `UsageError`, with ``hint`` as its hint, if the file is not a Linux executable.
     """
     machine = architecture(path, wants)
     return Artifact(
@@ -71,9 +71,9 @@ def program_artifact(path: Path, target: PurePosixPath, wants: str) -> Artifact:
 
 
 def architecture(program: Path | bytes, wants: str = "") -> str | None:
-    """Return what ``uname -m`` says where a program runs; None for a script, which runs anywhere.
+    """Return a binary's architecture as ``uname -m`` prints it, or None for a script.
 
-    Raises `UsageError` for a file that Linux cannot run.
+    Raises `UsageError` if the file is not a Linux executable.
     """
     head = program[:20] if isinstance(program, bytes) else _head(program)
     name = "the program" if isinstance(program, bytes) else str(program)
@@ -95,7 +95,7 @@ def _head(path: Path) -> bytes:
 
 
 def file_digest(path: Path) -> str:
-    """Return a file's SHA-256 in hex; it is read again only when its size or time has changed."""
+    """Return a file's SHA-256 in hex. The result is cached until its size or mtime changes."""
     stat = path.stat()
     return _file_digest(path, stat.st_size, stat.st_mtime_ns)
 

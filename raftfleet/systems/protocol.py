@@ -1,11 +1,12 @@
-"""The protocol of an adapter: a small core, and optional parts.
+"""The interface that an adapter implements: a small core and optional parts.
 
-An adapter derives from `System` and implements `ports` and `status`; then raftfleet can observe its
-clusters. Each further part (`writes`, `store`, `logs` ...) lets drills do or check more. What needs
-a missing part is skipped, or reported as missing evidence with the name of the part.
+An adapter derives from `System` and implements `ports` and `status`. That is enough for raftfleet
+to observe a cluster. Each optional part (`writes`, `store`, `logs` and so on) enables more actions
+and checks. An action or check that needs a missing part is skipped, or is reported as missing
+evidence with the name of the part.
 
-docs/examples/my_etcd.py is the smallest adapter. `raftfleet.testing.system_contract` tests
-whether one does what is said here.
+docs/examples/my_etcd.py is a minimal adapter. `raftfleet.testing.system_contract` tests that an
+adapter conforms to this interface.
 """
 
 from __future__ import annotations
@@ -74,36 +75,38 @@ __all__ = [
 Part = TypeVar("Part")
 
 MARKER = ".raftfleet"
-"""The file that marks a directory as raftfleet's: others are never emptied or removed."""
+"""The file that marks a directory as managed by raftfleet. Unmarked directories are never wiped."""
 
 JOINS = PurePosixPath("config/joins")
-"""The file below a node's home that is there once the node has been wiped and added to its cluster
-again: without data it must join that cluster, not begin one. The next wipe removes it. Where nodes
-have to be told, `Deploy.command` looks for it.
+"""A flag file under a node's home, created when a wiped node is added back to its cluster.
+
+If the file exists, a node that starts without data must join the existing cluster instead of
+bootstrapping a new one. The next wipe removes it. `Deploy.command` tests for the file if the
+product needs a start option to join.
 """
 
 UNUSED_KEY = "raftfleet-nothing"
-"""A key that is never written, to ask whether we may."""
+"""A key that is never written. It is used to test permissions."""
 
 OUTPUT = "(output)"
-"""In `Logs.files`: what the node's process prints, wherever its supervisor keeps that."""
+"""A value for `Logs.files` that means the process's stdout and stderr, as kept by its supervisor."""
 
 
 class AccessError(Exception):
-    """A node's API gave no usable answer; the text says what happened instead.
+    """A node's API returned no usable response. The message gives the reason.
 
-    Adapters raise it too, for answers that make no sense. Any other exception ends a drill as a
-    defect of the adapter.
+    Adapters also raise this for malformed responses. Any other exception aborts the drill as an
+    internal error in the adapter.
     """
 
 
 class UnsentError(AccessError):
-    """There was no connection, so no part of the request was sent."""
+    """No connection could be established, so no part of the request was sent."""
 
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """An HTTP answer; header names are in lower case."""
+    """An HTTP response. Header names are in lower case."""
 
     status: int
     headers: Mapping[str, str]
@@ -117,9 +120,10 @@ class Ack:
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """A write that certainly changed nothing.
+    """A write that was rejected and definitely had no effect.
 
-    ``leader`` is the node to use instead, if the answer named one: its id, or address and port.
+    ``leader`` is the node to use instead (its id, or address and port) if the response included
+    one.
     """
 
     reason: str
@@ -128,26 +132,27 @@ class Refused:
 
 @dataclass(frozen=True, slots=True)
 class Unknown:
-    """A write with unknown result: it may have been written, or may still be written later."""
+    """A write with an indeterminate outcome: it may have been applied, or may be applied later."""
 
     reason: str
 
 
 @dataclass(frozen=True, slots=True)
 class CasMismatch:
-    """What was asked for did not happen, because things were not as expected."""
+    """A compare-and-swap or lock operation had no effect because its precondition was false."""
 
 
 WriteOutcome: TypeAlias = Ack | Refused | Unknown
-"""The result of a write, as far as it is known."""
+"""The outcome of a write from the client's point of view."""
 
 
 @dataclass(frozen=True, slots=True)
 class Node:
     """A node and its settings from the inventory.
 
-    ``home`` is its install root on the host; relative paths of the system begin there.
-    ``variables`` are the templated variables of its inventory host that the adapter may read.
+    ``home`` is its install root on the host, against which the product's relative paths are
+    resolved. ``variables`` holds the rendered inventory variables that the adapter is allowed to
+    read.
     """
 
     identity: NodeIdentity
@@ -161,13 +166,13 @@ class Node:
 
 
 class Access(Protocol):
-    """Sends requests to one node, directly or through SSH; see `cluster/api/`."""
+    """A connection to one node's API, either direct or through SSH (see `cluster/api/`)."""
 
     node: Node
 
     @property
     def over_loopback(self) -> bool:
-        """Whether the node sees our requests as coming from its own host."""
+        """Whether requests arrive at the node from its own host."""
         ...
 
     def request(
@@ -180,35 +185,39 @@ class Access(Protocol):
         body: bytes = b"",
         headers: Mapping[str, str] | None = None,
     ) -> Answer:
-        """Send an HTTP request to a port, by its name in `System.ports`, and return the answer.
+        """Send an HTTP request and return the response. ``port`` is a name from `System.ports`.
 
-        An answer with an error status is an answer. Raises `AccessError` when none comes within
-        ``timeout`` seconds, and `UnsentError` without a connection. Nothing is ever sent twice.
+        A response with an error status is returned like any other. Raises `AccessError` if no
+        response arrives within ``timeout`` seconds, and `UnsentError` if the connection cannot be
+        established. Requests are never retried.
         """
         ...
 
     def ask(self, question: Query, *, timeout: float) -> Response:
-        """Ask once, now, and return the answer; the errors are those of `request`."""
+        """Send a single query and return the response. Raises the same errors as `request`."""
         ...
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Return the next answers to questions that the node's host goes on asking, in their order.
+        """Return the next responses to queries that are polled continuously on the node's host.
 
-        The first call starts that. Each further one waits until an answer changes, or until the host
-        tells that none did, a few times a second; so no change is missed. Raises `AccessError` when the
-        first question had no answer, or nothing came within ``timeout`` seconds. Where another had
-        none, `Response.error` says why.
+        The first call starts the polling. Each later call blocks until a response changes or the
+        host reports that nothing changed, which it does a few times per second. No change is
+        missed. The responses are in the order of the queries.
+
+        Raises `AccessError` if the first query failed or nothing arrived within ``timeout``
+        seconds. If a later query failed, its `Response.error` gives the reason.
         """
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class Artifact:
-    """A file of the program that a node runs, as it is installed below the node's home.
+    """A file to install under a node's home, such as the server binary.
 
-    ``source`` is the file on the controller or its bytes, ``digest`` their SHA-256 in hex.
-    ``architecture`` is what ``uname -m`` must say on the host, None when any will do.
-    ``interpreted``: a script, so that /proc/PID/exe is its interpreter and not this file.
+    ``source`` is a path on the controller or the content itself, and ``digest`` is its SHA-256 in
+    hex. ``architecture`` is the required output of ``uname -m`` on the host, or None for any
+    architecture. ``interpreted`` is true for a script, whose /proc/PID/exe points to the
+    interpreter instead of this file.
     """
 
     source: Path | bytes
@@ -222,7 +231,7 @@ class Artifact:
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """Why a node cannot run on its host, and how to fix that."""
+    """A reason why a node cannot run on its host, with a hint on how to fix it."""
 
     message: str
     hint: str
@@ -230,9 +239,10 @@ class Problem:
 
 @dataclass(frozen=True, slots=True)
 class SeenStatus:
-    """A node's own view of every group, as `System.status` returns it, and when it said so.
+    """A result of `System.status`, with the time interval in which the node reported it.
 
-    It was asked after ``asked`` and had answered before ``answered``: seconds on our monotonic clock.
+    The request was sent after ``asked`` and the response arrived before ``answered``. Both are
+    seconds on the controller's monotonic clock.
     """
 
     groups: Mapping[str, GroupStatus]
@@ -241,7 +251,7 @@ class SeenStatus:
 
 
 class Recording(Protocol):
-    """A recording of a cluster of this system, read completely."""
+    """A drill that another tool recorded, loaded into memory for `raftfleet import`."""
 
     @property
     def id(self) -> str:
@@ -249,58 +259,67 @@ class Recording(Protocol):
         ...
 
     def write_journal(self, recorder: Recorder) -> None:
-        """Write the journal that a run would have written."""
+        """Convert the recording to journal events and write them to ``recorder``."""
         ...
 
 
 class System(Protocol):
-    """An adapter: derive from it, implement `ports` and `status`, and add further parts.
+    """Base class for adapters. Implement `ports` and `status`, then add optional parts.
 
-    Methods with an `Access` call a node's API, and all their requests together take ``timeout``
-    seconds at most. There is one adapter for all nodes, which several threads call at once. All
-    other methods are pure functions of the nodes: they may read files on the controller, but never
-    contact a host.
+    Methods that take an `Access` call a node's API, and must finish all their requests within
+    ``timeout`` seconds. A single adapter instance serves all nodes and is called from several
+    threads concurrently. All other methods are pure functions of their arguments. They may read
+    files on the controller, but never contact a host.
     """
 
     name: str
     groups: tuple[str, ...]
-    """The Raft groups of a default installation, the most important one first. `status` returns the
-    real ones."""
+    """The Raft groups of a default installation, most important first.
+
+    `status` returns the Raft groups that a running node really has.
+    """
     vote_order: VoteOrder = VoteOrder.TERM
-    """Whether a term may have several leaders."""
+    """How the Raft implementation orders votes, which decides if a term can have several leaders."""
     answers_alone: bool = True
-    """A node that was started answers even if too few others run for a quorum."""
+    """Whether a started node responds to status requests even without a quorum."""
     logs_when_idle: bool = True
-    """A node logs something every minute, so that a log which ends early is a gap."""
+    """Whether an idle node logs every minute. If so, a log that ends early is incomplete."""
     log_rules_in: str = ""
-    """Where people say that a line of its log is harmless."""
+    """The place, shown in hints, where users can add a rule that marks a log line as harmless."""
     reads_environment: bool = True
-    """`discovery` needs the environment of a node's process."""
+    """Whether `discovery` needs the environment variables of a node's process."""
     asked_by_host: bool = False
-    """The node's host goes on asking it (`Access.latest`), which takes a python3 there."""
+    """Whether status is polled on the node's host (`Access.latest`), which requires python3 there."""
     says_when_stuck: bool = False
-    """`status` may say that nobody would take over (`GroupStatus.no_failover`)."""
+    """Whether `status` can report that a failover is impossible (`GroupStatus.no_failover`)."""
     stop_signal: str = "TERM"
-    """What makes a node exit gracefully, where its owner names no command for that."""
+    """The signal that stops a node gracefully, used unless a stop command is configured."""
     begins: bool = False
-    """When no node runs, one has to begin the cluster before the others start; see `may_begin`."""
+    """Whether one node must bootstrap a fully stopped cluster before the rest start (`may_begin`)."""
     inapplicable: tuple[str, ...] = ()
-    """Parts for which the system itself has nothing, such as `listing` where no node lists keys
-    from a cache: checks that need them are left out."""
+    """Parts that do not apply to the product. Checks that need these parts are omitted.
+
+    For example, `listing` does not apply if nodes never list keys from a cache.
+    """
     processes: tuple[str, ...] = ()
-    """The programs of a node whose processes live on without each other, first the one that its
-    service starts; empty when it has only one."""
+    """The binaries of a node whose processes can outlive each other, or empty for a single process.
+
+    The binary that the node's service starts comes first.
+    """
     discards: bool = False
-    """A node may throw away the end of what it shows as applied, to follow another leader."""
+    """Whether a node can roll back entries that it reported as applied, to follow a new leader."""
     why_lacking: Mapping[str, str] = MappingProxyType({})
-    """Why parts are missing, and under ``timing`` also how people can say what `Timings.elections`
-    does not know."""
+    """An explanation for each missing part, keyed by the part's name.
+
+    The entry ``timing`` also explains how to configure the timing if `Timings.elections` returns
+    None.
+    """
     choosers: tuple[str, ...] = ()
-    """The systems one of which may choose its leader; they may run on the same hosts."""
+    """The systems that can act as this system's DCS. They may run on the same hosts."""
     uses_watchdog: bool = False
     """A node may open a kernel watchdog device when it becomes leader; see `watchdog_device`."""
     watchers_in: str = ""
-    """The variable with the addresses of watchers that run elsewhere."""
+    """The inventory variable that lists the addresses of coordinators on other hosts."""
 
     writes: Writes | None = None
     reads: Reads | None = None
@@ -317,35 +336,35 @@ class System(Protocol):
     discovery: Discovery | None = None
 
     def node_id(self, name: str, variables: Mapping[str, object]) -> str:
-        """Return the id by which the system's nodes call the node of this inventory host.
+        """Return the id that the product uses for the node on this inventory host.
 
-        Empty when ``raft_node_id`` is missing and the inventory has to say it.
+        Returns "" if the id cannot be derived and the inventory has to set ``raft_node_id``.
         """
         del name
         return str(variables.get("raft_node_id") or "")
 
     def ports(self, node: Node) -> Sequence[Port]:
-        """Every port of the node, also those of processes beside it (`Port.beside`).
+        """Return all ports of the node, including those of companion processes (`Port.beside`).
 
-        It must listen on its own while it runs. Partitions cut all of them.
+        A running node must listen on all of its own ports. A partition blocks every returned port.
         """
         ...
 
     def status(self, at: Access, *, timeout: float) -> Mapping[str, GroupStatus]:
-        """Return that node's own view of every group, never one forwarded from another node.
+        """Return the node's local view of each Raft group, never a view forwarded from a peer.
 
-        Nodes are named by the ids that `node_id` returns. Drills ask each node up to 50 times a
-        second. An index that goes back, or ``last_applied`` above ``last_log``, counts as a fault of
-        the node. Raises `AccessError`.
+        Nodes are identified by the ids that `node_id` returns. Drills call this up to 50 times per
+        second for each node. An index that decreases, or a ``last_applied`` above ``last_log``, is
+        reported as a fault of the node. Raises `AccessError`.
         """
         ...
 
     def check_allowed(self, at: Access, *, writes: bool, timeout: float) -> None:
-        """Ask as a drill will, also for what it takes to write if it ``writes``; change nothing.
+        """Verify that the credentials permit a drill's requests, without changing anything.
 
-        Raises the error that says what a node refuses, and what helps: `AuthenticationError` or another
-        `RaftfleetError`. `AccessError` means that this could not be found out. By default the status and
-        a key are read.
+        Write permission is checked only if ``writes`` is set. A denied request raises
+        `AuthenticationError` or another `RaftfleetError`, with a hint. `AccessError` means that the
+        check could not be completed. The default implementation reads the status and one key.
         """
         until = time.monotonic() + timeout
         self.status(at, timeout=timeout)
@@ -353,16 +372,16 @@ class System(Protocol):
             self.writes.read(at, [UNUSED_KEY], timeout=max(0.001, until - time.monotonic()))
 
     def latest_status(self, at: Access, *, timeout: float) -> SeenStatus | None:
-        """Return the latest status from `Access.latest`, for those who ask all the time.
+        """Return the next status from `Access.latest`, for callers that poll continuously.
 
-        None when the system has no such questions, which is the default: then `status` is asked.
-        Raises `AccessError`.
+        Returns None, the default, if the system does not poll on the host. The caller then uses
+        `status`. Raises `AccessError`.
         """
         del at, timeout
         return None
 
     def version(self, at: Access, *, timeout: float) -> str:
-        """Return the version of the program that a node runs, empty when the system does not say it.
+        """Return the product version that a node runs, or "" if the product does not report it.
 
         Raises `AccessError`.
         """
@@ -387,86 +406,92 @@ class System(Protocol):
         return ""
 
     def version_to_deploy(self, node: Node) -> str:
-        """Return the version of the program that a deployment would bring to a node, empty when nobody knows."""
+        """Return the product version that a deployment would install on a node, or "" if unknown."""
         del node
         return ""
 
     def no_way_back(self, old: str, new: str) -> str:
-        """Return why nodes cannot run an old version again once all have run a new one.
+        """Return why the cluster cannot be downgraded to ``old`` once all nodes have run ``new``.
 
-        Empty when they can, or when nobody knows, which is the default.
+        Returns "", the default, if a downgrade is possible or nothing is known about it.
         """
         del old, new
         return ""
 
     def allow_way_back(self, at: Access, version: str, *, timeout: float) -> str:
-        """Have a cluster whose nodes all run a newer version accept an old one; return what that still lacks.
+        """Prepare a fully upgraded cluster for a downgrade to ``version``.
 
-        Each node is asked again until it lacks nothing, which is the default. Raises `AccessError`.
+        Returns the reason why the node is not ready for the downgrade yet, or "" (the default) when
+        it is ready. The call is repeated for each node until it returns "". Raises `AccessError`.
         """
         del at, version, timeout
         return ""
 
     def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
-        """Return the settings that a running node tells, as variables of its inventory; by default none.
+        """Return the settings that a running node reports, in the form of inventory variables.
 
-        They count where the inventory does not set the variable. Raises `AccessError`.
+        Variables that are set in the inventory take precedence. The default is no settings. Raises
+        `AccessError`.
         """
         del at, timeout
         return {}
 
     def chosen_on(self, at: Access, *, timeout: float) -> Mapping[str, Sequence[str]]:
-        """Return the addresses of those who choose the leader, as a node knows them, by one of `choosers`.
+        """Return the addresses of the DCS members that a node uses, keyed by a name from `choosers`.
 
-        By default nobody: the nodes do it themselves. Raises `AccessError`.
+        The default is empty, which means that the nodes elect their leader themselves. Raises
+        `AccessError`.
         """
         del at, timeout
         return {}
 
     def clean_up(self, at: Access, *, timeout: float) -> WriteOutcome:
-        """Remove what `Writes.write` made beside the keys, such as a table, once all keys are removed.
+        """Remove auxiliary objects that `Writes.write` created, such as a table.
 
-        What others still use stays. By default there is nothing.
+        This is called after all keys have been removed. Objects that are still in use must be kept.
+        The default implementation does nothing.
         """
         del at, timeout
         return Ack()
 
     def check(self, nodes: Sequence[Node]) -> None:
-        """Raise `raftfleet.errors.UsageError` for settings that cannot work; accept all by default.
+        """Validate the settings of a cluster's nodes, and raise `UsageError` if they cannot work.
 
-        It runs before any host is changed, on all nodes of one cluster. Examples are unknown keys,
-        wrong types, and a port or path used twice on one machine. The error names node, key and the
-        nearest valid word; `raftfleet.systems.setting_errors` makes it.
+        This runs before any host is changed. Typical mistakes are unknown keys, wrong types, and a
+        port or path used twice on one machine. The error should include the node, the key and the
+        closest valid spelling (see `raftfleet.systems.setting_errors`). The default implementation
+        accepts all settings.
         """
         del nodes
 
     def may_begin(self, at: Access, *, timeout: float) -> int | None:
-        """Return how far the data of a node that is down has come, if it can begin the cluster again.
+        """Return a stopped node's replication position, or None if it cannot bootstrap the cluster.
 
-        The one that has come furthest does. None for those that cannot. Raises `AccessError`.
+        The node with the highest position bootstraps the cluster. Raises `AccessError`.
         """
         del at, timeout
         return None
 
     def begin_command(self, node: Node, service: str) -> str:
-        """Return the shell line that starts a service of systemd as the node that begins the cluster."""
+        """Return the shell command that starts a systemd service so that it bootstraps the cluster."""
         del node, service
         return ""
 
     def may_lose(self, node: Node) -> MayLose | None:
-        """Return which acknowledged writes the node may lose as it is configured; by default none."""
+        """Return which acknowledged writes the node's configuration allows it to lose, or None."""
         del node
         return None
 
     def may_forget(self, node: Node) -> MayLose | None:
-        """Return which acknowledged writes a power failure may take as the node is configured; by default none."""
+        """Return which acknowledged writes the node is allowed to lose in a power failure, or None."""
         del node
         return None
 
     def data_folder(self, node: Node) -> str:
-        """Return the folder on its host in which the node keeps its data, as the node sees it.
+        """Return the node's data directory, as a path in the node's own view of the file system.
 
-        Empty where its settings do not say it. By default it is the first of `Deploy.data_paths`.
+        Returns "" if the settings do not specify it. The default is the first of
+        `Deploy.data_paths`.
         """
         return str(self.deploy.data_paths(node)[0]) if self.deploy else ""
 
@@ -480,43 +505,44 @@ class System(Protocol):
         return None
 
     def votes(self, node: Node) -> Votes:
-        """Return who chooses leaders and what a write needs, as the node is configured.
+        """Return the node's configured quorum rules for leader elections and for writes.
 
-        By default the nodes choose, and a majority of them needs a write.
+        By default the nodes elect the leader themselves, and a write must reach a majority of them.
         """
         del node
         return Votes()
 
     def logs_in(self, zone: tzinfo) -> Logs | None:
-        """Return the part `logs` for a host with this local time, which some logs have without saying so.
+        """Return the `logs` part for a host in the given time zone.
 
-        By default it is the same for all.
+        Override this if the product logs local time without an offset. The default ignores the
+        zone.
         """
         del zone
         return self.logs
 
     def redact(self, text: bytes) -> bytes:
-        """Return a log, a configuration file or a part of one with its secrets masked.
+        """Mask the secrets in a log or configuration file, or in a fragment of such a file.
 
-        Lines must stay lines. By default there are no secrets.
+        Line breaks must be preserved. The default implementation returns the text unchanged.
         """
         return text
 
     def recording(self, folder: Path) -> Recording | None:
-        """Return the recording of this system in a folder, for `raftfleet import`; None for others.
+        """Load a recording of this system for `raftfleet import`, or return None if there is none.
 
-        Raises `raftfleet.errors.SourceError` for one that is damaged.
+        Raises `raftfleet.errors.SourceError` if the recording is corrupt.
         """
         del folder
         return None
 
 
 PARTS = ("writes", "store", "digests", "listing", "peers", "membership", "logs", "timing", "deploy")
-"""The names of the parts that an adapter may lack."""
+"""The names of the optional parts that are reported when an adapter does not implement them."""
 
 
 def needed(part: Part | None, name: str, system: System) -> Part:
-    """Return a part of a system; raise `TaskError` naming it when the system has none."""
+    """Return an optional part of an adapter, or raise `TaskError` if it is not implemented."""
     if part is None:
         raise TaskError(
             f"the adapter of {system.name} has no part {name}, which this needs",
@@ -526,111 +552,116 @@ def needed(part: Part | None, name: str, system: System) -> Part:
 
 
 class Writes(Protocol):
-    """Writes through any node, and reads from one node's own store.
+    """The adapter part that writes through any node and reads from one node's local data.
 
-    ``kinds`` are ``register`` (a key whose value is set many times) and ``create`` (a key that is
-    created once, and looked up with the part `store`). ``log_keeps`` is how many entries a node may
-    be behind and still catch up from the log, None when that is not known.
+    ``kinds`` lists the supported kinds of write. A ``register`` is a key that is overwritten many
+    times. A ``create`` key is written once, and verified through the `store` part. ``log_keeps`` is
+    the number of entries by which a node can lag and still catch up without a snapshot, or None if
+    unknown.
     """
 
     kinds: tuple[str, ...]
     log_keeps: int | None
 
     def write(self, at: Access, kind: str, key: str, value: str, *, timeout: float) -> WriteOutcome:
-        """Set a register, or create a key, through this node; never retry, never raise.
+        """Set a register or create a key through this node. Never retry and never raise.
 
-        A node that is not the leader may refuse and name the leader, or forward the write. Without
-        an answer the result is `Unknown`, unless nothing was sent (`UnsentError`).
+        A follower may forward the write, or refuse it and name the leader. If no response arrives,
+        return `Unknown`, unless nothing was sent (`UnsentError`).
         """
         ...
 
     def remove(self, at: Access, kind: str, key: str, *, timeout: float) -> WriteOutcome:
-        """Remove what `write` wrote; for a key that does not exist, return `Ack`."""
+        """Delete a key that `write` created. Return `Ack` if the key does not exist."""
         ...
 
     def read(self, at: Access, keys: Sequence[str], *, timeout: float) -> Mapping[str, str | None]:
-        """Read registers from that node's own store, even if outdated; None for a missing key.
+        """Read registers from the node's local data, even if stale. A missing key maps to None.
 
-        Drills read in batches, several at the same time. Use one request per batch if you can.
-        Most products let their leader answer unless told not to, as etcd is by ``serializable``.
-        Raises `AccessError`; an empty result would look like lost writes.
+        Drills read several batches concurrently, so use one request per batch if possible. Most
+        products forward reads to the leader unless a local read is requested (``serializable`` in
+        etcd). On failure, raise `AccessError`, because an empty result would be reported as lost
+        writes.
         """
         ...
 
 
 class Reads(Protocol):
-    """Reads that miss no acknowledged write, for systems that promise them.
+    """The adapter part for linearizable reads, for systems that guarantee them.
 
-    Without this part drills read with `Writes.read`, and expect only what the node says it has applied.
+    Without this part, drills use `Writes.read` and expect to see only the writes that the node
+    reports as applied.
     """
 
     def latest(
         self, at: Access, keys: Sequence[str], *, timeout: float
     ) -> Mapping[str, str | None]:
-        """Read registers through this node as clients do by default; None for a missing key.
+        """Read registers through this node with a linearizable read. A missing key maps to None.
 
-        Raises `AccessError`, for one when the node cannot make sure that it is up to date.
+        Raises `AccessError`, for example if the node cannot confirm that it is up to date.
         """
         ...
 
 
 class Swaps(Protocol):
-    """Writes of which only one can win, for systems that promise them.
+    """The adapter part for atomic compare-and-swap, for systems that guarantee it.
 
-    With `Reads` beside it drills judge also what is read, and that another value was found.
+    If the adapter also implements `Reads`, drills check read results and `CasMismatch` outcomes
+    too.
     """
 
     @property
     def replaces(self) -> bool:
-        """Whether a value can be replaced, and not only a key be created."""
+        """Whether a swap can replace an existing value. If not, it can only create a key."""
         ...
 
     def swap(
         self, at: Access, key: str, expected: str | None, value: str, *, timeout: float
     ) -> WriteOutcome | CasMismatch:
-        """Set a register if it has the expected value, None for a missing key; never raise."""
+        """Set a register if it has the ``expected`` value (None for a missing key). Never raise."""
         ...
 
 
 class Locks(Protocol):
-    """Locks that one client holds as long as it renews a lease, for systems that promise them.
+    """The adapter part for lease-based exclusive locks, for systems that provide them.
 
-    ``holder`` is a number that nobody else uses. None of these raise.
+    ``holder`` is a number that uniquely identifies the client. The methods never raise.
     """
 
     seconds: float
-    """How long a lock is held at least after it was taken or renewed."""
+    """The minimum time for which a lock stays valid after it is acquired or renewed."""
 
     def take(
         self, at: Access, lock: str, holder: int, *, timeout: float
     ) -> WriteOutcome | CasMismatch:
-        """Take the lock through this node; `CasMismatch` if another one holds it."""
+        """Acquire the lock through this node. Return `CasMismatch` if another client holds it."""
         ...
 
     def renew(
         self, at: Access, lock: str, holder: int, *, timeout: float
     ) -> WriteOutcome | CasMismatch:
-        """Renew the lease; `CasMismatch` if it has ended."""
+        """Renew the lock's lease. Return `CasMismatch` if the lease has expired."""
         ...
 
     def release(self, at: Access, lock: str, holder: int, *, timeout: float) -> WriteOutcome:
-        """Give the lock back."""
+        """Release the lock."""
         ...
 
 
 class Store(Protocol):
-    """What one node's own store holds, for comparing replicas."""
+    """The adapter part that lists the keys in one node's local data, to compare replicas."""
 
     def keys(self, at: Access, prefix: str, *, timeout: float) -> Sequence[str]:
-        """Return all its created keys that begin with ``prefix``; raises `AccessError`."""
+        """Return the node's ``create`` keys that start with ``prefix``. Raises `AccessError`."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class StoreDigest:
-    """A digest of everything in a node's store that it holds of its history up to a point.
+    """A digest of a node's local data over the revisions from ``since`` to ``until``.
 
-    What it holds begins at ``since``: only digests of the same span can be compared.
+    ``since`` is where the node's retained history starts. Two digests are comparable only if they
+    cover the same range.
     """
 
     since: int
@@ -639,43 +670,43 @@ class StoreDigest:
 
 
 class Digests(Protocol):
-    """Digests of whole stores, so that replicas are compared in what others wrote too."""
+    """The adapter part that hashes a replica's entire data, including the application's keys."""
 
     def reached(self, at: Access, *, timeout: float) -> int:
-        """Return the latest point of its history that this node has; raises `AccessError`."""
+        """Return the latest revision that the node has applied. Raises `AccessError`."""
         ...
 
     def read(self, at: Access, until: int, *, timeout: float) -> StoreDigest:
-        """Return the digest of its own store up to a point that it has; raises `AccessError`."""
+        """Return the digest of the node's local data up to a revision. Raises `AccessError`."""
         ...
 
 
 class Listing(Protocol):
-    """What a node's API lists, which may come from a cache."""
+    """The adapter part that lists keys through a node's API, which may serve them from a cache."""
 
     def keys(self, at: Access, prefix: str, *, timeout: float) -> Sequence[str]:
-        """Return the listed created keys that begin with ``prefix``; raises `AccessError`."""
+        """Return the listed ``create`` keys that start with ``prefix``. Raises `AccessError`."""
         ...
 
 
 class Peers(Protocol):
-    """The node lists that a product has in addition to Raft's membership."""
+    """The adapter part for a node list that the product keeps apart from Raft's membership."""
 
     def ids(self, at: Access, *, timeout: float) -> Sequence[str]:
-        """Return the ids of the nodes that this one lists as present; raises `AccessError`."""
+        """Return the ids of the nodes in this node's list. Raises `AccessError`."""
         ...
 
 
 class Membership(Protocol):
-    """Changes of the voters, requested from the leader.
+    """The adapter part that requests Raft membership changes from the leader.
 
-    What is refused is requested again for a while. Whether a change was made is read from `status`,
-    so these methods may raise `AccessError`, unlike those of `Writes`. Systems whose nodes join by
-    themselves as soon as they run do not have this part.
+    A refused request is retried for a while. Success is confirmed through `status`, so these
+    methods may raise `AccessError`, unlike those of `Writes`. Omit this part if nodes join the
+    cluster automatically when they start.
     """
 
     def add_learner(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
-        """Add a node that receives the log but does not vote; it is down and has no data."""
+        """Add a stopped, empty node as a learner, which replicates the log but does not vote."""
         ...
 
     def promote(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
@@ -683,47 +714,48 @@ class Membership(Protocol):
         ...
 
     def remove(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
-        """Remove a node, which may be running or not, from every group."""
+        """Remove a running or stopped node from every Raft group."""
         ...
 
 
 class Logs(Protocol):
-    """The nodes' logs, from which starts, exits and problems are read.
+    """The adapter part that locates and parses node logs, to detect starts, exits and errors.
 
-    ``markers`` maps a meaning to a text that is part of the log message with this meaning: at
-    least ``shutdown_requested`` and ``terminating`` (both needed for a graceful exit, in either
-    order), and ``forced`` if a node may end itself by force. docs/any-system.md has the others.
+    ``markers`` maps an event name to a substring of the log message that indicates the event.
+    ``shutdown_requested`` and ``terminating`` are required: an exit is graceful only if both are
+    logged, in either order. Add ``forced`` if a node can force its own exit. docs/any-system.md
+    lists the other markers.
     """
 
     markers: Mapping[str, str]
 
     def files(self, node: Node) -> Sequence[str]:
-        """Shell patterns of a node's logs, below its home or absolute; or `OUTPUT`."""
+        """Return globs for the node's log files (absolute or relative to its home), or `OUTPUT`."""
         ...
 
     def rules(self) -> Sequence[LogRule]:
-        """Rules that say what lines mean; empty when there are none.
+        """Return the rules that classify log lines, for example as harmless. May be empty.
 
-        `raftfleet.systems.log_rules.read_log_rules` reads them from a YAML file.
+        `raftfleet.systems.log_rules.read_log_rules` reads rules from a YAML file.
         """
         ...
 
     def parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:
-        """Return (Unix time, level, target, message) of each record.
+        """Parse log text and return (Unix time, level, target, message) for each record.
 
-        Levels are those of log rules, from TRACE to ERROR. Colour codes and continuation lines are
-        left out. The text may begin and end in the middle of a line.
+        Levels range from TRACE to ERROR, as in log rules. Colour codes and continuation lines are
+        dropped. The text may start and end in the middle of a line.
         """
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class ExitTimes:
-    """How a graceful exit ends.
+    """The expected duration and exit status of a graceful shutdown.
 
-    ``bound`` is how many seconds it may take, ``watchdog`` after how many the system forces it, and
-    ``status`` the exit status of the process. One that is not 0 is proof of a graceful exit where
-    the part `logs` names no lines for that.
+    ``bound`` is the time limit in seconds. ``watchdog`` is the number of seconds after which the
+    node forces its own exit. ``status`` is the process's exit status. If the `logs` part has no
+    shutdown markers, a non-zero ``status`` serves as the proof of a graceful exit.
     """
 
     bound: float
@@ -732,90 +764,92 @@ class ExitTimes:
 
 
 class Timings(Protocol):
-    """How long elections and exits take, according to a node's configuration."""
+    """The adapter part that derives election and shutdown times from a node's configuration."""
 
     def elections(self, node: Node) -> Timing | None:
-        """How long elections take; None when that is not known.
+        """Return the node's election timing, or None if it is unknown.
 
-        The system's Raft library says it: etcd's followers wait one to two election timeouts.
+        The timing depends on the Raft library. For example, an etcd follower waits between one and
+        two election timeouts.
         """
         ...
 
     def exits(self, node: Node) -> ExitTimes:
-        """How long exits take."""
+        """Return the expected duration and exit status of the node's graceful shutdown."""
         ...
 
 
 class Deploy(Protocol):
-    """How a node is installed, configured and started on its host.
+    """The adapter part that defines how a node is installed, configured and started.
 
-    The adapter only returns commands and files; raftfleet runs and sends them.
+    The adapter only returns commands and file contents. raftfleet runs and uploads them.
     """
 
     def home(self, name: str, variables: Mapping[str, object]) -> PurePosixPath:
-        """Return a node's install root, an absolute path, from its inventory host's variables."""
+        """Return a node's install root, an absolute path, from its inventory variables."""
         ...
 
     def host_check(self, node: Node) -> Command:
-        """The command that checks whether the node can run on its host; it changes nothing."""
+        """Return a read-only command that checks whether the node can run on its host."""
         ...
 
     def judge_host(self, node: Node, output: str, *, running: bool = False) -> Sequence[Problem]:
-        """Return the problems in `host_check`'s output, such as ports in use or a full disk.
+        """Return the problems in the output of `host_check`, such as used ports or a full disk.
 
-        ``running``: the node's own process is running, so its ports are expected to be in use.
+        If ``running`` is true, the node itself is running, so its ports are expected to be in use.
         """
         ...
 
     def artifacts(self, node: Node) -> Sequence[Artifact]:
-        """The files to install, the executable first.
+        """Return the files to install, starting with the executable.
 
-        Raises `raftfleet.errors.UsageError` for a file that is missing, is not a program, or has
-        another digest than expected.
+        Raises `raftfleet.errors.UsageError` if a file is missing, is not an executable or has the
+        wrong digest.
         """
         ...
 
     def files(self, node: Node, nodes: Sequence[Node]) -> Mapping[PurePosixPath, str]:
-        """The configuration files of one node: path below its home -> text.
+        """Return the content of the node's configuration files, keyed by path under its home.
 
-        One that ends with `.env` holds environment variables, and `command` must read it.
+        A file whose name ends in `.env` contains environment variables, and `command` must source
+        it.
         """
         ...
 
     def command(self, node: Node) -> Command:
-        """The command that runs the node in the foreground.
+        """Return the command that runs the node in the foreground.
 
-        It must run the program with `exec`, so that the started process is the program itself.
+        The command must use `exec`, so that the supervised process is the server and not a shell.
         """
         ...
 
     def as_started(self, node: Node, environment: Mapping[str, str]) -> Node:
-        """Return the node with the settings that its host really starts it with.
+        """Return the node with the settings that are in effect on its host.
 
-        ``environment`` is the one on the host, which may differ from the inventory. `Timings` uses
-        the returned node.
+        ``environment`` is the start environment found on the host, which may differ from the
+        inventory. The returned node is passed to `Timings`.
         """
         ...
 
     def directories(self, node: Node) -> Sequence[PurePosixPath]:
-        """The directories to create, each with `MARKER` in it; absolute paths, home first."""
+        """Return the absolute directories to create and mark with `MARKER`, home first."""
         ...
 
     def data_paths(self, node: Node) -> Sequence[PurePosixPath]:
-        """The directories that hold the node's data, absolute, for wiping.
+        """Return the absolute paths of the node's data directories, which a wipe empties.
 
-        Wiping empties only those that contain `MARKER`, and keeps the marker.
+        A wipe only empties directories that contain `MARKER`, and keeps the marker.
         """
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class RunningProcess:
-    """The process of a node that others deployed, as its host shows it.
+    """The process of an externally managed node, as read from its host.
 
-    ``arguments`` is its command line, program first. ``files`` holds the texts of its configuration
-    files, by path. While the node is down, both are those of its next start. ``folder`` is its working
-    directory, empty when that is not known.
+    ``arguments`` is the command line, starting with the binary. ``files`` maps the paths of its
+    configuration files to their content. For a stopped node, both describe its next start.
+    ``folder`` is the working directory, or "" if unknown.
     """
 
     arguments: Sequence[str]
@@ -825,28 +859,28 @@ class RunningProcess:
 
 
 class Discovery(Protocol):
-    """Finds out how a node is set up that others deployed, so that no inventory has to say it.
+    """The adapter part that derives inventory variables from an externally managed node.
 
-    ``programs`` are the names of the executables, as /proc/PID/comm shows them.
+    ``programs`` lists the names of the product's binaries, as they appear in /proc/PID/comm.
     """
 
     programs: tuple[str, ...]
 
     def config_files(self, process: RunningProcess) -> Sequence[str]:
-        """Return the paths of the configuration files that the process reads; often none.
+        """Return the paths of the configuration files that the process reads, if any.
 
-        Relative ones begin in its working directory.
+        Relative paths are resolved against the process's working directory.
         """
         ...
 
     def variables(self, process: RunningProcess) -> Mapping[str, object]:
-        """Return the inventory variables that describe the node, as somebody would write them.
+        """Return the inventory variables that describe the node.
 
-        What the inventory sets itself counts more. What cannot be known from the process is left
-        out; `System.check` asks for it by name.
+        Variables that are set in the inventory take precedence. Omit any variable that cannot be
+        derived from the process. `System.check` reports it if it is required.
         """
         ...
 
 
 Differs = CasMismatch
-"""The earlier name of `CasMismatch`, which adapters of other packages may import."""
+"""The former name of `CasMismatch`, kept for third-party adapters."""

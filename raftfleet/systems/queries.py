@@ -1,6 +1,6 @@
-"""What a node can be asked, and what it said: over HTTP, over TCP, or through a program on its host.
+"""Queries to a node over HTTP, over TCP or through a client program, and their responses.
 
-The text of a question is sent as it is: whoever makes one has quoted the values in it.
+A query's text is sent verbatim. The caller must quote any values in it.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from typing import TypeAlias
 __all__ = ["MARK", "HttpQuery", "ProgramQuery", "Query", "Response", "TcpQuery"]
 
 MARK = "@raftfleet-mark@"
-"""In `ProgramQuery.mark`: stands for the mark itself, which is another one for each question."""
+"""Placeholder in `ProgramQuery.mark` for the end marker, which is unique to each query."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,12 +27,13 @@ class HttpQuery:
 
 @dataclass(frozen=True, slots=True)
 class TcpQuery:
-    """A text sent to a port of the node.
+    """Text to send to a TCP port of the node.
 
-    The answer ends where the regular expression ``until`` matches its end, and without one where
-    the node closes the connection. ``login`` is sent first on every new connection. With ``hosts`` the
-    first of these that can be reached is asked instead of the node. ``greeting`` is the end of what the
-    node says by itself before TLS begins, where it does not begin at once.
+    The response is complete when its end matches the regular expression ``until``. If ``until`` is
+    empty, it is complete when the node closes the connection. ``login`` is sent first on every new
+    connection. If ``hosts`` is set, the query goes to the first reachable host in it instead of the
+    node. For protocols that start in plain text, ``greeting`` is the end of the banner that the
+    node sends before the TLS handshake.
     """
 
     port: int
@@ -45,11 +46,12 @@ class TcpQuery:
 
 @dataclass(frozen=True, slots=True)
 class ProgramQuery:
-    """A text for the standard input of a program on the node's host, which is started once.
+    """Text to send to the standard input of a long-running client program on the node's host.
 
-    ``mark`` is sent after it and makes the program print the mark (`MARK` in it), in a line of its own:
-    the answer is what was printed before, and then what was printed on standard error. ``user`` is the user that runs the program, by default the one we log in as.
-    ``login`` is sent first to a program that was just started.
+    ``mark`` is sent after the text. It must make the program print the end marker (`MARK`) on a
+    line of its own. The response is the standard output up to that line, followed by the standard
+    error. ``user`` runs the program, and defaults to the SSH login user. ``login`` is sent once,
+    when the program starts.
     """
 
     program: tuple[str, ...]
@@ -64,10 +66,11 @@ Query: TypeAlias = HttpQuery | TcpQuery | ProgramQuery
 
 @dataclass(frozen=True, slots=True)
 class Response:
-    """What a node answered; ``status`` is that of HTTP, 0 for other questions.
+    """A node's response to a query. ``status`` is the HTTP status, or 0 for other queries.
 
-    It was asked after ``asked`` and had answered before ``answered``: seconds on our monotonic clock.
-    ``error`` says why there is no answer, where that is not raised: see `Access.latest`.
+    The query was sent after ``asked`` and the response arrived before ``answered``. Both are
+    seconds on the controller's monotonic clock. ``error`` is the reason for a failed query if no
+    exception is raised for it (see `Access.latest`).
     """
 
     text: str

@@ -1,4 +1,4 @@
-"""The earlier names of `raftfleet.systems.queries`, which adapters of other packages may import."""
+"""Former names of the classes in `raftfleet.systems.queries`, kept for third-party adapters."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Errors for wrong settings: with file and line when they are known, and the nearest valid word."""
+"""Helpers that build errors for invalid settings, with source locations and spelling hints."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ __all__ = ["mark_at", "nearest_hint", "setting_error"]
 
 
 def mark_at(container: Mapping[str, object], key: str, *, of_value: bool = False) -> Mark | None:
-    """Return file and line of a key of a mapping, or of its value.
+    """Return the file and line of a mapping's key, or of its value if ``of_value`` is set.
 
-    None for a mapping that was not read from a file.
+    Returns None if the mapping was not read from a file.
     """
     if isinstance(container, MarkedDict):
         return container.value_mark(key) if of_value else container.key_mark(key)
@@ -26,11 +26,11 @@ def mark_at(container: Mapping[str, object], key: str, *, of_value: bool = False
 
 
 def setting_error(message: str, mark: Mark | None, hint: str | None = None) -> UsageError:
-    """Return the error to raise; it shows the lines of the file when they are known."""
+    """Return an error for an invalid setting. It quotes the source lines if ``mark`` is given."""
     return SourceError(message, mark, hint=hint) if mark else UsageError(message, hint=hint)
 
 
 def nearest_hint(word: str, known: Iterable[str], otherwise: str) -> str:
-    """Return the hint for an unknown word: the nearest known one, or ``otherwise``."""
+    """Return a "did you mean" hint with the closest known word, or ``otherwise`` if none is close."""
     close = nearest(word, known)
     return f"did you mean {close}?" if close else otherwise
