@@ -1,4 +1,4 @@
-"""etcd 3.4 and later: settings, status, writes, timing, and what its processes say of themselves."""
+"""The adapter for etcd 3.4 and later."""
 
 from __future__ import annotations
 

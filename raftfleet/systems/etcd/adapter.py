@@ -1,4 +1,4 @@
-"""The adapter of etcd, as `raftfleet.systems.protocol` describes it."""
+"""Implements the adapter interface (`raftfleet.systems.protocol`) for etcd."""
 
 from __future__ import annotations
 
@@ -47,10 +47,9 @@ _PROGRAM = PurePosixPath("bin/etcd")
 
 
 class Etcd(System):
-    """etcd: one Raft group, whose members are called by their names.
+    """The etcd adapter. etcd has a single Raft group, and nodes are identified by member name.
 
-    The only state it keeps are the members' names. Everything else is computed from the nodes
-    that it is given.
+    The adapter caches the members' names. Everything else is computed from the nodes passed to it.
     """
 
     name = "etcd"
@@ -83,11 +82,11 @@ class Etcd(System):
         return super().node_id(name, variables) or name
 
     def ports(self, node: Node) -> Sequence[Port]:
-        """``client`` and ``peer``."""
+        """Return the ``client`` and ``peer`` ports."""
         return settings_of(node).ports
 
     def status(self, at: Access, *, timeout: float) -> Mapping[str, GroupStatus]:
-        """The node's own view; it needs no quorum."""
+        """Return the member's local view of the cluster. This works without a quorum."""
         with self._lock:
             view = self._views.get(at)
             if view is None:
@@ -96,26 +95,26 @@ class Etcd(System):
         return {GROUP: view.read(timeout=timeout)}
 
     def check_allowed(self, at: Access, *, writes: bool, timeout: float) -> None:
-        """Ask for the status, and for a write whose condition never holds."""
+        """Test permissions by reading the status and sending a transaction that never writes."""
         until = time.monotonic() + timeout
         self.status(at, timeout=timeout)
         if writes:
             write_nothing(at, UNUSED_KEY, timeout=max(0.001, until - time.monotonic()))
 
     def version(self, at: Access, *, timeout: float) -> str:
-        """The version that the node says it has."""
+        """Return the etcd version that the member reports."""
         return read_version(at, timeout=timeout)
 
     def data_size(self, at: Access, *, timeout: float) -> int:
-        """The size of the member's database in bytes."""
+        """Return the size of the member's database in bytes."""
         return read_size(at, timeout=timeout)
 
     def version_to_deploy(self, node: Node) -> str:
-        """What the program of `etcd_binary` says, where this machine can run it."""
+        """Return the version of `etcd_binary`, or "" if the controller cannot run that binary."""
         return program_version(read_variables(node.name, node.variables).binary)
 
     def no_way_back(self, old: str, new: str) -> str:
-        """Once all members run a minor version, the cluster refuses those before, unless 3.6 lets them in."""
+        """Return why etcd cannot be downgraded from ``new`` to ``old``, or "" if it can."""
         return why_no_way_back(old, new)
 
     def allow_way_back(self, at: Access, version: str, *, timeout: float) -> str:
@@ -128,18 +127,19 @@ class Etcd(System):
         check_machines([_neighbour(settings_of(node)) for node in nodes])
 
     def logs_in(self, zone: tzinfo) -> Logs:
-        """Read the local time of 3.4 as this one."""
+        """Return a log parser that interprets etcd 3.4's local timestamps in ``zone``."""
         return Logs(zone)
 
     def redact(self, text: bytes) -> bytes:
-        """Mask the tokens that 3.4 logs."""
+        """Mask the authentication tokens that etcd 3.4 writes to its log."""
         return redact(text)
 
 
 class _Writes:
-    """Any node takes writes and forwards them to the leader.
+    """Writes to etcd. Any member accepts a write and forwards it to the leader.
 
-    ``log_keeps`` are the entries that etcd keeps for slow followers when it shortens its log.
+    ``log_keeps`` is the number of entries that etcd retains for slow followers when it compacts its
+    log.
     """
 
     kinds: tuple[str, ...] = ("register", "create")
@@ -158,7 +158,7 @@ class _Writes:
 
 
 class _Reads:
-    """A node that cannot reach the leader answers no read, and a leader asks a majority first."""
+    """Linearizable reads. They fail unless the member reaches a leader that confirms its quorum."""
 
     def latest(
         self, at: Access, keys: Sequence[str], *, timeout: float
@@ -190,11 +190,11 @@ class _Digests:
 
 class _Timings:
     def elections(self, node: Node) -> Timing | None:
-        """The timing of `etcd_heartbeat_interval` and `etcd_election_timeout`."""
+        """Return the timing given by `etcd_heartbeat_interval` and `etcd_election_timeout`."""
         return timing_of(read_variables(node.name, node.variables))
 
     def exits(self, node: Node) -> ExitTimes:
-        """How long a member may take to finish its requests."""
+        """Return how long a stopping member may take to finish its requests."""
         return exit_times_of(read_variables(node.name, node.variables))
 
 
@@ -204,16 +204,16 @@ class _Deploy:
         return home_of(name, variables)
 
     def host_check(self, node: Node) -> Command:
-        """The command that reads ports, directories, disk space and architecture of the host."""
+        """Return the command that reads the host's ports, directories, disk space and architecture."""
         return host_check.host_command(_needs(node), _PROGRAM)
 
     def judge_host(self, node: Node, output: str, *, running: bool = False) -> Sequence[Problem]:
-        """Return the problems found; the program is checked too when the inventory names one."""
+        """Return the host's problems, including any with `etcd_binary` if that is set."""
         program = next(iter(self.artifacts(node)), None)
         return host_check.problems_of(_needs(node), output, program, running=running)
 
     def artifacts(self, node: Node) -> Sequence[Artifact]:
-        """The program of `etcd_binary`, nothing when the host has its own."""
+        """Return the binary from `etcd_binary`, or nothing if the host's own etcd is used."""
         variables = read_variables(node.name, node.variables)
         if not variables.binary:
             return ()
@@ -222,22 +222,22 @@ class _Deploy:
         return (program_artifact(path, _PROGRAM, wants),)
 
     def files(self, node: Node, nodes: Sequence[Node]) -> Mapping[PurePosixPath, str]:
-        """The options of etcd."""
+        """Return the environment file with etcd's options."""
         return {ENVIRONMENT_FILE: settings_of(node).environment_file(nodes)}
 
     def command(self, node: Node) -> Command:
-        """The server in the foreground; without data it begins a cluster, or joins the one there is."""
+        """Return the command that runs etcd. Without data, it bootstraps or joins a cluster."""
         variables = read_variables(node.name, node.variables)
         given = {str(name): str(value) for name, value in variables.environment.items()}
         program = f"./{_PROGRAM}" if variables.binary else "etcd"
-        # Without `logger: zap`, 3.4 logs local time and does not say which.
+        # Without `logger: zap`, etcd 3.4 logs local time without a time zone.
         given = {"TZ": "UTC", **given}
         joins = f"[ ! -e {JOINS} ] || {variable_of('initial-cluster-state')}=existing"
         line = f"set -a; . ./{ENVIRONMENT_FILE}; {joins}; set +a; exec {program}"
         return Command(line, env=given, cwd=node.home)
 
     def as_started(self, node: Node, environment: Mapping[str, str]) -> Node:
-        """Give the node the timing that its host starts it with."""
+        """Return the node with the heartbeat and election timeout from its start environment."""
         options = {
             "heartbeat_interval": "heartbeat-interval",
             "election_timeout": "election-timeout",
@@ -250,16 +250,16 @@ class _Deploy:
         return replace(node, variables={**node.variables, **found})
 
     def directories(self, node: Node) -> Sequence[PurePosixPath]:
-        """The install root and the data directory."""
+        """Return the install root and the data directory."""
         return (node.home, *self.data_paths(node))
 
     def data_paths(self, node: Node) -> Sequence[PurePosixPath]:
-        """The directory with etcd's log and its store."""
+        """Return the directory that contains etcd's write-ahead log and database."""
         return (settings_of(node).data_dir,)
 
 
 def _neighbour(settings: Settings) -> Neighbour:
-    """What a node uses of its machine; the directories of nodes that others deployed are theirs."""
+    """Return a node's ports and directories. Directories of externally managed nodes are omitted."""
     home, node = f"{PREFIX}home", settings.node
     ours = node.home != node.home.parent
     directories = [(home, node.home), (f"{PREFIX}data_dir", settings.data_dir)] if ours else []

@@ -1,7 +1,7 @@
-"""Digests of everything in a member's own store, whoever wrote it, up to a revision.
+"""Reads the hash of a member's entire key-value store up to a revision (etcd's HashKV).
 
-All members count revisions alike, so their digests up to the same one have to be equal, provided
-that their history was compacted at the same revision.
+Revisions are the same on all members. Hashes up to the same revision must therefore be equal,
+provided that the members compacted their history at the same revision.
 """
 
 from __future__ import annotations
@@ -55,9 +55,10 @@ def read_size(at: Access, *, timeout: float) -> int:
 
 
 def read_digest(at: Access, revision: int, *, timeout: float) -> StoreDigest:
-    """Return the digest up to a revision; 3.4 and learners show it on their peer port only.
+    """Return the member's hash up to a revision.
 
-    With authentication the client port shows it to users with the role root.
+    etcd 3.4 and learners serve the hash only on the peer port. With authentication enabled, the
+    client port serves it only to users with the root role.
     """
     until = time.monotonic() + timeout
     body = json.dumps({"revision": revision}).encode()

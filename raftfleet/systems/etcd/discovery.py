@@ -1,7 +1,7 @@
-"""Finds out how a member is set up that others deployed, from its command line, environment and file.
+"""Derives an externally managed member's settings from its arguments, environment and file.
 
-A file given with `--config-file` replaces everything else. Without one the command line counts more
-than the environment (`config.parse` in etcd's `etcdmain`).
+A file given with `--config-file` replaces all other options. Without such a file, the command line
+takes precedence over the environment (`config.parse` in etcd's `etcdmain`).
 """
 
 from __future__ import annotations
@@ -40,16 +40,16 @@ _NUMBERS = {
 }
 _CERTIFICATES = {"cert-file": "api_host_cert_file", "key-file": "api_host_key_file"}
 _OF_K3S = "/var/lib/rancher/k3s/server"
-"""Where a server of k3s keeps its data, unless it is told otherwise."""
+"""The default data directory of a k3s server."""
 _FILE_OF_K3S = "db/etcd/config"
 _KEPT = ("pre-vote", "log-outputs")
-"""Options that become part of `etcd_config`, because drills and logs depend on them."""
+"""Options that are copied to `etcd_config`, because drills and log collection depend on them."""
 
 
 class Discovery:
-    """The part `discovery` of the adapter."""
+    """Discovers the settings of an externally managed etcd member."""
 
-    programs: tuple[str, ...] = ("etcd", "k3s-server")  # a server of k3s has its own in it
+    programs: tuple[str, ...] = ("etcd", "k3s-server")  # a k3s server embeds etcd
 
     def config_files(self, process: RunningProcess) -> Sequence[str]:
         """Return the file of `--config-file`, if there is one."""
@@ -59,7 +59,7 @@ class Discovery:
     def variables(self, process: RunningProcess) -> Mapping[str, object]:
         """Return name, ports, addresses, data directory, CA and timing of the member."""
         options = _options(process)
-        # 3.6 can serve HTTP apart from gRPC, and then it does so only there.
+        # etcd 3.6 can have a separate HTTP listener, and then serves HTTP only there.
         client = _urls(options, "listen-client-http-urls") or _urls(options, "listen-client-urls")
         peer = _urls(options, "listen-peer-urls")
         found: dict[str, object] = dict(_access(client, peer))
@@ -71,9 +71,10 @@ class Discovery:
         path = PurePosixPath(process.folder, directory)
         if directory and path.is_absolute():
             found[f"{PREFIX}data_dir"] = str(path)
-        if ca := options.get("trusted-ca-file"):  # it signs clients; most let it sign servers too
+        if ca := options.get("trusted-ca-file"):  # the client CA usually also signs the servers
             found["api_ca_file"] = ca
-            # Whoever connects has to show a certificate: its own will do, on its host.
+            # etcd requires a client certificate. On the member's host, its server certificate can
+            # be used.
             files = {"api_host_ca_file": ca, **_own_certificate(options)}
             found |= {key: str(PurePosixPath(process.folder, one)) for key, one in files.items()}
         server, ends, _ = _config_file(process).rpartition(f"/{_FILE_OF_K3S}")
@@ -86,7 +87,7 @@ class Discovery:
 
 
 def _options(process: RunningProcess) -> dict[str, str]:
-    """Return the options that hold, by name; defaults only if nothing was hidden from us."""
+    """Return the effective options. Defaults are added only if the full configuration is readable."""
     path = _config_file(process)
     if not path:
         given = _given(process)
@@ -103,9 +104,10 @@ def _options(process: RunningProcess) -> dict[str, str]:
 
 
 def _config_file(process: RunningProcess) -> str:
-    """Return the file that replaces all other options.
+    """Return the path of the member's configuration file, or "" if it has none.
 
-    k3s writes one for the etcd in it. It hides its own options, but works in the folder with its data.
+    k3s generates such a file for its embedded etcd. k3s hides its own command line, but its working
+    directory is its data directory.
     """
     if PurePosixPath(process.arguments[0].partition(" ")[0]).name.startswith("k3s"):
         server = process.folder if process.folder.endswith("/server") else _OF_K3S
@@ -118,7 +120,7 @@ def _own_certificate(options: Mapping[str, str]) -> dict[str, str]:
 
 
 def _given(process: RunningProcess) -> dict[str, str]:
-    """Return the options of the environment, and over them those of the command line."""
+    """Return the options from the environment, overridden by those from the command line."""
     names = (*known_options(), _CONFIG_FILE)
     variables = {variable_of(name): name for name in names}
     environment = {
@@ -130,7 +132,7 @@ def _given(process: RunningProcess) -> dict[str, str]:
 
 
 def _arguments(words: Sequence[str]) -> Iterator[tuple[str, str]]:
-    """Yield options as Go reads them: ``--name value``, ``-name=value``, or ``--name`` for a switch."""
+    """Yield flags in Go's syntax: ``--name value``, ``-name=value`` or a boolean ``--name``."""
     for word, following in pairwise([*words, "-"]):
         if word.startswith("-"):
             name, sets, value = word.lstrip("-").partition("=")
@@ -146,7 +148,7 @@ def _text(value: object) -> str:
 
 
 def _urls(options: Mapping[str, str], name: str) -> list[SplitResult]:
-    """Return the URLs of an option, those that other machines can reach first."""
+    """Return the URLs of an option, with loopback URLs last."""
     urls = [urlsplit(one.strip()) for one in options.get(name, "").split(",")]
     return sorted((one for one in urls if one.scheme in {"http", "https"}), key=_is_loopback)
 
@@ -154,7 +156,7 @@ def _urls(options: Mapping[str, str], name: str) -> list[SplitResult]:
 def _access(
     client: Sequence[SplitResult], peer: Sequence[SplitResult]
 ) -> Iterator[tuple[str, object]]:
-    """Yield the variables that say where the ports are, and how they are reached."""
+    """Yield the inventory variables for the member's ports and connection method."""
     ports = {name: urls[0] for name, urls in (("client", client), ("peer", peer)) if urls}
     yield from ((f"{PREFIX}{name}_port", url.port) for name, url in ports.items() if url.port)
     if tls := {name: "https" for name, url in ports.items() if url.scheme == "https"}:

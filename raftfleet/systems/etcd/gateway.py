@@ -1,7 +1,7 @@
-"""Requests to etcd's JSON gateway, which serves every call of its gRPC API on the client port.
+"""Client for etcd's JSON gateway, which exposes the gRPC API on the client port.
 
-Numbers of 64 bits are texts there, and keys and values are Base64. What is zero, false or empty is
-left out of an answer.
+The gateway encodes 64-bit integers as strings, and keys and values as Base64. It omits fields that
+are zero, false or empty.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ _NOT_ALLOWED = "etcdserver: permission denied"
 
 
 class GatewayError(AccessError):
-    """etcd answered with an error; ``message`` is its text."""
+    """An error response from etcd. ``message`` is etcd's error text."""
 
     def __init__(self, message: str) -> None:
         super().__init__(message)
@@ -45,10 +45,11 @@ class _Error(msgspec.Struct, frozen=True):
 
 
 def call(at: Access, path: str, body: Mapping[str, object], kind: type[T], *, timeout: float) -> T:
-    """Make one call, such as ``kv/put``; raise `AccessError`, or `GatewayError` for an error.
+    """Call a gateway endpoint such as ``kv/put`` and decode the response as ``kind``.
 
-    What the user may not do ends as `AuthenticationError`, and a gateway that is turned off as
-    `UsageError`: trying again would not help.
+    Raises `GatewayError` for an error response and `AccessError` if there is no usable response.
+    Failures that a retry cannot fix raise other errors: `AuthenticationError` if permission is
+    denied, and `UsageError` if the gateway is disabled.
     """
     answer = post(at, path, json.dumps(body).encode(), timeout=timeout)
     if answer.status == _NOT_FOUND and answer.body.startswith(b"404 page"):
@@ -59,7 +60,7 @@ def call(at: Access, path: str, body: Mapping[str, object], kind: type[T], *, ti
     try:
         if answer.status == _OK:
             return msgspec.json.decode(answer.body, type=kind, strict=False)
-        # 3.4 adds a trailer after the JSON text of an error.
+        # etcd 3.4 appends a trailer to the JSON body of an error.
         text, _ = json.JSONDecoder().raw_decode(answer.body.decode("utf-8", "replace"))
         message = msgspec.convert(text, _Error).message
     except (msgspec.MsgspecError, ValueError, RecursionError):
@@ -80,7 +81,7 @@ def call(at: Access, path: str, body: Mapping[str, object], kind: type[T], *, ti
 
 
 def read_peer_port(at: Access, path: str, *, timeout: float, body: bytes = b"") -> bytes:
-    """Return what the members show each other; under TLS they may accept only their own kind."""
+    """Send a GET request to the peer port. With TLS, that port may accept only peer certificates."""
     try:
         return at.request("peer", "GET", path, timeout=timeout, body=body).body
     except CertificateError as error:

@@ -1,4 +1,4 @@
-"""Locks as etcd's own clients make them: a key that is there as long as its lease."""
+"""Distributed locks in the style of etcd's clients: a lock is a key attached to a lease."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ class _Answer(msgspec.Struct, frozen=True):
 
 
 class Locks:
-    """The part `locks`; the holder's number is that of the lease."""
+    """Lease-based locks on etcd. The holder's number is used as the lease ID."""
 
     seconds = 20.0
 
     def take(
         self, at: Access, lock: str, holder: int, *, timeout: float
     ) -> WriteOutcome | CasMismatch:
-        """Make a lease, and with it the key, if there is none."""
+        """Grant a lease, then create the lock's key with that lease unless the key exists."""
         until = time.monotonic() + timeout
         lease = {"ID": str(holder), "TTL": str(int(self.seconds))}
         made = ask_for_change(at, "lease/grant", lease, msgspec.Raw, timeout)
@@ -55,7 +55,7 @@ class Locks:
         return Ack() if said.result.seconds else CasMismatch()
 
     def release(self, at: Access, lock: str, holder: int, *, timeout: float) -> WriteOutcome:
-        """End the lease: its key goes with it."""
+        """Revoke the lease, which also deletes the lock's key."""
         del lock
         said = ask_for_change(at, "lease/revoke", {"ID": str(holder)}, msgspec.Raw, timeout)
         return Ack() if isinstance(said, msgspec.Raw) else said

@@ -1,8 +1,9 @@
-"""Calls to a cluster with `etcdctl auth enable`: they carry a token, which is renewed when refused.
+"""Token authentication for clusters with `etcdctl auth enable`.
 
-A node forgets its tokens when it restarts, and after a while without use. 3.4 shows status and members
-to anybody, 3.6 to users only. Logging in needs a leader, and another member than a learner: the token
-is then valid on all of them.
+A member drops its tokens when it restarts or when they are unused for a while, so a rejected token
+is renewed. etcd 3.4 serves the status and member list without authentication, but 3.6 does not.
+Logging in requires a leader and does not work on a learner. A token from any member is valid on all
+members.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ USER = f"{PREFIX}user"
 
 _OK = 200
 _LEARNS = 1.0
-"""Seconds between two logins for a learner."""
+"""The minimum number of seconds between two logins on behalf of a learner."""
 _WANTS_LOGIN = (b"user name is empty", b"invalid auth token", b"revision of auth store is old")
 _NOT_ENABLED = b"authentication is not enabled"
 _LEARNER = b"not supported for learner"
@@ -44,7 +45,7 @@ class _Granted(msgspec.Struct, frozen=True):
 
 
 class _Session:
-    """The token for one node: None before the first login, empty where none is needed."""
+    """Holds one node's token: None before the first login, "" if authentication is disabled."""
 
     def __init__(self) -> None:
         self.token: str | None = None
@@ -52,7 +53,7 @@ class _Session:
         self._lock = threading.Lock()
 
     def renew(self, at: Access, refused: str | None, until: float) -> str:
-        """Return another token than the refused one; several threads log in once."""
+        """Return a token to replace the ``refused`` token. Concurrent callers share one login."""
         if not self._lock.acquire(timeout=_left(until)):
             raise AccessError("another thread is still logging in")
         try:
@@ -66,7 +67,7 @@ class _Session:
         token = _log_in(at, until)
         if token is not None:
             return token
-        # It accepts a token once it has the log up to there, which may take a while.
+        # A learner accepts a token only after it has replicated the login, which can take a while.
         if time.monotonic() < self._next_for_learner:
             raise AccessError("a learner that does not know its users yet")
         self._next_for_learner = time.monotonic() + _LEARNS
@@ -81,9 +82,10 @@ _adding = threading.Lock()
 
 
 def post(at: Access, path: str, body: bytes, *, timeout: float) -> Answer:
-    """Make a call, as the user of `etcd_user` if there is one.
+    """Send a POST request to the gateway, authenticated as `etcd_user` if that is set.
 
-    Raises `AuthenticationError` when the password is wrong, `AccessError` when no answer comes.
+    Raises `AuthenticationError` if the password is wrong, and `AccessError` if there is no
+    response.
     """
     until = time.monotonic() + timeout
     if not at.node.variables.get(USER):
@@ -92,7 +94,8 @@ def post(at: Access, path: str, body: bytes, *, timeout: float) -> Answer:
         session = _sessions.setdefault(at, _Session())
     token = session.token
     if token is None and path.startswith("kv/"):
-        # A write without a token is refused only after it was added to the log.
+        # Log in first, because etcd rejects an unauthenticated write only after appending it to the
+        # log.
         token = session.renew(at, None, until)
     answer = _post(at, path, body, token or "", until)
     if answer.status == _OK or not any(one in answer.body for one in _WANTS_LOGIN):
@@ -101,7 +104,7 @@ def post(at: Access, path: str, body: bytes, *, timeout: float) -> Answer:
 
 
 def _members_beside(at: Access) -> list[Access]:
-    """Return the other nodes that were logged in to as the same user."""
+    """Return the connections to other nodes that are logged in with the same credentials."""
     with _adding:
         known = [one for one, session in _sessions.items() if session.token and one is not at]
     return [one for one in known if _credentials(one) == _credentials(at)]
@@ -126,7 +129,7 @@ def _post(at: Access, path: str, body: bytes, token: str, until: float) -> Answe
 
 
 def _log_in(at: Access, until: float) -> str | None:
-    """Return a token, an empty text where none is needed, None from a learner."""
+    """Log in and return the token: "" if authentication is disabled, None if the node is a learner."""
     user, password = _credentials(at)
     asked = json.dumps({"name": user, "password": password}).encode()
     answer = _post(at, "auth/authenticate", asked, "", until)
@@ -142,7 +145,7 @@ def _log_in(at: Access, until: float) -> str | None:
     try:
         return msgspec.json.decode(answer.body, type=_Granted).token
     except (msgspec.MsgspecError, RecursionError):
-        # The answer is not shown: there may be a token in it.
+        # Do not show the response, because it may contain a token.
         raise AccessError(f"logging in gave no token, but HTTP status {answer.status}") from None
 
 

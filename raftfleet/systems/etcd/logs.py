@@ -1,7 +1,8 @@
-"""etcd's log: where it is, how each of its formats is parsed, and which lines are markers.
+"""Locates and parses etcd's logs, and defines the messages that mark lifecycle events.
 
-3.4 writes lines of text, and JSON with `logger: zap`. Later versions write JSON, and columns with
-`log-format: console`. All give the same targets here: the package that a line comes from.
+etcd 3.4 logs plain text, or JSON with `logger: zap`. Later versions log JSON, or tab-separated
+columns with `log-format: console`. In every format, a record's target is the Go package that logged
+it.
 """
 
 from __future__ import annotations
@@ -34,10 +35,10 @@ MARKERS: Final = {
     "snapshot_receiving": "receiving database snapshot",
     "snapshot_received": "received and saved database snapshot",
 }
-"""Meaning -> text that the message of the line contains, in every version and format.
+"""Maps each lifecycle event to a substring of its log message in all versions and formats.
 
-``terminating``: a server that stops hands its leadership over, or says why it does not. etcd never
-ends itself by force, so nothing says ``forced``.
+``terminating`` matches the line in which a stopping server transfers leadership or explains why it
+does not. etcd never forces its own exit, so there is no ``forced`` marker.
 """
 
 _LEVELS = {
@@ -54,7 +55,7 @@ _LEVELS = {
     "FATAL": "ERROR",
 }
 _TEXT = re.compile(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{6}) ([A-Z]) \| ([\w./-]+): (.*)")
-# Raft's and gRPC's own loggers, beside the text of 3.4.
+# The format of the Raft and gRPC libraries' loggers in etcd 3.4's text logs.
 _PLAIN = re.compile(
     r"(raft)?(?:([A-Z]+): )?(\d{4}/\d\d/\d\d \d\d:\d\d:\d\d) (?:([A-Z]+): )?(?:\[core\] )?(.*)"
 )
@@ -63,12 +64,12 @@ _COLUMNS = re.compile(
 )
 _TOKEN = re.compile(rb'(invalid auth token(?:: |[^\n]*?"token": ?"))[^"\s]+')
 _BEFORE_ITS_OPTIONS = "flags"
-"""The target of lines that come before etcd knows its `log-level`, whatever that is."""
+"""The target of the lines that etcd logs before it has read its `log-level` option."""
 _WHERE_IT_WAS = {"local-member-id", "cluster-id", "stacktrace"}
 
 
 class Logs:
-    """The logs of etcd, as the protocol's part `logs`; text of 3.4 has the local time ``zone``."""
+    """The `logs` part of the etcd adapter. ``zone`` is the time zone of etcd 3.4's text logs."""
 
     markers: Mapping[str, str] = MARKERS
 
@@ -76,29 +77,30 @@ class Logs:
         self._zone = zone
 
     def files(self, node: Node) -> Sequence[str]:
-        """What the process prints, unless the option `log-outputs` names files."""
+        """Return the files in etcd's `log-outputs` option, or the process's output by default."""
         named = settings_of(node).options.get("log-outputs", "default").split(",")
         return tuple(dict.fromkeys(one if "/" in one else OUTPUT for one in named))
 
     def rules(self) -> Sequence[LogRule]:
-        """`config/logs/etcd.yml`."""
+        """Return the rules in `config/logs/etcd.yml`."""
         return load_log_rules("etcd")
 
     def parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:
-        """Return the records of all formats."""
+        """Parse log text in any of etcd's formats."""
         return parse_log(text, self._zone)
 
 
 def parse_log(text: bytes, zone: tzinfo = UTC) -> list[tuple[float, str, str, str]]:
-    """Return (Unix time, level, target, message) of each record.
+    """Parse an etcd log and return (Unix time, level, target, message) for each record.
 
-    The text of 3.4 has the local time of the process, which raftfleet starts with ``TZ=UTC``.
+    etcd 3.4's text format uses the process's local time, given by ``zone``. Nodes that raftfleet
+    starts run with ``TZ=UTC``.
     """
     return list(_records(text.decode("utf-8", "replace"), zone))
 
 
 def redact(text: bytes) -> bytes:
-    """Mask tokens: what one node refuses after its restart may be valid on the others."""
+    """Mask logged tokens. A token that a restarted member rejects may still be valid on its peers."""
     return _TOKEN.sub(rb"\1***", text)
 
 
@@ -108,7 +110,7 @@ def _records(text: str, zone: tzinfo) -> Iterator[tuple[float, str, str, str]]:
         try:
             record = _record(line, zone)
         except (msgspec.MsgspecError, ValueError, RecursionError):
-            continue  # it is still being written
+            continue  # the line is still being written
         if record is not None:
             moment, level, target, message = record
             early = target == _BEFORE_ITS_OPTIONS and level == "INFO"
@@ -130,14 +132,14 @@ def _record(line: str, zone: tzinfo) -> tuple[float, str, str, str] | None:
         return _structured({**fields, **own, "msg": message})
     if found := _PLAIN.fullmatch(line):
         raft, before, stamp, after, message = found.groups()
-        # To the second: its end, so that no line comes before its cause.
+        # The timestamp is in whole seconds. Round up, so that no line appears to precede its cause.
         moment = _moment(stamp.replace("/", "-"), zone) + 1
         return moment, _level(before or after or "INFO"), raft or "grpc", message
     return None
 
 
 class _Fields(msgspec.Struct, frozen=True):
-    """What every line of zap has; ``ts`` is a number before the options are read."""
+    """The standard fields of a zap record. ``ts`` is numeric until etcd has read its options."""
 
     ts: float | str
     level: str
@@ -148,7 +150,7 @@ class _Fields(msgspec.Struct, frozen=True):
 
 
 def _structured(fields: dict[str, Any]) -> tuple[float, str, str, str]:
-    """Return a record of zap: its message, its error, and the fields that say more."""
+    """Convert a zap record, appending its error and extra fields to the message."""
     known = msgspec.convert(fields, _Fields)
     moment = _moment(known.ts) if isinstance(known.ts, str) else known.ts
     message = known.msg.strip(" .")

@@ -1,7 +1,7 @@
-"""Adding members, promoting learners and removing members.
+"""Membership changes for etcd: add a learner, promote it and remove a member.
 
-A member is a number to etcd, and a node that is added again gets a new one. So its data from before
-are useless to it: etcd ends a removed member's process, and again whenever it is started with them.
+A node that is added again gets a new member ID, so it cannot reuse its old data. A removed member's
+process exits, and exits again whenever it is started with that data.
 """
 
 from __future__ import annotations
@@ -30,27 +30,27 @@ _MAY_HAVE_CHANGED = (
     "etcdserver: server stopped",
     "context",
 )
-"""How the errors begin after which a change may still be made; all others are refusals."""
+"""Prefixes of the errors after which the change may still take effect. Other errors are final."""
 
 
 class Membership:
-    """Changes of members: any member takes a request and passes it to the leader.
+    """Requests membership changes from any etcd member, which forwards them to the leader.
 
-    In the first seconds after a start or a change etcd refuses the next, as the members are not
-    known to be connected: "unhealthy cluster".
+    For a few seconds after a start or a previous change, etcd refuses changes with "unhealthy
+    cluster" because the members have not been connected for long enough.
     """
 
     def add_learner(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
-        """Add a node as a learner; until it has started, its peer URL stands for its name."""
+        """Add a node as a learner. Until its first start, etcd lists it by peer URL only."""
         body = {"peerURLs": [settings_of(node).peer_url], "isLearner": True}
         return _change(at, "add", body, timeout)
 
     def promote(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
-        """Make a learner a voter; etcd refuses one that is far behind."""
+        """Promote a learner to a voter. etcd refuses if the learner is too far behind."""
         return self._by_number(at, "promote", node, timeout)
 
     def remove(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
-        """Remove a member; its process ends by itself."""
+        """Remove a member. Its process then exits by itself."""
         return self._by_number(at, "remove", node, timeout)
 
     def _by_number(self, at: Access, path: str, node: Node, timeout: float) -> WriteOutcome:

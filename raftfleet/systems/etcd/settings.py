@@ -1,8 +1,8 @@
-"""The settings of one node: the options that etcd is started with, its ports and its paths.
+"""Computes an etcd node's start options, ports and paths from its inventory variables.
 
-They reach etcd as environment variables, ETCD_NAME for the option `name`, in a file like Debian's
-/etc/default/etcd. Each option can be given that way, while the file of `--config-file` lacks some
-and makes etcd ignore all others.
+Options are passed as environment variables (ETCD_NAME for `name`) in a file like Debian's
+/etc/default/etcd. Every option can be set that way. A `--config-file` supports only some options,
+and makes etcd ignore the environment.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 __all__ = ["ENVIRONMENT_FILE", "Settings", "settings_of", "variable_of"]
 
 ENVIRONMENT_FILE = PurePosixPath("config/etcd.env")
-"""Path below a node's home of the file with its options."""
+"""The path of the options file, relative to the node's home."""
 
 _CONFIG = f"{PREFIX}config"
 _HIGHEST_PORT = 0xFFFF
@@ -45,7 +45,7 @@ _ELSEWHERE = {
     "initial-advertise-peer-urls": f"{PREFIX}peer_port and raft_address",
     "initial-cluster": "the inventory group of the cluster",
 }
-"""Options that are not set directly, and what decides them."""
+"""Options that `etcd_config` must not set, each with the setting that it is derived from."""
 
 
 @cache
@@ -62,7 +62,7 @@ def variable_of(option: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """One node's settings. ``options`` are etcd's by name, without those about other nodes."""
+    """One etcd node's settings. ``options`` holds all etcd options except the member list."""
 
     node: Node
     variables: Variables
@@ -70,7 +70,7 @@ class Settings:
 
     @property
     def ports(self) -> tuple[Port, Port]:
-        """Where clients and where the other members connect."""
+        """The client port and the peer port."""
         offset = self.variables.port_offset
         return (
             Port("client", self.variables.client_port + offset),
@@ -79,16 +79,16 @@ class Settings:
 
     @property
     def data_dir(self) -> PurePosixPath:
-        """The directory of the node's data."""
+        """The node's data directory."""
         return self.node.home / self.variables.data_dir
 
     @property
     def peer_url(self) -> str:
-        """Where the other members reach this one."""
+        """The URL at which the other members reach this node."""
         return self.options["initial-advertise-peer-urls"]
 
     def environment_file(self, nodes: Sequence[Node]) -> str:
-        """Return the file with all options; ``nodes`` are all of the cluster."""
+        """Render the environment file with all options. ``nodes`` are all nodes of the cluster."""
         members = ",".join(f"{one.identity.id}={settings_of(one).peer_url}" for one in nodes)
         given = {"initial-cluster-state": "new", **self.options, "initial-cluster": members}
         lines = [f"{variable_of(name)}={shlex.quote(text)}" for name, text in given.items()]
@@ -99,19 +99,20 @@ class Settings:
 
 
 def settings_of(node: Node) -> Settings:
-    """Return a node's settings; raise `UsageError` for an unknown option or a wrong value."""
+    """Return a node's settings. Raises `UsageError` for an unknown option or invalid value."""
     variables = read_variables(node.name, node.variables)
     _check(node, variables)
     given = {name: _option(node, variables.config, name) for name in variables.config}
     settings = Settings(node, variables, given)
     client, peer = settings.ports
     everywhere, address = _addresses(node.identity.address)
-    # The certificate decides whether etcd speaks TLS on a port, and its URLs have to say the same.
+    # etcd uses TLS on a port if it has a certificate for it, and the URL scheme has to match.
     client_scheme = "https" if given.keys() & {"cert-file", "auto-tls"} else "http"
     peer_scheme = "https" if given.keys() & {"peer-cert-file", "peer-auto-tls"} else "http"
     options = {
         "name": node.identity.id,
-        # One level down: etcd warns about our marker beside its own files.
+        # Use a subdirectory, because etcd warns about raftfleet's marker file in its data
+        # directory.
         "data-dir": str(settings.data_dir / "etcd"),
         "heartbeat-interval": str(variables.heartbeat_interval),
         "election-timeout": str(variables.election_timeout),
@@ -124,7 +125,7 @@ def settings_of(node: Node) -> Settings:
 
 
 def _addresses(address: str) -> tuple[str, str]:
-    """Return on which address to listen and which one to tell others, as in a URL."""
+    """Return the listen address and the advertised address, formatted for use in a URL."""
     try:
         version = ipaddress.ip_address(address).version
     except ValueError:
@@ -156,7 +157,7 @@ def _check(node: Node, variables: Variables) -> None:
 
 
 def _option(node: Node, given: Mapping[str, object], name: str) -> str:
-    """Return an option of `etcd_config` as a text."""
+    """Validate an option in `etcd_config` and return its value as a string."""
     mark = mark_at(given, name)
     if name in _ELSEWHERE:
         raise setting_error(

@@ -1,10 +1,11 @@
-"""A node's own view of the cluster: leader, term, indices and members.
+"""Reads an etcd member's local view of the cluster: leader, term, indices and members.
 
-etcd has one Raft group. A node calls the others by numbers that change when a member is replaced,
-so they are translated to the members' names by the node's own list, which needs no quorum.
+etcd identifies members by numeric IDs, which change when a member is replaced. The IDs are
+translated to names with the node's local member list, which is readable without a quorum.
 
-The term in a status is that of the last entry applied: for some milliseconds a new leader is shown
-with the term of the one before. What its Raft library itself says is among the node's variables.
+The term in etcd's status response is that of the last applied entry, so for a few milliseconds a
+new leader appears with its predecessor's term. The Raft library's current term is read from
+/debug/vars instead.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ _STOPS_WRITES = {
     "NOSPACE": "compact and defragment it, then `etcdctl alarm disarm`",
     "CORRUPT": "replace the member whose data differ, then `etcdctl alarm disarm`",
 }
-"""The alarms while which no leader takes writes, and what mends it."""
+"""The alarms that make the cluster reject writes, each with its remedy."""
 
 
 class _Header(msgspec.Struct, frozen=True):
@@ -52,12 +53,12 @@ class _Status(msgspec.Struct, frozen=True, rename="camel"):
 
     @property
     def alarms(self) -> tuple[str, ...]:
-        """The alarms among its errors, such as NOSPACE."""
+        """The names of the active alarms, such as NOSPACE, extracted from ``errors``."""
         return tuple(sorted({found[1] for one in self.errors if (found := _ALARM.search(one))}))
 
 
 class _Raft(msgspec.Struct, frozen=True, rename={"state": "raftState"}):
-    """The state of the Raft library; members are hexadecimal numbers."""
+    """The Raft library's state in /debug/vars. Member IDs are hexadecimal."""
 
     id: str
     term: int
@@ -82,7 +83,7 @@ class _Program(msgspec.Struct, frozen=True):
 
 
 class Member(msgspec.Struct, frozen=True, rename={"id": "ID", "peer_urls": "peerURLs"}):
-    """A member as a node lists it; it has no name before its first start."""
+    """An entry in a node's member list. ``name`` is empty until the member's first start."""
 
     id: int
     name: str = ""
@@ -101,14 +102,15 @@ class _PeerMember(Member, frozen=True):
 
 
 def read_version(at: Access, *, timeout: float) -> str:
-    """Return the version of a node's program."""
+    """Return the etcd version that a node runs."""
     return call(at, "maintenance/status", {}, _Program, timeout=timeout).version
 
 
 def read_members(at: Access, *, timeout: float) -> Sequence[Member]:
-    """Return the members that this node knows of, without asking the leader.
+    """Return the node's local member list, without contacting the leader.
 
-    Raises `AccessError`, for a learner always: it lists them on its peer port only.
+    Raises `AccessError`. It always does so for a learner, which serves the list only on its peer
+    port.
     """
     asked = {"linearizable": False}
     return call(at, "cluster/member/list", asked, _Members, timeout=timeout).members
@@ -123,11 +125,12 @@ def _read_at_peer_port(at: Access, *, timeout: float) -> Sequence[Member]:
 
 
 class NodeView:
-    """Reads one node's status; the list of members is read again when an entry was applied.
+    """Reads one node's status, and caches its member list until another entry is applied.
 
-    Members change only by entries of the log. ``names`` holds the names by number that any node has
-    shown: a learner does not show them to those who cannot reach its peer port. ``by_peer_url`` holds
-    those of the nodes that are observed, as a member has no name before its first start.
+    The cache is safe because membership changes only through log entries. ``names`` maps member IDs
+    to names. It is shared by all nodes, because a learner's member list is unavailable if its peer
+    port is unreachable. ``by_peer_url`` maps peer URLs to the names of the observed nodes, because
+    etcd has no name for a member before its first start.
     """
 
     def __init__(self, at: Access, names: dict[int, str], by_peer_url: Mapping[str, str]) -> None:
@@ -138,12 +141,12 @@ class NodeView:
         self._listed: tuple[tuple[int, int, int], Sequence[Member]] | None = None
 
     def read(self, *, timeout: float) -> GroupStatus:
-        """Return the node's own view; raise `AccessError` when it does not answer in time."""
+        """Return the node's local view. Raises `AccessError` if it does not respond in time."""
         until = time.monotonic() + timeout
         seen = self._status(until)
         applied, committed = seen.raft_applied_index, seen.raft_index
         if applied > committed:
-            # It reads the two one after the other: what it has committed may be newer by now.
+            # etcd reads the two indices one after the other, so the commit index may be stale.
             committed = self._status(until).raft_index
         term, role, leader = self._vote(seen, until)
         members = self._members(seen, until)
@@ -170,7 +173,7 @@ class NodeView:
         return call(self._at, "maintenance/status", {}, _Status, timeout=_left(until))
 
     def _vote(self, seen: _Status, until: float) -> tuple[int, Role, int]:
-        """Return term, role and leader; Raft is asked until the status shows the leader's term."""
+        """Return term, role and leader, from /debug/vars until the status shows the same values."""
         if seen.leader and self._settled == (seen.raft_term, seen.leader):
             role = Role.LEADER if seen.leader == seen.header.member_id else Role.FOLLOWER
             return seen.raft_term, role, seen.leader
@@ -196,7 +199,7 @@ class NodeView:
         return tuple(sorted(self._label(one) for one in members if one.is_learner is learners))
 
     def _label(self, member: Member) -> str:
-        """Return a member's name, or else where it will be reached."""
+        """Return a member's name, or its peer URL if no name is known."""
         url = next(iter(member.peer_urls), str(member.id))
         return member.name or self._by_peer_url.get(url, url)
 

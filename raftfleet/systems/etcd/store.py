@@ -1,4 +1,4 @@
-"""Writing keys through a node, and reading them from its own store."""
+"""Key-value operations on etcd: writes, compare-and-swap, and local or linearizable reads."""
 
 from __future__ import annotations
 
@@ -41,10 +41,10 @@ _CHANGED_NOTHING = (
     "etcdserver: invalid auth token",
     "etcdserver: revision of auth store is old",
 )
-"""Errors after which a write certainly never happens.
+"""Errors that guarantee that the write is never applied.
 
-`mvcc: database space exceeded` is not one of them: a write that was proposed while there still was
-space is applied and then answered with it (`quotaApplierV3.Put`).
+`mvcc: database space exceeded` is not such an error. A write that was proposed while there was
+still space is applied, and then returns that error (`quotaApplierV3.Put`).
 """
 
 
@@ -67,12 +67,12 @@ def put(at: Access, key: str, value: str, *, timeout: float) -> WriteOutcome:
 
 
 def delete(at: Access, key: str, *, timeout: float) -> WriteOutcome:
-    """Remove a key; one that does not exist counts as removed."""
+    """Delete a key. Deleting a key that does not exist succeeds."""
     return _write(at, "kv/deleterange", {"key": _encoded(key)}, timeout)
 
 
 def write_nothing(at: Access, key: str, *, timeout: float) -> None:
-    """Ask for a write whose condition never holds: etcd looks first whether we may write the key."""
+    """Test write permission on a key with a transaction whose condition is always false."""
     never = {"key": _encoded(key), "target": "CREATE", "result": "LESS", "create_revision": "0"}
     put_it = {"request_put": {"key": _encoded(key), "value": ""}}
     call(at, "kv/txn", {"compare": [never], "success": [put_it]}, msgspec.Raw, timeout=timeout)
@@ -81,7 +81,7 @@ def write_nothing(at: Access, key: str, *, timeout: float) -> None:
 def swap(
     at: Access, key: str, expected: str | None, value: str, *, timeout: float
 ) -> WriteOutcome | CasMismatch:
-    """Set a key if it has the expected value, or is not there; either happens as a whole."""
+    """Atomically set a key if it has the ``expected`` value, or is absent if that is None."""
     if expected is None:
         return _put_if(at, _absent(key), {"value": _encoded(value)}, timeout)
     same = {"key": _encoded(key), "target": "VALUE", "value": _encoded(expected)}
@@ -91,7 +91,7 @@ def swap(
 def create_with_lease(
     at: Access, key: str, lease: int, *, timeout: float
 ) -> WriteOutcome | CasMismatch:
-    """Create a key that is there as long as a lease, if it is not there."""
+    """Create a key that is attached to a lease, unless the key already exists."""
     return _put_if(at, _absent(key), {"lease": str(lease)}, timeout)
 
 
@@ -120,7 +120,7 @@ def _write(at: Access, path: str, body: dict[str, object], timeout: float) -> Wr
 def ask_for_change(
     at: Access, path: str, body: Mapping[str, object], kind: type[T], timeout: float
 ) -> T | Refused | Unknown:
-    """Ask for a change; return the answer, or what is known of the change without one."""
+    """Send a write request and return the decoded response, or `Refused` or `Unknown` on failure."""
     try:
         return call(at, path, body, kind, timeout=timeout)
     except UnsentError as error:
@@ -135,7 +135,10 @@ def ask_for_change(
 def read_keys(
     at: Access, keys: Sequence[str], *, timeout: float, own: bool = True
 ) -> dict[str, str | None]:
-    """Read keys from this node's ``own`` store, or as clients do; None for one that is missing."""
+    """Read keys, and return None for each missing key.
+
+    A ``serializable`` read uses the node's local data. Otherwise the read is linearizable.
+    """
     until = time.monotonic() + timeout
     found: dict[str, str | None] = {}
     for key in keys:
@@ -148,19 +151,19 @@ def read_keys(
 
 
 def stored_keys(at: Access, prefix: str, *, timeout: float) -> list[str]:
-    """Return the keys in this node's own store that begin with ``prefix``, in order."""
+    """Return the sorted keys in this node's local data that start with ``prefix``."""
     start = prefix.encode() or b"\0"
     body = {"key": _base64(start), "range_end": _base64(_after(start)), "keys_only": True}
     return [_decoded(one.key) for one in _range(at, body, timeout)]
 
 
 def _range(at: Access, body: dict[str, object], timeout: float, *, own: bool = True) -> list[_Pair]:
-    """Read a range as this node has it: without `serializable` it asks the leader first."""
+    """Read a key range. Unless ``serializable`` is set, the node consults the leader first."""
     return call(at, "kv/range", {**body, "serializable": own}, _Range, timeout=timeout).kvs
 
 
 def _after(prefix: bytes) -> bytes:
-    """Return the first key after all that begin with ``prefix``; a zero byte means no end."""
+    """Return the range end for a prefix query. A zero byte means that the range is unbounded."""
     kept = prefix.rstrip(b"\xff")
     return kept[:-1] + bytes([kept[-1] + 1]) if kept.strip(b"\0") else b"\0"
 

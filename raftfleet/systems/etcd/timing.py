@@ -1,12 +1,13 @@
-"""How long a node's elections and exits take, from its heartbeat and its election timeout.
+"""Derives etcd's election and shutdown times from its heartbeat and election timeout.
 
-etcd counts in ticks, one each heartbeat. A follower stands for election after a random time between
-one and two election timeouts without its leader (`pastElectionTimeout` in etcd's Raft library). A
-voter that heard of the leader less than one timeout ago ignores it, which costs no more than that
-voter's own timeout. Nobody waits longer for having a longer log.
+etcd counts time in ticks of one heartbeat interval. A follower campaigns after a random time of one
+to two election timeouts without a leader (`pastElectionTimeout` in etcd's Raft library). A voter
+ignores the campaign if it had contact with the leader less than one timeout ago, which delays the
+election by at most that voter's own timeout. Seeing a longer log adds no delay.
 
-Once in an election timeout a leader looks whether a majority has answered it since the last look, and
-steps down if not (`CheckQuorum`): so it gives up two timeouts after the last answer at the latest.
+Once per election timeout, the leader checks that a majority has responded since the previous check,
+and otherwise steps down (`CheckQuorum`). An isolated leader therefore steps down within two
+timeouts.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ _IMPLEMENTATION = "etcd-raft"
 
 
 def timing_of(variables: Variables) -> Timing:
-    """Return how long elections take."""
+    """Return the election timing for the configured heartbeat interval and election timeout."""
     tick = variables.heartbeat_interval / 1000
     timeout = variables.election_timeout / 1000
     return Timing(
@@ -42,11 +43,11 @@ def timing_of(variables: Variables) -> Timing:
 
 
 def exit_times_of(variables: Variables) -> ExitTimes:
-    """Return how long exits take.
+    """Return the expected duration and exit status of etcd's graceful shutdown.
 
-    etcd finishes the requests that it has, and each may take up to 5 seconds and two election
-    timeouts (`ReqTimeout`). It never ends itself by force. In the end it sends itself the signal again
-    (`HandleInterrupts`), unless it is the first process of a container.
+    etcd finishes its pending requests, which can take 5 seconds plus two election timeouts
+    (`ReqTimeout`). It never forces its own exit. Finally it sends the signal to itself again
+    (`HandleInterrupts`), unless it is PID 1 in a container.
     """
     bound = 5 + 2 * variables.election_timeout / 1000
     return ExitTimes(bound, watchdog=None, status=128 + SIGTERM)

@@ -1,8 +1,8 @@
-"""The inventory variables this adapter reads: `etcd_*`, and `raft_port_offset`.
+"""Validates the etcd adapter's inventory variables: `etcd_*` and `raft_port_offset`.
 
-Their defaults are here and, as documentation, in `roles/etcd/defaults/main.yml`; a test compares
-the two. They are read from the inventory and the command line, never from a play, so that
-`raftfleet status` uses the same values as `raftfleet play`.
+The defaults are defined here and documented in `roles/etcd/defaults/main.yml`. A test keeps the two
+in sync. The variables come from the inventory and the command line, never from a play, so that
+`raftfleet status` and `raftfleet play` use the same values.
 """
 
 from __future__ import annotations
@@ -31,11 +31,11 @@ _Mapping = Annotated[dict[str, Any], msgspec.Meta(description="a mapping")]
 
 
 class Variables(msgspec.Struct, frozen=True):
-    """The checked variables of one node.
+    """The validated `etcd_*` variables of one node.
 
-    ``binary`` is a path on the controller, empty for the program that is installed on the host, and
-    ``digest`` the SHA-256 it must have. ``config`` holds further options of etcd by their names.
-    ``user`` and ``password`` are those of a cluster with authentication.
+    ``binary`` is a path on the controller, or "" to use the etcd that is installed on the host.
+    ``digest`` is the binary's required SHA-256. ``config`` holds additional etcd options by name.
+    ``user`` and ``password`` are for clusters with authentication enabled.
     """
 
     home: _Text = "/opt/etcd"
@@ -60,7 +60,7 @@ _NAMES = {
 
 
 def read_variables(node: str, variables: Mapping[str, object]) -> Variables:
-    """Check a host's variables; raise `UsageError` for an unknown name or a wrong value."""
+    """Validate a host's variables. Raises `UsageError` for an unknown name or invalid value."""
     for name in variables:
         if name.startswith(PREFIX) and name not in _NAMES:
             raise setting_error(
@@ -80,10 +80,10 @@ def read_variables(node: str, variables: Mapping[str, object]) -> Variables:
 
 
 def _checked(node: str, name: str, variables: Mapping[str, object]) -> Any:
-    """Return a variable as its type; numbers given on the command line are texts."""
+    """Convert a variable to its declared type. Numbers from the command line arrive as strings."""
     value, wanted = variables[name], _FIELDS[_NAMES[name]]
     if isinstance(value, dict) and wanted is _Mapping:
-        return value  # as it is: it knows the lines of its file
+        return value  # not converted, to keep its source locations
     try:
         return msgspec.convert(value, wanted, strict=wanted is _Text)
     except msgspec.ValidationError:
@@ -92,7 +92,7 @@ def _checked(node: str, name: str, variables: Mapping[str, object]) -> Any:
         if name != _PASSWORD:
             text += f", not {value!r}"
         elif mark:
-            mark = replace(mark, source=None)  # its line is not shown
+            mark = replace(mark, source=None)  # do not quote the line with the password
         hint = "put it in quotes" if isinstance(value, int) and wanted is _Text else None
         raise setting_error(text, mark, hint) from None
 

@@ -1,7 +1,7 @@
-"""The versions of etcd: which one a program is, and how a cluster goes back to one.
+"""Detects the version of an etcd binary, and handles cluster downgrades.
 
-A cluster has a version of its own, the lowest minor version of its members. It refuses members below
-that. From 3.6 on it can be lowered again, by one minor version.
+The cluster version is the lowest minor version of the members. A cluster rejects members that are
+older than its version. Since etcd 3.6, the cluster version can be lowered by one minor version.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ _CAN_BE_LOWERED: Final = (3, 6)
 
 
 class _Versions(msgspec.Struct, frozen=True):
-    """Those of the member's program and of the cluster."""
+    """The response of /version: the member's binary version and the cluster version."""
 
     server: str = msgspec.field(name="etcdserver", default="")
     cluster: str = msgspec.field(name="etcdcluster", default="")
@@ -42,7 +42,7 @@ class _Downgrade(msgspec.Struct, frozen=True):
 
 
 class _Status(msgspec.Struct, frozen=True, rename="camel"):
-    """``storage_version`` is that of the data; both are there from 3.6 on."""
+    """The status fields added in etcd 3.6. ``storage_version`` is the data format's version."""
 
     storage_version: str = ""
     downgrade_info: _Downgrade = _Downgrade()
@@ -50,7 +50,7 @@ class _Status(msgspec.Struct, frozen=True, rename="camel"):
 
 @lru_cache(maxsize=16)
 def program_version(binary: str) -> str:
-    """Return the version of a program on this machine; empty when it does not run here."""
+    """Return the version of an etcd binary on the controller, or "" if it cannot run there."""
     if not binary:
         return ""
     command = [str(Path(binary).expanduser().absolute()), "--version"]
@@ -63,7 +63,7 @@ def program_version(binary: str) -> str:
 
 
 def why_no_way_back(old: str, new: str) -> str:
-    """Return why members cannot run an old version again once all have run a new one."""
+    """Return why a cluster cannot be downgraded from ``new`` to ``old``, or "" if it can."""
     before, after = _minor(old), _minor(new)
     if before >= after or not before or after == _CAN_BE_LOWERED == _next(before):
         return ""
@@ -71,7 +71,7 @@ def why_no_way_back(old: str, new: str) -> str:
 
 
 def enable_downgrade(at: Access, version: str, *, timeout: float) -> str:
-    """Let members of an older version in, once all run a newer one; return what still keeps them out."""
+    """Enable a downgrade to ``version``. Return why it is not possible yet, or "" once it is."""
     until = time.monotonic() + timeout
     answer = at.request("client", "GET", "/version", timeout=timeout)
     try:
@@ -79,12 +79,13 @@ def enable_downgrade(at: Access, version: str, *, timeout: float) -> str:
     except (msgspec.MsgspecError, RecursionError):
         raise AccessError(f"/version answered with HTTP status {answer.status}") from None
     if _minor(versions.server) == _minor(version):
-        return ""  # patches run together
+        return ""  # patch releases are compatible
     status = call(
         at, "maintenance/status", {}, _Status, timeout=max(0.001, until - time.monotonic())
     )
     if not status.downgrade_info.enabled:
-        # For some seconds after the last member's upgrade, the cluster's version is still the old one.
+        # The cluster version stays at the old value for a few seconds after the last member's
+        # upgrade.
         body = {"action": "ENABLE", "version": ".".join(map(str, _minor(version)))}
         try:
             call(
@@ -103,7 +104,7 @@ def enable_downgrade(at: Access, version: str, *, timeout: float) -> str:
 
 
 def _minor(version: str) -> tuple[int, ...]:
-    """Return the first two numbers of a version, nothing where it has none: patches run together."""
+    """Return (major, minor) of a version, or an empty tuple if it cannot be parsed."""
     found = _MINOR.match(version)
     return (int(found[1]), int(found[2])) if found else ()
 

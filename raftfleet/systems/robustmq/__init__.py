@@ -1,6 +1,6 @@
-"""RobustMQ's meta service (openraft 0.9): settings, files, status, timing and logs.
+"""The adapter for RobustMQ's meta service, which is built on openraft 0.9.
 
-Its behaviour was observed on three-node clusters of a build of August 2026.
+It is based on the observed behaviour of three-node clusters running a build from August 2026.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The adapter of RobustMQ's meta service, as `raftfleet.systems.protocol` describes it."""
+"""Implements the adapter interface (`raftfleet.systems.protocol`) for RobustMQ's meta service."""
 
 from __future__ import annotations
 
@@ -49,14 +49,14 @@ _DEFECTS = "RAFTFLEET_SIMULATOR_DEFECTS"
 
 
 class RobustMQ(System):
-    """RobustMQ's meta service: openraft groups in each node, three as shipped.
+    """The RobustMQ adapter. Each node runs several openraft groups, three by default.
 
-    It has no part `membership`: a node without data becomes a voter by itself when it starts, and
-    only while one node leads every group. A node that a drill had removed might have to stay out, as
-    the two voters that are left cannot be restarted until one leads all without losing the quorum.
+    The adapter has no `membership` part. An empty node joins as a voter automatically when it
+    starts, but only while a single node is the leader of every Raft group. A node that a drill
+    removed might never rejoin, because restarting the two remaining voters to align the leaders
+    would break the quorum.
 
-    The only state it keeps are the tokens of the admin APIs. Everything else is computed from the
-    nodes that it is given.
+    The adapter caches admin API tokens. Everything else is computed from the nodes passed to it.
     """
 
     name = "robustmq"
@@ -77,26 +77,26 @@ class RobustMQ(System):
         self.discovery = Discovery()
 
     def ports(self, node: Node) -> Sequence[Port]:
-        """Every port of the node's roles; raftfleet itself uses ``grpc`` and ``http``."""
+        """Return all ports of the node's roles. raftfleet itself uses ``grpc`` and ``http``."""
         return [port for _, port in settings_of(node).ports()]
 
     def status(self, at: Access, *, timeout: float) -> Mapping[str, GroupStatus]:
-        """The node's own view, over gRPC-web; over HTTP when that does not answer."""
+        """Return the node's local view, read over gRPC-web or, if that fails, over HTTP."""
         return read_status(at, self.admins.of(at), timeout=timeout)
 
     def version(self, at: Access, *, timeout: float) -> str:
-        """The version that was compiled into the node's program."""
+        """Return the version that is compiled into the node's binary."""
         return program_version(at, timeout=timeout)
 
     def is_simulated(self, at: Access, *, timeout: float) -> bool:
-        """Ask the node for its program's name; without a response, go by `robustmq_binary`."""
+        """Return whether the node identifies as the simulator. If it is down, use `robustmq_binary`."""
         with suppress(AccessError):
             if name := program_name(at, timeout=timeout):
                 return name == SIMULATOR_NAME
         return at.node.variables.get(f"{PREFIX}binary") == SIMULATOR
 
     def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
-        """The timing of elections, as `robustmq_era`, where the version of the program tells it."""
+        """Return `robustmq_era`, which selects the election timing, if the node's version implies it."""
         era = era_of_version(program_version(at, timeout=timeout))
         return {f"{PREFIX}era": era} if era else {}
 
@@ -109,18 +109,18 @@ class RobustMQ(System):
         check_cluster(nodes)
 
     def redact(self, text: bytes) -> bytes:
-        """Mask passwords, the token secret and tokens of language models."""
+        """Mask passwords, the token-signing secret and the API tokens for language models."""
         return logs.redact(text)
 
     def recording(self, folder: Path) -> Recording | None:
-        """Return the recording in a folder, which is known by its `events.jsonl`."""
+        """Load the recording in a directory, or return None if it has no `events.jsonl`."""
         from .recording import find  # noqa: PLC0415 - only to import recordings
 
         return find(folder)
 
 
 class _Admins:
-    """The nodes' admin APIs, one object for each node, so that each logs in only once."""
+    """Keeps one admin API client per node, so that each client logs in only once."""
 
     def __init__(self) -> None:
         self._admins: dict[Access, Admin] = {}
@@ -135,7 +135,7 @@ class _Admins:
 
 
 class _Writes:
-    """Only the leader sets registers; any node creates tenants, by forwarding the request."""
+    """Writes to RobustMQ. Only the leader sets registers, but any node forwards tenant creation."""
 
     kinds: tuple[str, ...] = ("register", "create")
     log_keeps: int | None = 1000
@@ -163,7 +163,7 @@ class _Store:
 
 
 class _Listing:
-    """The tenants that a node's admin API lists, from its cache."""
+    """Lists tenants through a node's admin API, which serves them from a cache."""
 
     def __init__(self, admins: _Admins) -> None:
         self._admins = admins
@@ -174,7 +174,7 @@ class _Listing:
 
 
 class _Peers:
-    """A node's own broker list."""
+    """Reads a node's local list of brokers."""
 
     def __init__(self, admins: _Admins) -> None:
         self._admins = admins
@@ -188,7 +188,7 @@ class _Logs:
     markers: Mapping[str, str] = logs.MARKERS
 
     def files(self, node: Node) -> Sequence[str]:
-        """The log file, which is rotated at midnight UTC.
+        """Return a glob for the log files, which are rotated at midnight UTC.
 
         Panics, and errors before logging has started, go to standard error only.
         """
@@ -197,7 +197,7 @@ class _Logs:
         return (f"{shown}/server.*.log",)
 
     def rules(self) -> Sequence[LogRule]:
-        """`config/logs/robustmq.yml`."""
+        """Return the rules in `config/logs/robustmq.yml`."""
         return load_log_rules("robustmq")
 
     def parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:
@@ -206,11 +206,11 @@ class _Logs:
 
 class _Timings:
     def elections(self, node: Node) -> Timing | None:
-        """The timing that `robustmq_era` and `robustmq_timing` name; None when neither is known."""
+        """Return the timing from `robustmq_era` and `robustmq_timing`, or None if neither is set."""
         return timing_of(node)
 
     def exits(self, node: Node) -> ExitTimes:
-        """`robustmq_exit_bound` and `robustmq_watchdog`; by default those of the era."""
+        """Return `robustmq_exit_bound` and `robustmq_watchdog`, with defaults from `robustmq_era`."""
         return exit_times_of(node)
 
 
@@ -220,29 +220,29 @@ class _Deploy:
         return home_of(name, variables)
 
     def host_check(self, node: Node) -> Command:
-        """The command that reads ports, directories, disk space and architecture of the host."""
+        """Return the command that reads the host's ports, directories, disk space and architecture."""
         return host_command(settings_of(node), PROGRAM)
 
     def judge_host(self, node: Node, output: str, *, running: bool = False) -> Sequence[Problem]:
-        """Return the problems found; the program is checked too when the inventory names one."""
+        """Return the host's problems, including any with the binary if the inventory specifies it."""
         settings = settings_of(node)
         named = settings.variables.binary or settings.variables.release
         program = self.artifacts(node)[0] if named else None
         return problems_of(settings, output, program, running=running)
 
     def artifacts(self, node: Node) -> Sequence[Artifact]:
-        """The program, from a bare binary, a release tarball, or the bundled simulator."""
+        """Return the executable: a plain binary, the binary in a release tarball, or the simulator."""
         return artifacts_of(read_variables(node.name, node.variables))
 
     def files(self, node: Node, nodes: Sequence[Node]) -> Mapping[PurePosixPath, str]:
-        """server.toml, logger.toml and version.ini."""
+        """Return server.toml, logger.toml and version.ini."""
         settings = settings_of(node, nodes)
         variables = settings.variables
         version = variables.version or release_version(Path(variables.release).name)
         return files_of(settings, version)
 
     def command(self, node: Node) -> Command:
-        """The broker in the foreground, started in its home: relative paths begin there."""
+        """Return the command that runs the broker with its home as the working directory."""
         variables = read_variables(node.name, node.variables)
         preset = {PRESET: era_name(variables)} if variables.binary == SIMULATOR else {}
         if preset and variables.simulator_defects:
@@ -251,16 +251,19 @@ class _Deploy:
         return Command(f"exec ./{PROGRAM} -c {SERVER}", env=preset | given, cwd=node.home)
 
     def as_started(self, node: Node, environment: Mapping[str, str]) -> Node:
-        """Give a simulated node the timing in its environment; the broker's is compiled in."""
+        """Return a simulated node with the timing preset from its start environment.
+
+        The real broker's timing is compiled in, so a real node is returned unchanged.
+        """
         era = environment.get(PRESET)
         if era not in ERAS:
             return node
         return replace(node, variables={**node.variables, f"{PREFIX}era": era})
 
     def directories(self, node: Node) -> Sequence[PurePosixPath]:
-        """The install root and the data directories."""
+        """Return the install root and the data directories."""
         return (node.home, *self.data_paths(node))
 
     def data_paths(self, node: Node) -> Sequence[PurePosixPath]:
-        """Raft's store and the storage engine's directories."""
+        """Return the Raft data directory and the storage engine's directories."""
         return settings_of(node).data_paths

@@ -1,8 +1,8 @@
-"""The client of the admin API: logging in, reading answers, and what a failed write means.
+"""Client for RobustMQ's admin API.
 
-Every handler answers ``{"code", "data", "error"}`` as text/plain, with HTTP 200 even for most
-errors; code 0 is success. On an error ``data`` is always an empty text. Lists come from the cache
-of the node that answers, not from its Raft store.
+Every endpoint returns ``{"code", "data", "error"}`` as text/plain, with HTTP 200 even for most
+errors. Code 0 means success. In an error response, ``data`` is always an empty string. Lists are
+served from the responding node's cache, not from its Raft state machine.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ __all__ = ["Admin", "AdminError", "Broker", "Info", "Tenant"]
 _INFO = "/api/info"
 _LIST = "/api/cluster/tenant/list"
 _TENANT = "/api/cluster/tenant/"
-# The default is 10, and 0 means 10 too.
+# The server's default page size is 10, and a limit of 0 also means 10.
 _PAGE_SIZE = 100_000
 _JSON = {"content-type": "application/json"}
 _OK, _BAD_REQUEST, _UNAUTHORISED = 200, 400, 401
@@ -39,7 +39,7 @@ _SUCCESS = 0
 
 
 class AdminError(AccessError):
-    """The node answered with an error; ``status`` is the HTTP status."""
+    """An error response from the admin API. ``status`` is the HTTP status."""
 
     def __init__(self, reason: str, status: int) -> None:
         super().__init__(reason)
@@ -48,7 +48,7 @@ class AdminError(AccessError):
 
 
 class Broker(msgspec.Struct, frozen=True):
-    """A node as another node lists it; addresses are ``host:port``."""
+    """An entry in a node's broker list. Addresses have the form ``host:port``."""
 
     node_id: int
     node_ip: str = ""
@@ -60,10 +60,10 @@ class Broker(msgspec.Struct, frozen=True):
 
 
 class Info(msgspec.Struct, frozen=True):
-    """What `/api/info` says about the node that answers.
+    """The response of `/api/info`.
 
-    Its Raft state is left out: another node may have answered for it (see `status`). Times are
-    Unix seconds, ``nodes`` addresses. All lists come in random order.
+    The Raft state is omitted, because it may come from another node (see `status`). Times are Unix
+    seconds, and ``nodes`` holds addresses. All lists are in random order.
     """
 
     version: str
@@ -94,11 +94,11 @@ class _Envelope(msgspec.Struct, frozen=True):
 
 
 class Admin:
-    """The client of one node's admin API. It logs in when necessary, and keeps its token.
+    """Client for one node's admin API. It logs in when necessary and caches the token.
 
-    ``user`` and ``password`` are those of the node's `[admin]` settings. Every call has
-    ``timeout`` seconds, including the login. It raises `AccessError` when no answer comes,
-    `AdminError` for an error, and `AuthenticationError` when the password is wrong.
+    ``user`` and ``password`` come from the node's `[admin]` settings. The ``timeout`` of each call
+    includes the login. Calls raise `AccessError` if there is no response, `AdminError` for an error
+    response, and `AuthenticationError` if the password is wrong.
     """
 
     def __init__(
@@ -115,11 +115,11 @@ class Admin:
     # --- reading -----------------------------------------------------------------------------
 
     def info(self, *, timeout: float) -> Info:
-        """Return what the node knows about itself and the others."""
+        """Return the node's version, cluster name and broker list."""
         return self._read(_INFO, Info, timeout)
 
     def tenants(self, *, containing: str = "", timeout: float) -> list[Tenant]:
-        """Return every tenant in the node's cache, or only those whose names contain a text."""
+        """Return the tenants in the node's cache, optionally filtered by a substring of the name."""
         wanted = {"limit": str(_PAGE_SIZE), "page": "1"}
         if containing:
             wanted["tenant_name"] = containing
@@ -139,8 +139,9 @@ class Admin:
     ) -> WriteOutcome:
         """Create a tenant.
 
-        ``first_use``: nobody has tried this name before. Then "already exists" means that the
-        broker retried by itself after a first attempt that had succeeded, so the tenant is written.
+        ``first_use`` states that this name has never been sent before. In that case the error
+        "already exists" counts as success, because it means that the broker internally retried an
+        attempt that had succeeded.
         """
         outcome = self._write("create", {"tenant_name": name, "desc": desc}, timeout)
         if first_use and isinstance(outcome, Unknown) and _exists(outcome.reason, name):
@@ -148,15 +149,15 @@ class Admin:
         return outcome
 
     def delete_tenant(self, name: str, *, timeout: float) -> WriteOutcome:
-        """Delete a tenant; one that does not exist counts as deleted."""
+        """Delete a tenant. Deleting a tenant that does not exist succeeds."""
         return self._write("delete", {"tenant_name": name}, timeout)
 
     def _write(self, verb: str, body: dict[str, object], timeout: float) -> WriteOutcome:
-        """Write, and return whether it was written, as far as that is known.
+        """Send a tenant write and classify its outcome.
 
-        Only a request that was rejected before it reached Raft is certainly not written: bad input
-        (HTTP 400), a missing or expired token, or no connection. After any other error, or a
-        timeout, writes were often committed later.
+        A write has definitely failed only if it was rejected before it reached Raft: invalid input
+        (HTTP 400), a missing or expired token, or no connection. After any other error or a
+        timeout, writes were often seen to commit later.
         """
         try:
             answer = self.ask("POST", f"{_TENANT}{verb}", body, timeout=timeout)
@@ -176,12 +177,12 @@ class Admin:
     # --- one call ----------------------------------------------------------------------------
 
     def ask(self, method: str, path: str, body: object = None, *, timeout: float) -> Answer:
-        """Send a request, with a token where one is needed; log in again once if it is rejected."""
+        """Send a request with a token if required. If the token is rejected, log in and retry once."""
         until = self._clock() + timeout
         token = self._login.token(timeout=timeout)
         answer = self._once(method, path, body, token, until)
         if answer.status == _UNAUTHORISED:
-            # Nothing was written: the broker checks the token first.
+            # Retrying is safe, because the broker checks the token before it writes.
             token = self._login.renew(token, timeout=self._left(until))
             answer = self._once(method, path, body, token, until)
         return answer
@@ -205,13 +206,13 @@ def _bearer(token: str) -> dict[str, str]:
 
 
 def _exists(reason: str, name: str) -> bool:
-    # Rust quotes the name in the reason: with a backslash before each quote.
+    # Rust's formatting escapes any quotes in the name with backslashes.
     names = (name, json.dumps(name, ensure_ascii=False)[1:-1])
     return any(f"Tenant {one} already exists" in reason for one in names)
 
 
 def _data(answer: Answer) -> msgspec.Raw:
-    """Return the data of a success; raise for anything else."""
+    """Return the ``data`` of a successful response, or raise `AdminError`."""
     try:
         envelope = msgspec.json.decode(answer.body, type=_Envelope)
     except (msgspec.MsgspecError, RecursionError):

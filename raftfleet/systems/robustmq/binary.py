@@ -1,4 +1,4 @@
-"""The program a node runs: a bare binary, the one inside a release tarball, or the simulator."""
+"""Selects a node's executable: a plain binary, the binary in a release, or the simulator."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 __all__ = ["PROGRAM", "SIMULATOR", "artifacts_of", "release_version"]
 
 PROGRAM = PurePosixPath("bin/broker-server")
-"""Path of the installed program below a node's home, whatever its source."""
+"""The path of the installed executable, relative to the node's home."""
 
 SIMULATOR = "simulator"
 _IN_RELEASE = "libs/broker-server"
@@ -27,10 +27,10 @@ _MODE = 0o755
 
 
 def artifacts_of(variables: Variables) -> tuple[Artifact, ...]:
-    """Return what is to be installed on a node.
+    """Return the files to install on a node.
 
-    Raises `UsageError` when the inventory names no program, or one that is missing, not for
-    Linux, or another than `robustmq_digest` says.
+    Raises `UsageError` if the inventory specifies no binary, or if the binary is missing, is not
+    for Linux or does not match `robustmq_digest`.
     """
     if bool(variables.binary) == bool(variables.release):
         named = "both robustmq_binary and robustmq_release" if variables.binary else "no program"
@@ -58,7 +58,7 @@ def _simulator() -> Artifact:
 
 
 def _unpacked(release: Path) -> Path:
-    """Return the program of a tarball, which is extracted once into this user's cache."""
+    """Extract the binary from a release tarball into the user's cache once, and return its path."""
     base = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
     kept = base / "raftfleet" / "robustmq" / file_digest(release) / PROGRAM.name
     if kept.is_file():
@@ -79,7 +79,7 @@ def _unpacked(release: Path) -> Path:
 
 
 def _copy_program(archive: tarfile.TarFile, out: IO[bytes]) -> None:
-    """Copy the program's content only: names from the archive are never used as paths."""
+    """Copy the binary's content to ``out``. Names from the archive are never used as paths."""
     for member in archive:
         if member.isreg() and f"/{member.name}".endswith(f"/{_IN_RELEASE}"):
             source = archive.extractfile(member)

@@ -1,6 +1,6 @@
-"""Checks of all nodes of a cluster: which settings must differ, and which must be equal.
+"""Validates the settings that must be unique, or identical, across a RobustMQ cluster.
 
-Two nodes on one machine share its ports and its directories. The broker notices a port in use only
+Nodes on one machine must not share ports or directories. The broker detects a port conflict only
 seconds after it has reported that it is ready, and then exits with status 1.
 """
 
@@ -29,7 +29,7 @@ _HOME = "robustmq_home"
 
 
 def check_cluster(nodes: Sequence[Node]) -> None:
-    """Raise `UsageError` for the first setting with which these nodes cannot form a cluster."""
+    """Raise `UsageError` for the first setting that prevents these nodes from forming a cluster."""
     every = [settings_of(node, nodes) for node in nodes]
     check_addresses(nodes)
     _check_agreement(every)

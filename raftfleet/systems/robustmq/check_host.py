@@ -22,23 +22,23 @@ __all__ = ["host_command", "problems_of"]
 
 
 def host_command(settings: Settings, program: PurePosixPath) -> Command:
-    """Return the command to run on the node's host."""
+    """Return the read-only command that checks the node's host."""
     return host_check.host_command(_needs(settings), program)
 
 
 def problems_of(
     settings: Settings, output: str, program: Artifact | None, *, running: bool
 ) -> list[Problem]:
-    """Return why the node cannot run on the host with this output, the worst problem first.
+    """Return the problems in the output of `host_command`, most serious first.
 
-    ``program`` is what will be installed, None when the node will only be started.
+    ``program`` is the binary that will be installed, or None if the node will only be started.
     """
     needs = _needs(settings, installs=program is not None)
     return host_check.problems_of(needs, output, program, running=running)
 
 
 def _needs(settings: Settings, *, installs: bool = True) -> Needs:
-    """What the node needs; a certificate is made when the program is installed."""
+    """Return the node's host requirements. An installation may need openssl for a certificate."""
     name = settings.node.name
     openssl = Problem(
         f"{name}: its host has no openssl, which is needed to create a certificate",
@@ -54,7 +54,10 @@ def _needs(settings: Settings, *, installs: bool = True) -> Needs:
 
 
 def _needs_openssl(settings: Settings) -> bool:
-    """The role `broker` serves TLS; the simulator only checks that the files exist."""
+    """Return whether a certificate must be generated for the `broker` role's TLS listeners.
+
+    The simulator only checks that the certificate files exist.
+    """
     variables, roles = settings.variables, settings.values["roles"]
     serves = isinstance(roles, list) and "broker" in roles
     return serves and not variables.tls_cert and variables.binary != SIMULATOR

@@ -1,7 +1,6 @@
-"""The configuration files of one node: server.toml, logger.toml and version.ini.
+"""Renders a RobustMQ node's server.toml, logger.toml and version.ini.
 
-The same settings always give the same bytes, so an unchanged file is not sent again, and every
-difference is a real one.
+The output is deterministic, so a file is uploaded again only if the settings have changed.
 """
 
 from __future__ import annotations
@@ -30,9 +29,9 @@ Table: TypeAlias = "Mapping[str, Scalar | list[str] | list[dict[str, str]] | Tab
 
 
 def files_of(settings: Settings, version: str) -> dict[PurePosixPath, str]:
-    """Return every configuration file: path below the node's home -> text.
+    """Return the content of each configuration file, keyed by its path under the node's home.
 
-    Without a version.ini each start of the broker logs an error.
+    version.ini is included because the broker logs an error at every start without it.
     """
     header = _HEADER.format(name=settings.node.name)
     return {
@@ -43,11 +42,11 @@ def files_of(settings: Settings, version: str) -> dict[PurePosixPath, str]:
 
 
 def _logger(settings: Settings) -> Table:
-    """One rolling file with everything, and no console.
+    """Return a logger configuration with a single rolling file and no console output.
 
-    By default the broker also logs to the console, with openraft at debug level: ten to twenty
-    times as much, and each line a second time. Without that, standard output has only what is in no
-    log file: panics, and errors before logging has started.
+    By default the broker also logs to the console, with openraft at debug level. That duplicates
+    each line and produces 10 to 20 times the volume. Without it, standard output contains only
+    panics and errors from before logging has started.
     """
     targets = {"": "info", "async_nats": "warn", "openraft": "info"}
     return {
@@ -78,7 +77,7 @@ def _nested(values: Mapping[str, Value]) -> Table:
 
 
 def toml(table: Table) -> str:
-    """Write a table as TOML 1.0: plain keys first, then its tables, both in their own order."""
+    """Serialise a table as TOML 1.0, with plain keys before subtables and in insertion order."""
     return "\n".join(_lines(table, ())).rstrip("\n") + "\n"
 
 
@@ -114,5 +113,5 @@ def _value(value: object) -> str:
 
 
 def _text(text: str) -> str:
-    """A basic string: JSON's escapes are TOML's too, except that TOML refuses a bare DEL."""
+    """Return a TOML basic string. The escapes are JSON's, except that DEL must also be escaped."""
     return json.dumps(text, ensure_ascii=False).replace("\x7f", "\\u007f")

@@ -1,4 +1,4 @@
-"""Finds out how a node is set up that others deployed, from the server.toml that it reads."""
+"""Derives the settings of an externally managed RobustMQ node from its server.toml."""
 
 from __future__ import annotations
 
@@ -21,22 +21,23 @@ if TYPE_CHECKING:
 __all__ = ["PRESET", "Discovery"]
 
 PRESET: Final = "RAFTFLEET_SIMULATOR_PRESET"
-"""The variable in the environment of a simulated node that says which timing it has."""
+"""The environment variable that selects a simulated node's timing preset."""
 
 
 class Discovery:
-    """The part `discovery` of the adapter."""
+    """Discovers the settings of an externally managed RobustMQ node."""
 
     programs: tuple[str, ...] = ("broker-server",)
 
     def config_files(self, process: RunningProcess) -> Sequence[str]:
-        """Return the server.toml."""
+        """Return the path of the node's server.toml."""
         return [_path(process.arguments)]
 
     def variables(self, process: RunningProcess) -> Mapping[str, object]:
-        """Return id, address and every setting that raftfleet would not choose itself.
+        """Return the node's id, its address and every setting that differs from raftfleet's default.
 
-        The timing of elections is compiled in; a running node tells it (`System.own_settings`).
+        The election timing is compiled in, and is detected from a running node
+        (`System.own_settings`).
         """
         path = _path(process.arguments)
         if path not in process.files:
@@ -58,21 +59,21 @@ class Discovery:
 
 
 def _path(arguments: Sequence[str]) -> str:
-    """Return what follows `-c` or `--conf`."""
+    """Return the argument of `-c` or `--conf`, or the default path of server.toml."""
     words = [word for one in arguments for word in one.split("=", 1)]
     given = (after for word, after in pairwise(words) if word in {"-c", "--conf"})
     return next(given, str(SERVER))
 
 
 def _home(path: str, environment: Mapping[str, str]) -> PurePosixPath:
-    """Return the folder that the node was started in, where its relative paths begin."""
+    """Return the node's working directory, against which its relative paths are resolved."""
     file = PurePosixPath(path)
     guess = file.parents[1] if file.is_absolute() and file.parent.name == "config" else "/"
     return PurePosixPath(environment.get("PWD", guess))
 
 
 def _config(written: Mapping[str, Any], home: PurePosixPath) -> dict[str, Any]:
-    """Return the settings for `robustmq_config`; what is not written has the broker's default."""
+    """Return the value for `robustmq_config`. Keys absent from the file get the broker's default."""
     found: dict[str, Any] = {}
     for key in server_keys().values():
         if key.fixed:

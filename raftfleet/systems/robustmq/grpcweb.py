@@ -1,9 +1,9 @@
-"""gRPC over HTTP/1.1 (gRPC-web): frames, trailers, errors, and the part of protobuf that we need.
+"""A minimal codec for gRPC-web (gRPC over HTTP/1.1) and protobuf.
 
-A body is a sequence of frames ``[flag u8][length u32 big-endian][payload]``; a flag with its
-highest bit set marks the trailers, written as an HTTP header block. An error that comes before any
-message may travel in the HTTP headers instead, with an empty body (PROTOCOL-WEB.md of the gRPC
-project; observed on the real broker).
+A body is a sequence of frames ``[flag u8][length u32 big-endian][payload]``. If the flag's highest
+bit is set, the frame contains the trailers as an HTTP header block. An error that precedes all
+messages may be sent in the HTTP headers instead, with an empty body. This is specified in the gRPC
+project's PROTOCOL-WEB.md and was observed on the real broker.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ _HEAD = struct.Struct(">BI")
 
 
 class GrpcError(AccessError):
-    """The node answered with an error: ``status`` is the gRPC code, ``message`` the reason."""
+    """A gRPC error response. ``status`` is the gRPC status code and ``message`` is the reason."""
 
     def __init__(self, status: int, message: str) -> None:
         super().__init__(f"gRPC status {status}: {message or 'no message'}")
@@ -48,19 +48,19 @@ class GrpcError(AccessError):
 
 
 class NotGrpcError(AccessError):
-    """The answer on this path is not gRPC-web."""
+    """The endpoint returned a response that is not gRPC-web."""
 
 
 def frame(message: bytes = b"") -> bytes:
-    """Return one message as a request body."""
+    """Wrap a protobuf message in a gRPC-web frame, for use as a request body."""
     return _HEAD.pack(0, len(message)) + message
 
 
 def messages(answer: Answer) -> list[bytes]:
-    """Return the messages of an answer.
+    """Return the protobuf messages in a gRPC-web response.
 
-    Raises `NotGrpcError` when it is not gRPC-web, `GrpcError` for a status other than 0, and plain
-    `AccessError` when it was cut short.
+    Raises `NotGrpcError` if the response is not gRPC-web, `GrpcError` for a non-zero status, and
+    `AccessError` if it is truncated.
     """
     _raise_for(answer.headers.get("grpc-status"), answer.headers.get("grpc-message", ""))
     kind = answer.headers.get("content-type", "")
@@ -72,7 +72,7 @@ def messages(answer: Answer) -> list[bytes]:
     return list(_messages_in(answer.body, has_status="grpc-status" in answer.headers))
 
 
-@lru_cache(maxsize=32)  # most answers to polls are as the one before
+@lru_cache(maxsize=32)  # most polls return the same response as the previous poll
 def _messages_in(body: bytes, *, has_status: bool) -> tuple[bytes, ...]:
     found, trailers = [], None
     for flag, payload in _frames(body):
@@ -118,7 +118,7 @@ def _raise_for(status: str | None, message: str) -> None:
 
 
 def encoded(*texts: str) -> bytes:
-    """Return a protobuf message whose fields 1, 2, ... are these texts, each below 16 KiB."""
+    """Encode strings as fields 1, 2, ... of a protobuf message. Each must be below 16 KiB."""
     message = b""
     for number, text in enumerate(texts, 1):
         raw = text.encode()
@@ -129,9 +129,9 @@ def encoded(*texts: str) -> bytes:
 
 
 def bytes_field(message: bytes, number: int) -> bytes:
-    """Return a field of a protobuf message that has a length; b"" when it is absent.
+    """Return a length-delimited field of a protobuf message, or b"" if it is absent.
 
-    Raises `AccessError` for bytes that are not protobuf.
+    Raises `AccessError` if the message is not valid protobuf.
     """
     found = b""
     for field, value in _fields(message):
@@ -141,9 +141,9 @@ def bytes_field(message: bytes, number: int) -> bytes:
 
 
 def string_field(message: bytes, number: int) -> str:
-    """Return a string field of a protobuf message; "" when it is absent, as proto3 has it.
+    """Return a string field of a protobuf message, or "" (the proto3 default) if it is absent.
 
-    Raises `AccessError` for bytes that are not protobuf.
+    Raises `AccessError` if the message is not valid protobuf.
     """
     found = bytes_field(message, number)
     try:

@@ -1,6 +1,6 @@
-"""Logging in to the admin API, which needs a token unless the request comes over loopback.
+"""Obtains tokens for RobustMQ's admin API, which requires a token except over loopback.
 
-Password and token are used only here: they never appear in an error, a log or a `repr`.
+The password and the token never appear in an error, a log or a `repr`.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ __all__ = ["Login"]
 
 _PATH = "/api/v1/login"
 _RENEW_EARLY = 0.1
-"""Renew a token when this share of its lifetime is left: clocks differ, requests take time."""
+"""The fraction of a token's lifetime left when it is renewed, to allow for skew and latency."""
 
 _OK, _UNAUTHORISED = 200, 401
 
@@ -39,7 +39,7 @@ class _Granted(msgspec.Struct, frozen=True):
 
 
 class Login:
-    """One node's token, for any number of threads; ``clock`` returns monotonic seconds."""
+    """A thread-safe cache of one node's token. ``clock`` returns monotonic seconds."""
 
     def __init__(self, at: Access, user: str, password: str, clock: Callable[[], float]) -> None:
         self._at = at
@@ -51,9 +51,10 @@ class Login:
         self._until = 0.0
 
     def token(self, *, timeout: float) -> str:
-        """Return a valid token; over loopback an empty text, until the node asks for one.
+        """Return a valid token. Over loopback, return "" until the node rejects a request without one.
 
-        Raises `AuthenticationError` for a wrong password, `AccessError` for no answer.
+        Raises `AuthenticationError` if the password is wrong, and `AccessError` if there is no
+        response.
         """
         with _held(self._lock, timeout):
             if self._clock() < self._until:
@@ -63,7 +64,7 @@ class Login:
             return self._ask(timeout)
 
     def renew(self, rejected: str, *, timeout: float) -> str:
-        """Return a new token in place of one that was rejected; raises as `token` does."""
+        """Return a new token to replace a rejected token. Raises the same errors as `token`."""
         with _held(self._lock, timeout):
             if self._token and self._token != rejected and self._clock() < self._until:
                 return self._token
@@ -93,7 +94,7 @@ class Login:
         except (msgspec.MsgspecError, RecursionError):
             granted = _Token("", 0)
         if not _sendable(granted.token):
-            # The answer is not shown: there may be a token in it.
+            # Do not show the response, because it may contain a token.
             raise AccessError(f"{name}: logging in gave no token, but HTTP status {answer.status}")
         self._token = granted.token
         self._until = sent + granted.expires_in * (1 - _RENEW_EARLY)
@@ -102,7 +103,7 @@ class Login:
 
 @contextlib.contextmanager
 def _held(lock: threading.Lock, timeout: float) -> Iterator[None]:
-    """Hold a lock; wait for it no longer than ``timeout`` seconds."""
+    """Hold a lock, waiting at most ``timeout`` seconds to acquire it."""
     if not lock.acquire(timeout=max(timeout, 0)):
         raise AccessError("another thread is still logging in")
     try:
@@ -112,5 +113,5 @@ def _held(lock: threading.Lock, timeout: float) -> Iterator[None]:
 
 
 def _sendable(token: str) -> bool:
-    """Whether a token is valid in a header: http.client would show an invalid one in its error."""
+    """Return whether a token is a valid header value. http.client's error would leak a bad token."""
     return token.isascii() and token.isprintable() and " " not in token and token != ""

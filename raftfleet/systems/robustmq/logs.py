@@ -1,7 +1,7 @@
-"""RobustMQ's log: how records are parsed, which lines are markers, and which secrets are masked.
+"""Parses RobustMQ's log, defines the messages that mark lifecycle events, and masks secrets.
 
-A record is ``<UTC time>Z <LEVEL> [span: ]<target>: <message>``, with colour codes even in files.
-Other lines belong to the record before them: the banner, the configuration dump, panics.
+A record has the form ``<UTC time>Z <LEVEL> [span: ]<target>: <message>``, with colour codes even in
+files. Other lines (the banner, the configuration dump, panics) continue the preceding record.
 """
 
 from __future__ import annotations
@@ -36,16 +36,17 @@ MARKERS: Final = {
     "snapshot_taking": "Starting to build snapshot",
     "snapshot_taken": "Snapshot build completed successfully",
 }
-"""Meaning -> text that the message of the line contains.
+"""Maps each lifecycle event to a substring of its log message.
 
-``ready`` is recorded but never trusted: nodes logged it and then died. ``snapshot_empty`` is a
-snapshot that was installed without its content. The texts leave out numbers that differ between
-builds.
+``ready`` is recorded but never trusted, because nodes have been seen to log it and then exit.
+``snapshot_empty`` marks the installation of a snapshot without any entries. The substrings omit
+numbers that differ between builds.
 """
 
 _COLOUR = re.compile(r"\x1b\[[0-9;]*m")
-# Spans stand before the target, as `name{fields}:name{fields}: `. A single word may be either: it is
-# a span when a path follows it (`build_snapshot: openraft::core::sm::worker: ...`).
+# Spans precede the target, as `name{fields}:name{fields}: `. A single word can be a span or a
+# target. It is a span if a module path follows it (`build_snapshot: openraft::core::sm::worker:
+# ...`).
 _SPAN = r"[A-Za-z_]\w*(?:\{.*?\})?"
 _RECORD = re.compile(
     r"^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6})Z +(TRACE|DEBUG|INFO|WARN|ERROR) "
@@ -70,9 +71,9 @@ def parse_log(text: bytes) -> list[tuple[float, str, str, str]]:
 
 
 def redact(text: bytes) -> bytes:
-    """Mask the values of the secret keys, as the configuration dump and server.toml write them.
+    """Mask the values of secret keys in server.toml and in the logged configuration dump.
 
-    The broker logs its whole configuration at every start, including the admin's password and the
+    The broker logs its whole configuration at every start, including the admin password and the
     secret that signs its tokens.
     """
     return _secrets().sub(_masked, text)
@@ -86,9 +87,9 @@ def _masked(found: re.Match[bytes]) -> bytes:
 
 @cache
 def _secrets() -> re.Pattern[bytes]:
-    """A secret key with its value, also inside a JSON text that is itself quoted in JSON.
+    """Return a pattern for a secret key and its value, also inside JSON that is quoted in JSON.
 
-    The value ends at the quote that began it, and not at an escaped one.
+    The value ends at the matching unescaped quote.
     """
     names = {key.rsplit(".", 1)[-1] for key, one in server_keys().items() if one.secret}
     either = "|".join(sorted(names)).encode()

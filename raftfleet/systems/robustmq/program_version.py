@@ -1,7 +1,7 @@
-"""The version of the program that a node runs.
+"""Reads the version and name of the binary that a RobustMQ node runs.
 
-`/api/info` and the log show `config/version.ini` instead, which nobody keeps up to date: in the sources
-of 0.4.4 to 0.4.11 it says 0.4.3. Only the MCP endpoint tells what was compiled in.
+Only the MCP endpoint reports the compiled-in version. `/api/info` and the log show the content of
+`config/version.ini`, which is not maintained: it contains 0.4.3 in the sources of 0.4.4 to 0.4.11.
 """
 
 from __future__ import annotations
@@ -36,9 +36,9 @@ class _Answer(msgspec.Struct, frozen=True):
 
 
 def program_version(at: Access, *, timeout: float) -> str:
-    """Return it; empty when the node does not tell, as before 0.3.9. Raises `AccessError`.
+    """Return the node's compiled-in version, or "" if it reports none (before 0.3.9).
 
-    It takes no token, and changes nothing.
+    The request is read-only and needs no token. Raises `AccessError`.
     """
     return _server_info(at, timeout).version
 

@@ -1,6 +1,7 @@
-"""The keys of server.toml: their names, types and limits, and how a value is checked.
+"""The schema of RobustMQ's server.toml, and validation of values against it.
 
-The broker ignores keys it does not know, so a misspelt key would silently have its default value.
+The broker ignores unknown keys, so without validation a misspelt key would silently keep its
+default.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ __all__ = ["Key", "Value", "checked", "data_file", "server_keys", "server_keys_d
 
 
 def data_file(name: str) -> Path:
-    """Return the path of a file of `config/robustmq/`; raise `UsageError` when there is none."""
+    """Return the path of a file in `config/robustmq/`. Raises `UsageError` if it is missing."""
     try:
         return shipped("config", "robustmq", name)
     except UsageError as error:
@@ -34,7 +35,7 @@ def data_file(name: str) -> Path:
 
 @cache
 def server_keys_data() -> dict[str, dict[str, object]]:
-    """Return `server-keys.yml` as written: dotted key -> its attributes."""
+    """Return the raw content of `server-keys.yml`, which maps dotted keys to their attributes."""
     path = data_file("server-keys.yml")
     loaded = plain(load_yaml(path))
     if not isinstance(loaded, dict) or not all(isinstance(v, dict) for v in loaded.values()):
@@ -52,12 +53,12 @@ _KINDS = (*_MAXIMUM, *_TEXTS, *_LISTS, "bool", "float")
 
 
 class Key(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """One key of server.toml, as `config/robustmq/server-keys.yml` describes it.
+    """One key of server.toml, as described in `config/robustmq/server-keys.yml`.
 
-    ``name`` is dotted. ``write`` is what raftfleet writes by default, None for a key left to the
-    broker; ``fixed`` names what decides a key that may not be set directly; ``agree``: all nodes
-    of a cluster must have the same value. ``choices`` are all values that the broker accepts, and
-    ``least`` is the smallest number.
+    ``name`` is the dotted key. ``write`` is the value that raftfleet writes by default, or None to
+    leave the key out. If ``fixed`` is set, users cannot set the key, and ``fixed`` names the
+    setting that it is derived from. ``agree`` requires the same value on all nodes. ``choices``
+    lists the values that the broker accepts, and ``least`` is the minimum for a number.
     """
 
     name: str
@@ -76,7 +77,7 @@ class Key(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 @cache
 def server_keys() -> dict[str, Key]:
-    """Return every key by its dotted name, in the order they are written."""
+    """Return all keys of server.toml by dotted name, in the order in which they are written."""
     found = {}
     for name, attributes in server_keys_data().items():
         try:
@@ -95,7 +96,7 @@ class _Wrong(Exception):  # noqa: N818 - never leaves this module
 
 
 def checked(key: Key, value: object) -> Value:
-    """Return the value as TOML will hold it; raise `ValueError` that says what was expected."""
+    """Validate a value for a key. Raises `ValueError` with a description of the expected value."""
     try:
         return _checked(key, value)
     except _Wrong as wrong:

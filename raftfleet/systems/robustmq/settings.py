@@ -1,7 +1,7 @@
-"""The settings of one node: server.toml with every key checked, and its ports and paths.
+"""Computes a RobustMQ node's validated server.toml values, ports and paths.
 
-Default values and the variable `robustmq_config` are merged here; `raft_port_offset` is
-added to every port, so that several nodes share a machine.
+The variable `robustmq_config` is merged over the defaults. `raft_port_offset` is added to every
+port, so that several nodes can share a machine.
 """
 
 from __future__ import annotations
@@ -45,25 +45,25 @@ class Settings:
                 yield key, Port(key.port, self.number(key.name), key.protocol)
 
     def number(self, key: str) -> int:
-        """Return a whole number by its dotted key."""
+        """Return the integer setting with the given dotted key."""
         value = self.values[key]
         assert isinstance(value, int)  # noqa: S101 - its kind was checked
         return value
 
     def path(self, value: Value) -> PurePosixPath:
-        """Return a path of the settings as the node sees it: relative ones lie below its home."""
+        """Resolve a configured path against the node's home."""
         return PurePosixPath(_normal(self.node.home / str(value)))
 
     @property
     def data_paths(self) -> tuple[PurePosixPath, ...]:
-        """The directories that hold the node's data: Raft's store and the storage engine's."""
+        """The node's data directories: Raft's first, then the storage engine's."""
         engine = self.values["storage_runtime.data_path"]
         assert isinstance(engine, list)  # noqa: S101 - its kind was checked
         return (self.path(self.values["data_path"]), *(self.path(one) for one in engine))
 
     @property
     def credentials(self) -> tuple[str, str]:
-        """User and password of the admin API: what server.toml says, or the broker's defaults."""
+        """The admin API's user and password, from server.toml or else the broker's defaults."""
         user, password = (
             str(self.values.get(key, server_keys()[key].default))
             for key in ("admin.username", "admin.password")
@@ -77,9 +77,9 @@ class Settings:
 
 
 def settings_of(node: Node, nodes: Sequence[Node] = ()) -> Settings:
-    """Return a node's settings; raise `UsageError` for an unknown key or a wrong value.
+    """Return a node's settings. Raises `UsageError` for an unknown key or invalid value.
 
-    ``nodes`` are all nodes of its cluster, for `meta_addrs`; without them it is left out.
+    ``nodes`` are all nodes of the cluster. If they are not given, `meta_addrs` is omitted.
     """
     variables = read_variables(node.name, node.variables)
     values = {key.name: key.write for key in server_keys().values() if key.write is not None}
@@ -111,14 +111,14 @@ def endpoint(node: Node) -> str:
 
 
 def _meta_addrs(nodes: Sequence[Node]) -> dict[str, str]:
-    """Raft id -> address of every node, sorted as texts, as the broker does."""
+    """Map each node's Raft id to its address. Ids are sorted as strings, as the broker does."""
     return {node.identity.id: endpoint(node) for node in sorted(nodes, key=lambda n: n.identity.id)}
 
 
 def _flat(
     node: str, overlay: Mapping[str, object], prefix: str = ""
 ) -> Iterator[tuple[Key, object, Mark | None]]:
-    """Yield key, value, and file and line of every setting; raise `UsageError` for unknown keys."""
+    """Yield the key, value and source location of each setting. Unknown keys raise `UsageError`."""
     known = server_keys()
     for word, value in overlay.items():
         name = f"{prefix}{word}"
@@ -140,7 +140,7 @@ def _flat(
 
 
 def _hint(word: str, prefix: str) -> str:
-    """The nearest name: of the same section first, then anywhere."""
+    """Suggest a key for a misspelt name, preferring an exact match in another section."""
     known = server_keys()
     siblings = {key.removeprefix(prefix).split(".")[0] for key in known if key.startswith(prefix)}
     elsewhere = [key for key in known if key.rsplit(".", 1)[-1] == word]

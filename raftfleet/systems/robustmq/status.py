@@ -1,9 +1,9 @@
-"""A node's own view of its Raft groups.
+"""Reads a RobustMQ node's local view of its Raft groups.
 
-There are three sources, best first. `ClusterStatus` over gRPC-web is always the node's own view. A
-request for `/api/info` is answered by the first reachable node of `meta_addrs`, so the answer
-counts only when its `id` is that of our node. `/metrics` is the node's own too, but has only log
-indices, updated once a second.
+There are three sources, in order of preference. `ClusterStatus` over gRPC-web always returns the
+node's local view. `/api/info` returns the view of the first reachable node in `meta_addrs`, so it
+is used only if its `id` matches the queried node. `/metrics` is also local, but contains only log
+indices and is updated once per second.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ class _MembershipConfig(msgspec.Struct, frozen=True):
 
 
 class _RaftMetrics(msgspec.Struct, frozen=True):
-    """The fields that we read of openraft's RaftMetrics; all others are ignored."""
+    """The fields of openraft's RaftMetrics that raftfleet reads."""
 
     id: int
     current_term: int
@@ -83,10 +83,10 @@ _INFO = msgspec.json.Decoder(_Info)
 
 
 def read_status(at: Access, admin: Admin, *, timeout: float) -> dict[str, GroupStatus]:
-    """Ask a node for its own view, by the best source that answers within ``timeout`` seconds.
+    """Return a node's local view from the best source that responds within ``timeout`` seconds.
 
-    Raises `AccessError` with the error of each source, and `AuthenticationError` when the last
-    source rejects our password.
+    Raises `AccessError` with the error from each source, or `AuthenticationError` if the admin API
+    rejects the password.
     """
     until = time.monotonic() + timeout
     try:
@@ -102,7 +102,11 @@ def read_status(at: Access, admin: Admin, *, timeout: float) -> dict[str, GroupS
 def _without_cluster_status(
     at: Access, admin: Admin, first: AccessError, until: float
 ) -> dict[str, GroupStatus]:
-    """Ask `/api/info` only without ClusterStatus, because it makes nodes query each other."""
+    """Read the status from the fallback sources.
+
+    `/api/info` is used only if gRPC-web is unsupported, because it makes the nodes query each
+    other.
+    """
     if isinstance(first, NotGrpcError):
         answer = admin.ask("GET", "/api/info", timeout=_left(until))
         view = info_view(answer, at.node.identity.id)
@@ -122,7 +126,7 @@ def _left(until: float) -> float:
 
 
 def cluster_status(at: Access, *, timeout: float) -> dict[str, GroupStatus]:
-    """Ask a node's own gRPC port; raise `AccessError` unless it returns its own complete view."""
+    """Call ClusterStatus. Raises `AccessError` unless the node returns its own complete view."""
     answer = at.request(
         "grpc", "POST", _CLUSTER_STATUS, timeout=timeout, body=frame(), headers=HEADERS
     )
@@ -132,7 +136,7 @@ def cluster_status(at: Access, *, timeout: float) -> dict[str, GroupStatus]:
     return dict(_status_in(found[0], at.node.identity.id))
 
 
-@lru_cache(maxsize=32)  # most answers are as the one before
+@lru_cache(maxsize=32)  # most polls return the same response as the previous poll
 def _status_in(message: bytes, node_id: str) -> Mapping[str, GroupStatus]:
     groups = _decoded(string_field(message, 1))
     if not groups:
@@ -188,10 +192,10 @@ def _members(
 
 
 def info_view(answer: Answer, node_id: str) -> dict[str, GroupStatus] | None:
-    """Return the view that `/api/info` carries, or None when it is not this node's.
+    """Return the Raft state in an `/api/info` response, or None if it is not this node's.
 
-    Other nodes' views, errors (HTTP 200 with code 100 and an empty text for data) and rejected
-    requests (401) give None: they say nothing about this node.
+    None is also returned for errors (HTTP 200 with code 100 and empty data) and for rejected
+    requests (401), because they contain no information about the node.
     """
     if answer.status != 200:
         return None
@@ -203,7 +207,7 @@ def info_view(answer: Answer, node_id: str) -> dict[str, GroupStatus] | None:
 
 
 def metrics_view(answer: Answer) -> dict[str, GroupStatus]:
-    """Return the log indices of `/metrics`, up to a second old; term and role stay unknown."""
+    """Return the log indices in `/metrics`, which are up to a second old, without term or role."""
     if answer.status != 200:
         raise AccessError(f"/metrics answered with HTTP status {answer.status}")
     indices: dict[str, dict[str, int]] = {}

@@ -1,9 +1,9 @@
-"""Reading a node's own store and writing registers: calls of the meta service over gRPC-web.
+"""Writes registers and reads a node's local data through the meta service's gRPC-web API.
 
-``Set`` and ``Delete`` are Raft writes of the first group, which only its leader accepts. Any other
-node refuses with status 13 and ``has to forward request to: Some(1), ...`` before anything is
-written. ``Get`` and ``ListTenant`` read the store of the node that answers (observed on the real
-broker).
+``Set`` and ``Delete`` are writes to the first Raft group, and only its leader accepts them. Any
+other node returns status 13 and ``has to forward request to: Some(1), ...`` without writing
+anything. ``Get`` and ``ListTenant`` read the responding node's local data. This was observed on the
+real broker.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ __all__ = ["delete_register", "read_registers", "set_register", "stored_tenants"
 _NOT_LEADER = "has to forward request to"
 _LEADER = re.compile(r"has to forward request to: Some\((\d+)\)")
 _LONGEST_NAME = 4 * 128
-"""Bytes: a tenant's name has up to 128 characters, and UTF-8 takes up to four bytes for each."""
+"""The maximum size of a tenant name in bytes: 128 characters of up to four bytes each."""
 
 
 def set_register(at: Access, key: str, value: str, *, timeout: float) -> WriteOutcome:
@@ -64,7 +64,7 @@ def _write(at: Access, method: str, message: bytes, timeout: float) -> WriteOutc
 
 
 def read_registers(at: Access, keys: Sequence[str], *, timeout: float) -> dict[str, str | None]:
-    """Read registers from this node's own store; None for one that is missing or empty."""
+    """Read registers from the node's local data. A missing or empty register maps to None."""
     until = time.monotonic() + timeout
     found: dict[str, str | None] = {}
     for key in keys:
@@ -77,13 +77,13 @@ def read_registers(at: Access, keys: Sequence[str], *, timeout: float) -> dict[s
 
 
 def stored_tenants(at: Access, prefix: str, *, timeout: float) -> list[str]:
-    """Return the names of this node's stored tenants that begin with ``prefix``, sorted."""
+    """Return the sorted names of the tenants in the node's local data that start with ``prefix``."""
     stream = _call(at, "ListTenant", b"", timeout)
     return sorted(name for name in map(_tenant_name, stream) if name.startswith(prefix))
 
 
 def _tenant_name(message: bytes) -> str:
-    """Return a tenant's name: it comes first, after its length as a little-endian u64."""
+    """Decode a tenant's name, which is the first field and has a little-endian u64 length prefix."""
     content = bytes_field(message, 1)
     size = int.from_bytes(content[:8], "little")
     if len(content) < 8 + size or size > _LONGEST_NAME:

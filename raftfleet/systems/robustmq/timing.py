@@ -1,8 +1,8 @@
-"""How long a node's elections and exits take.
+"""Determines a RobustMQ node's election and shutdown times.
 
-The election timing is compiled into the broker, and not shown anywhere. It follows from the version
-of the program (`program_version`), unless the inventory names it: `robustmq_era` names a range of
-versions, `robustmq_timing` gives the numbers themselves.
+The election timing is compiled into the broker, which does not report it. It is inferred from the
+binary's version (`program_version`) unless the inventory sets it. `robustmq_era` selects the preset
+for a range of versions, and `robustmq_timing` sets the values directly.
 """
 
 from __future__ import annotations
@@ -43,10 +43,10 @@ VOTE_ORDER = VoteOrder.TERM_AND_NODE
 
 @dataclass(frozen=True, slots=True)
 class Era:
-    """A range of builds with the same constants; all in seconds.
+    """A timing preset for a range of RobustMQ versions. All values are in seconds.
 
-    ``exit_bound`` is how long a graceful exit may take, ``watchdog`` when the node forces its own
-    exit.
+    ``exit_bound`` is the time limit for a graceful exit. ``watchdog`` is the time after which the
+    node forces its own exit.
     """
 
     heartbeat: float
@@ -70,21 +70,21 @@ class Era:
 
 
 ERAS = {
-    # 0.14-0.29 s seen in 115 graceful exits, and 2.01 s on a machine with 30 times too much to do.
+    # 115 graceful exits took 0.14-0.29 s. An exit on a machine overloaded 30-fold took 2.01 s.
     "head": Era(0.5, 10.0, 20.0, exit_bound=3.0, watchdog=20.0),
-    # The product's own drill expects 5-7 s.
+    # RobustMQ's own drill expects an exit to take 5-7 s.
     "seed": Era(0.5, 1.5, 3.0, exit_bound=8.0, watchdog=20.0),
-    # The bundled simulator's, for tests and demonstrations.
+    # The preset of the bundled simulator, for tests and demonstrations.
     "fast": Era(0.1, 0.6, 1.2, exit_bound=1.5, watchdog=2.0),
 }
 _VERSIONS = {"seed": ((0, 4, 1), (0, 4, 6)), "head": ((0, 4, 7), (0, 4, 11))}
-"""The first and last version with each timing. Later ones may have another: it has changed often."""
+"""The first and last version of each preset. Later versions are unknown, as timing changes often."""
 
 UNKNOWN = (
     "how long elections take is not known; the inventory can say it: "
     "robustmq_era: head (timeouts of 10-20 s) or seed (1.5-3 s)"
 )
-"""What to do where `timing_of` returns None."""
+"""The hint to show when `timing_of` returns None."""
 
 _UNKNOWN_EXITS = Era(0.0, 0.0, 0.0, exit_bound=8.0, watchdog=20.0)
 _REQUIRED = ("heartbeat", "election_min", "election_max")
@@ -92,12 +92,12 @@ _OPTIONAL = ("leader_lease", "tick")
 
 
 def timing_of(node: Node) -> Timing | None:
-    """Return the timing of elections, or None when the node's variables do not name it.
+    """Return the election timing, or None if the node's variables do not specify it.
 
-    openraft 0.9 waits for the leader's lease, as long as ``election_max``, before its own random
-    timeout, and checks its timers every one and a half heartbeats (`engine_config.rs`,
-    `raft/mod.rs`). A voter that has seen a longer log waits twice ``election_max`` more
-    (`handle_tick_election`).
+    An openraft 0.9 follower waits for the leader lease (``election_max``) to expire before its
+    random election timeout starts. It checks its timers every 1.5 heartbeats (`engine_config.rs`,
+    `raft/mod.rs`). A voter that has seen a longer log waits an additional two times
+    ``election_max`` (`handle_tick_election`).
     """
     variables = read_variables(node.name, node.variables)
     given = _figures(node, variables)
@@ -120,7 +120,7 @@ def timing_of(node: Node) -> Timing | None:
 
 
 def exit_times_of(node: Node) -> ExitTimes:
-    """Return how long this node's exits take."""
+    """Return the time limits for the node's graceful and forced exit."""
     variables = read_variables(node.name, node.variables)
     era = _era(node, variables) or _UNKNOWN_EXITS
     return ExitTimes(
@@ -130,12 +130,12 @@ def exit_times_of(node: Node) -> ExitTimes:
 
 
 def era_name(variables: Variables) -> str:
-    """Return the era of a node; the simulator has one even when none is named."""
+    """Return the name of the node's timing preset, or "". The simulator defaults to ``head``."""
     return variables.era or ("head" if variables.binary == SIMULATOR else "")
 
 
 def era_of_version(version: str) -> str:
-    """Return the era of a version of the program, empty when its timing is not known."""
+    """Return the name of the timing preset for a RobustMQ version, or "" if it is unknown."""
     found = re.fullmatch(r"(\d+)\.(\d+)\.(\d+)", version)
     number = tuple(map(int, found.groups())) if found else ()
     eras = (era for era, (first, last) in _VERSIONS.items() if first <= number <= last)

@@ -1,8 +1,8 @@
-"""The inventory variables this adapter reads: `robustmq_*`, and `raft_port_offset`.
+"""Validates the RobustMQ adapter's inventory variables: `robustmq_*` and `raft_port_offset`.
 
-Their defaults are here and, as documentation, in `roles/robustmq/defaults/main.yml`; a test
-compares the two. They are read from the inventory and the command line, never from a play, so that
-`raftfleet status` uses the same values as `raftfleet play`.
+The defaults are defined here and documented in `roles/robustmq/defaults/main.yml`. A test keeps the
+two in sync. The variables come from the inventory and the command line, never from a play, so that
+`raftfleet status` and `raftfleet play` use the same values.
 """
 
 from __future__ import annotations
@@ -27,13 +27,14 @@ _OVERRIDE = "ROBUST_MQ_SERVER_"
 
 @dataclass(frozen=True, slots=True)
 class Variables:
-    """The checked variables of one node.
+    """The validated `robustmq_*` variables of one node.
 
-    ``binary`` is a path on the controller or ``simulator``, ``release`` a release tarball, and
-    ``digest`` the SHA-256 that file must have. ``config`` overlays server.toml. ``era`` and
-    ``timing`` say how long elections take (see `timing`); ``exit_bound`` and ``watchdog`` are
-    seconds, None for those of the era. ``tls_cert`` and ``tls_key`` are files on the controller.
-    ``simulator_defects`` names the known defects that a simulated node has.
+    ``binary`` is a path on the controller, or ``simulator``. ``release`` is a release tarball.
+    ``digest`` is the required SHA-256 of either file. ``config`` overrides keys of server.toml.
+    ``era`` and ``timing`` set the election timing (see `timing`). ``exit_bound`` and ``watchdog``
+    are in seconds, and default to the values of the ``era`` preset. ``tls_cert`` and ``tls_key``
+    are files on the controller. ``simulator_defects`` lists the known product bugs that a simulated
+    node reproduces.
     """
 
     home: str = "/opt/robustmq"
@@ -63,7 +64,7 @@ _SECONDS = ("exit_bound", "watchdog")
 
 
 def read_variables(node: str, variables: Mapping[str, object]) -> Variables:
-    """Check a host's variables; raise `UsageError` for an unknown name or a wrong type."""
+    """Validate a host's variables. Raises `UsageError` for an unknown name or a wrong type."""
     values: dict[str, object] = {}
     for name in variables:
         if name in _NAMES:
@@ -142,7 +143,7 @@ def _checked(node: str, name: str, variables: Mapping[str, object]) -> object:
 
 
 def _defects(node: str, name: str, variables: Mapping[str, object]) -> list[str]:
-    """Read a list of defects; on the command line it is a text with commas."""
+    """Validate a list of simulator defects. On the command line it is a comma-separated string."""
     value = variables[name]
     given = value.split(",") if isinstance(value, str) else value
     mark = mark_at(variables, name, of_value=True)
@@ -157,7 +158,7 @@ def _defects(node: str, name: str, variables: Mapping[str, object]) -> list[str]
 
 
 def _number(value: object) -> float | None:
-    """Return a number, also from a text of the command line."""
+    """Convert a number or a numeric string to a float. Return None for anything else."""
     if isinstance(value, bool) or not isinstance(value, int | float | str):
         return None
     try:

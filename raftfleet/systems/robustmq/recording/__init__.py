@@ -1,8 +1,8 @@
-"""Converts recordings of a real RobustMQ cluster into the journal that a run would have written.
+"""Converts a recording of a real RobustMQ cluster into a raftfleet journal.
 
-A recording is a folder: what its recorder did and saw (`events.jsonl`), each node's own status
-(`status.jsonl.gz`), the logs, and the declaration of the drill (`drill.json`). Only actions,
-statuses, writes, reads and logs are used, never the recorder's own conclusions.
+A recording is a directory with the recorder's actions and observations (`events.jsonl`), each
+node's status (`status.jsonl.gz`), the logs, and the drill declaration (`drill.json`). Only actions,
+statuses, writes, reads and logs are imported. The recorder's own conclusions are ignored.
 """
 
 from __future__ import annotations
@@ -30,28 +30,28 @@ __all__ = ["RobustMQRecording", "find"]
 
 
 def find(folder: Path) -> RobustMQRecording | None:
-    """Return the recording in a folder; None when the folder has no recording of this system."""
+    """Load the RobustMQ recording in a directory, or return None if there is none."""
     return RobustMQRecording(folder) if (folder / "events.jsonl").is_file() else None
 
 
 class RobustMQRecording:
-    """A recording, read completely, so that errors are reported before a run folder is created."""
+    """A recording that is loaded eagerly, so that errors occur before a run directory is created."""
 
     def __init__(self, folder: Path) -> None:
-        """Read the folder; raise `SourceError` with file and line when it is not valid."""
+        """Read the directory. Raises `SourceError`, with file and line, if it is invalid."""
         self._one = one = read_recording(folder)
-        seen = list(statuses_of(one))  # first: its error names the line that cannot be read
+        seen = list(statuses_of(one))  # first, because its errors include the line number
         events = [_drill(one), *actions_of(one), *seen, *ticks_of(one), *traffic_of(one)]
         self._events = sorted(events, key=operator.attrgetter("t"))
         self._logs = list(log_events(one))
 
     @property
     def id(self) -> str:
-        """The id of its drill."""
+        """The id of the recorded drill."""
         return self._one.drill.id
 
     def write_journal(self, recorder: Recorder) -> None:
-        """Write its journal."""
+        """Write the converted events to ``recorder``."""
         one, end = self._one, EPOCH + self._one.end
         begun = ev.RunStarted(
             run=recorder.folder.name if recorder.folder else self.id,

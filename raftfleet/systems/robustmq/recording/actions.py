@@ -1,4 +1,4 @@
-"""What was done to the nodes of a recording: starts, signals, exits, wipes, faults."""
+"""Converts a recording's starts, signals, exits, wipes and faults into journal events."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ if TYPE_CHECKING:
 __all__ = ["actions_of"]
 
 _READY = re.compile(r"(?:n(\d+):? |peer )?(?:ready|listeners|up|last listener .*)")
-"""How the recorder names a wait for a node; without a number it is the last one started."""
+"""Matches the recorder's labels for readiness waits. No number means the node started last."""
 _SLACK = 0.02
-"""Seconds that may pass between an action and its entry in the recording."""
+"""The maximum delay in seconds between an action and its entry in the recording."""
 _EXACT = 0.001
 _CHAIN = re.compile(
     r"hook (input|output)[^;]*;\s*ip (?:saddr|daddr)\s+(?:\{([^}]*)\}|(\S+))\s+drop", re.DOTALL
@@ -59,9 +59,9 @@ class _Actions:
         yield from self._unlogged()
 
     def _unlogged(self) -> Iterator[ev.Event]:
-        """Report as ready, by their own status, nodes whose log is missing.
+        """Yield ready events for nodes whose log is missing, based on their own status.
 
-        The ports they listen on are not known then.
+        The listening ports of such nodes are unknown.
         """
         logged = {name for name in self._one.names.values() if not log_trouble(self._one, name)}
         for node in sorted(self._alive - self._ready - logged):
@@ -95,7 +95,7 @@ class _Actions:
                 yield from self._process_check(raw, t)
 
     def _new_generation(self, t: float) -> Iterator[ev.Event]:
-        """All nodes were killed and their data removed, so a new generation begins."""
+        """Start a new cluster generation after the recorder has killed and wiped all nodes."""
         if not self._incarnations:
             return
         for node in sorted(self._incarnations):
@@ -118,7 +118,7 @@ class _Actions:
         return ev.NodeStarted(t=t, node=node, incarnation=self._incarnations[node], at=at)
 
     def _listeners(self, until: float) -> Iterator[ev.Event]:
-        """Report nodes as ready when their log says that the last listener was up."""
+        """Yield a ready event for each node that has logged the start of its last listener."""
         while self._listening and self._listening[0][0] <= EPOCH + until:
             t, node = self._listening.pop(0)
             if node in self._alive and t >= self._started_at[node] - _SLACK:
@@ -137,7 +137,7 @@ class _Actions:
         )
 
     def _seen_by(self, node: str, t: float) -> tuple[str, ...]:
-        """Return the nodes whose own view has this one as a voter of every group."""
+        """Return the nodes that list ``node`` as a voter in every Raft group at time ``t``."""
         lines = self._one.statuses
         while (
             self._next_status < len(lines) and EPOCH + lines[self._next_status]["t2"] <= t + _SLACK
@@ -179,7 +179,7 @@ class _Actions:
         )
 
     def _process_check(self, raw: dict[str, Any], t: float) -> Iterator[ev.Event]:
-        """The recorder checked which processes were running."""
+        """Convert the recorder's check of which processes were running."""
         for number, alive in sorted(raw["alive"].items()):
             node = self._one.name(number)
             if node not in self._incarnations:
@@ -212,7 +212,7 @@ class _Actions:
         yield ev.FaultConfirmed(t=t, fault=fault, at=at)
 
     def _cut(self, raw: dict[str, Any], node: str) -> tuple[str, tuple[str, ...]]:
-        """Return in which direction the firewall rules isolate a node, and from which nodes."""
+        """Return the kind of partition that the firewall rules create, and the blocked peers."""
         by_address = {one.address: one.name for one in self._one.nodes}
         directions: dict[str, set[str]] = {}
         for direction, several, single in _CHAIN.findall(str(raw.get("rules", ""))):

@@ -1,4 +1,4 @@
-"""The nodes' logs in a recording: marker lines, and all others counted by rule and template."""
+"""Converts the logs in a recording into marker events and per-rule line counts."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def _read(one: Recording, node: str) -> _Log:
 
 
 def log_trouble(one: Recording, node: str) -> str:
-    """Return why a node's log is not complete, empty when it is."""
+    """Return why a node's log is incomplete, or "" if it is complete."""
     return _read(one, node).trouble
 
 
@@ -70,7 +70,7 @@ def listening_times(one: Recording) -> list[tuple[float, str]]:
 
 
 def log_events(one: Recording) -> Iterator[ev.Event]:
-    """Yield what a collection of the logs at the end of the recording would have written."""
+    """Yield the events that collecting the logs at the end of the recording would have produced."""
     t = EPOCH + one.end
     rules = load_log_rules("robustmq")
     for node in one.nodes:

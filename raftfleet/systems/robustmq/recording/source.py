@@ -1,4 +1,4 @@
-"""The files of a recording, read and checked."""
+"""Reads and validates the files of a RobustMQ recording."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ if TYPE_CHECKING:
 __all__ = ["EPOCH", "GROUPS", "Declared", "Recording", "read_recording"]
 
 EPOCH = 1000.0
-"""Time of the recording's start on the journal's clock, so that no time is zero or negative."""
+"""The journal time at which a recording starts. The offset keeps all times positive."""
 GROUPS = ("data_0", "metadata_0", "offset_0")
 E = TypeVar("E", bound=ev.Event)
 
 
 class Declared(msgspec.Struct, frozen=True):
-    """The declaration of the drill, as under `drill:` in a play; ``from_t`` is its start."""
+    """The drill declaration, as under `drill:` in a play. ``from_t`` is the drill's start time."""
 
     id: str
     expects: tuple[str, ...]
@@ -47,7 +47,7 @@ class Declared(msgspec.Struct, frozen=True):
 
 @dataclass(frozen=True)
 class Recording:
-    """A recording's files, read; every ``t`` in them is seconds since its set-up."""
+    """The parsed files of a recording. Every ``t`` in them is in seconds since the setup event."""
 
     folder: Path
     events: list[dict[str, Any]]
@@ -61,7 +61,7 @@ class Recording:
 
     @cached_property
     def nodes(self) -> tuple[NodeIdentity, ...]:
-        """The nodes: number 1 is called n1."""
+        """The recorded nodes. Node number 1 is named n1, and so on."""
         found = sorted(self.setup["nodes"].items(), key=lambda item: (len(item[0]), item[0]))
         return tuple(
             NodeIdentity(f"n{number}", str(number), address, address) for number, address in found
@@ -78,12 +78,12 @@ class Recording:
 
     @property
     def begin(self) -> float:
-        """The time of its first event."""
+        """The time of the first event."""
         return float(self.events[0]["t"])
 
     @cached_property
     def end(self) -> float:
-        """The time of its last event."""
+        """The time of the last event."""
         return max(float(event["t"]) for event in self.events)
 
     @property
@@ -92,19 +92,19 @@ class Recording:
         return float(self.setup.get("poll_gap_s", 0.05))
 
     def wall(self, t: float) -> float:
-        """Return the Unix time of an instant."""
+        """Convert a recording time to Unix time."""
         return float(self.setup["wall"]) + t - self.begin
 
     def of_wall(self, wall: float) -> float:
-        """Return the instant of a Unix time, on the journal's clock."""
+        """Convert a Unix time to the journal's clock."""
         return EPOCH + self.begin + wall - float(self.setup["wall"])
 
     def stamped(self, event: E) -> E:
-        """Return the event with its wall time."""
+        """Return a copy of the event with its wall-clock time set."""
         return replace(event, wall=round(self.wall(event.t - EPOCH), 4))
 
     def described(self) -> ev.ClusterDescribed:
-        """Return the description of the cluster, with today's log rules."""
+        """Return the event that describes the cluster, using the current log rules."""
         era = ERAS.get(self.setup.get("era", "head"))
         event = ev.ClusterDescribed(
             t=EPOCH + self.begin,
@@ -166,7 +166,7 @@ def _bytes(path: Path, read: Callable[[Path], bytes]) -> bytes:
 
 
 def _number(text: str) -> float:
-    """Return a number, as int if it is whole: some tools write the id 1 as 1.0."""
+    """Parse a number, as an int if it is whole. Some tools write the id 1 as 1.0."""
     number = float(text)
     return int(number) if number.is_integer() else number
 

@@ -1,4 +1,4 @@
-"""The nodes' own statuses in a recording, and how well the nodes were observed."""
+"""Converts a recording's status polls into status events and observation coverage."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _ROLES = {
 
 
 def statuses_of(one: Recording) -> Iterator[ev.Event]:
-    """Yield every change of a node's own view, and every poll that was not answered."""
+    """Yield an event for each change in a node's status, and for each poll without a response."""
     for number, line in enumerate(one.statuses, 1):
         node, t = one.name(line["node"]), EPOCH + line["t2"]
         since = EPOCH + (line["t2"] if line.get("prev_t1") is None else line["prev_t1"])
@@ -43,7 +43,7 @@ def statuses_of(one: Recording) -> Iterator[ev.Event]:
 
 
 def group_statuses(one: Recording, raw: dict[str, Any]) -> dict[str, GroupStatus]:
-    """Return the raw content of a ClusterStatus as the journal holds it."""
+    """Convert a raw ClusterStatus response to a `GroupStatus` for each Raft group."""
     return {group: _status(one, metrics) for group, metrics in sorted(raw.items())}
 
 
@@ -66,10 +66,11 @@ def _status(one: Recording, raw: dict[str, Any]) -> GroupStatus:
 
 
 def ticks_of(one: Recording) -> Iterator[ev.Event]:
-    """Yield for each second how well the nodes were observed.
+    """Yield one coverage sample per second, with the polls and missed polls of each node.
 
-    A recording leaves out polls that changed nothing, but has a line at least every two seconds for
-    a node that answers. So a node whose last line is an answer has answered ever since.
+    A recording omits polls that show no change, but has a line at least every two seconds for a
+    responsive node. A node whose last line is a response is therefore assumed to have responded
+    since then.
     """
     period, lines = one.gap, one.statuses
     per_second = max(1, round(1 / period))

@@ -1,4 +1,4 @@
-"""Writes, and reads of the nodes' stores, lists and node lists, in a recording."""
+"""Converts a recording's writes, replica comparisons and broker lists into journal events."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _NUMBER = re.compile(r"-?\d+$")
 _LONGEST_READ = 2.0
 _LIST_PERIOD = 0.5
 _NOT_SENT = ("ConnectionRefusedError",)
-"""Errors that prove that nothing was written: there was no connection."""
+"""Errors that mean that no connection was made, so the write definitely failed."""
 
 
 def traffic_of(one: Recording) -> list[ev.Event]:
@@ -43,7 +43,7 @@ def _writes(one: Recording) -> Iterator[ev.Event]:
 
 
 def _write(one: Recording, raw: dict[str, Any]) -> ev.WriteEnded:
-    """Return one create; without an acknowledgement it may still have been written."""
+    """Convert one write. A write without an acknowledgement may still have been applied."""
     via, name, why = one.name(raw["node"]), str(raw["name"]), str(raw.get("err") or "")
     outcome = "ok" if raw["ok"] else "refused" if why.startswith(_NOT_SENT) else "unknown"
     return ev.WriteEnded(
