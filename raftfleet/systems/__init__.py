@@ -70,7 +70,11 @@ __all__ = [
 _DESCRIBED = "described"  # the only subpackage that is not a system
 
 SYSTEMS = tuple(
-    sorted(one.name for one in iter_modules(__path__) if one.ispkg and one.name != _DESCRIBED)
+    sorted(
+        module.name
+        for module in iter_modules(__path__)
+        if module.ispkg and module.name != _DESCRIBED
+    )
 )
 """The names of the Python adapters that ship with raftfleet, one per subpackage."""
 
@@ -118,14 +122,16 @@ def system_described(given: object) -> System:
 
 def demo_variables(era: str) -> Mapping[str, str]:
     """Return the inventory variables that make a host run a simulated node of the default system."""
-    found: Mapping[str, str] = import_module(f".{DEFAULT}", __name__).demo_variables(era)
-    return found
+    variables: Mapping[str, str] = import_module(f".{DEFAULT}", __name__).demo_variables(era)
+    return variables
 
 
 def read_recording(folder: Path) -> Recording:
     """Read a recorded drill of any system from a directory, or raise `UsageError`."""
     if not folder.is_dir():
-        raise UsageError(f"there is no folder {folder}", hint="name the folder of a recording")
+        raise UsageError(
+            f"directory {folder} does not exist", hint="give the directory of a recording"
+        )
     broken = []
     for name in system_names():
         try:
@@ -133,10 +139,10 @@ def read_recording(folder: Path) -> Recording:
         except UsageError as error:
             broken.append(str(error))
             continue
-        if found := system.recording(folder):
-            return found
+        if recording := system.recording(folder):
+            return recording
     raise UsageError(
-        f"{folder} is no recording that raftfleet knows",
+        f"{folder} is not a recording in a supported format",
         hint="; ".join(broken)
-        or "a recording holds events.jsonl, status.jsonl.gz, drill.json and logs/",
+        or "a recording contains events.jsonl, status.jsonl.gz, drill.json and logs/",
     )

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import re
 import shlex
-from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from raftfleet.record import Record
 from raftfleet.systems.protocol import MARKER, Problem
 from raftfleet.transport.protocol import Command
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Needs", "ephemeral_conflicts", "host_command", "problems_of"]
 
-_ROOM_KIB = 16 * 1024
+_MIN_FREE_KIB = 16 * 1024
 
 _SCRIPT = """\
 echo machine "$(uname -m)"
@@ -51,8 +51,7 @@ echo end
 """
 
 
-@dataclass(frozen=True, slots=True)
-class Needs:
+class Needs(Record, frozen=True):
     """The requirements that a node places on its host.
 
     ``directories`` are the directories that the node owns, starting with its home. ``ports`` pairs
@@ -64,7 +63,7 @@ class Needs:
     directories: Sequence[PurePosixPath]
     ports: Sequence[tuple[str, Port]]
     program_setting: str
-    tools: Mapping[str, Problem] = field(default_factory=dict)
+    tools: Mapping[str, Problem]
 
     @property
     def home(self) -> PurePosixPath:
@@ -72,17 +71,16 @@ class Needs:
         return self.directories[0]
 
 
-@dataclass(slots=True)
-class _Answer:
+class _HostFacts(Record, frozen=True):
     """The output of the check script, as a list of values for each key."""
 
-    words: dict[str, list[str]] = field(default_factory=dict)
+    values: dict[str, list[str]]
 
-    def one(self, word: str) -> str:
-        return self.words.get(word, [""])[0]
+    def first(self, key: str) -> str:
+        return self.values.get(key, [""])[0]
 
-    def all(self, word: str) -> list[str]:
-        return self.words.get(word, [])
+    def all(self, key: str) -> list[str]:
+        return self.values.get(key, [])
 
 
 def host_command(needs: Needs, program: PurePosixPath) -> Command:
@@ -105,73 +103,73 @@ def problems_of(
 
     ``program`` is the binary that will be installed, or None if the node will only be started.
     """
-    answer = _read(output)
-    if not answer.all("end"):
+    facts = _read(output)
+    if not facts.all("end"):
         return [
             Problem(
-                f"{needs.node}: the check of its host was interrupted: {output[-200:].strip()!r}",
-                "try again; raftfleet status shows whether the host answers",
+                f"{needs.node}: the host check was interrupted: {output[-200:].strip()!r}",
+                "check with `raftfleet status` that the host is reachable, then try again",
             )
         ]
-    missing = [needs.tools[tool] for tool in needs.tools if tool not in answer.all("tool")]
-    found = [*missing, *_directories(needs, answer), *_ephemeral(needs, answer)]
+    missing = [needs.tools[tool] for tool in needs.tools if tool not in facts.all("tool")]
+    problems = [*missing, *_directories(needs, facts), *_ephemeral(needs, facts)]
     if program is not None:
-        found = [
-            *_program(needs, answer, program),
-            *found,
-            *_room(needs, answer, program),
+        problems = [
+            *_program(needs, facts, program),
+            *problems,
+            *_disk_space(needs, facts, program),
         ]
     if not running:
-        found += _held(needs, answer)
-    return found
+        problems += _ports_in_use(needs, facts)
+    return problems
 
 
-def _read(output: str) -> _Answer:
-    answer = _Answer()
+def _read(output: str) -> _HostFacts:
+    facts = _HostFacts({})
     for line in output.splitlines():
-        word, _, rest = line.partition(" ")
-        answer.words.setdefault(word, []).append(rest.strip())
-    return answer
+        key, _, rest = line.partition(" ")
+        facts.values.setdefault(key, []).append(rest.strip())
+    return facts
 
 
-def _program(needs: Needs, answer: _Answer, program: Artifact) -> Iterator[Problem]:
-    name, machine = needs.node, answer.one("machine")
+def _program(needs: Needs, facts: _HostFacts, program: Artifact) -> Iterator[Problem]:
+    name, machine = needs.node, facts.first("machine")
     if program.architecture not in (None, machine):
         yield Problem(
-            f"{name}: the program is for {program.architecture}, but its host is {machine}",
-            f"install the build for {machine} on it: set {needs.program_setting} for {name}",
+            f"{name}: the binary is built for {program.architecture}, but its host is {machine}",
+            f"set {needs.program_setting} for {name} to a build for {machine}",
         )
-    if program.interpreted and "python3" not in answer.all("tool"):
+    if program.interpreted and "python3" not in facts.all("tool"):
         yield Problem(
-            f"{name}: the program is a Python script, but its host has no python3",
+            f"{name}: the executable is a Python script, but its host has no python3",
             "apt-get install python3-minimal",
         )
 
 
-def _directories(needs: Needs, answer: _Answer) -> Iterator[Problem]:
+def _directories(needs: Needs, facts: _HostFacts) -> Iterator[Problem]:
     name = needs.node
-    for path in answer.all("foreign"):
+    for path in facts.all("foreign"):
         yield Problem(
-            f"{name}: {path} exists, is not empty and was not made by raftfleet (no {MARKER} in it)",
+            f"{name}: {path} exists, is not empty and was not created by raftfleet (no {MARKER} in it)",
             f"choose another directory, or allow raftfleet to use it: touch {path}/{MARKER}",
         )
-    for path in answer.all("file"):
+    for path in facts.all("file"):
         yield Problem(f"{name}: {path} is not a directory", "choose another directory")
-    for path in answer.all("readonly"):
+    for path in facts.all("readonly"):
         yield Problem(
-            f"{name}: no permission to write to {path}, where {needs.home} would be",
+            f"{name}: no permission to write to {path}, where {needs.home} would be created",
             "log in as another user, or set ansible_become: true",
         )
 
 
-def _ephemeral(needs: Needs, answer: _Answer) -> Iterator[Problem]:
+def _ephemeral(needs: Needs, facts: _HostFacts) -> Iterator[Problem]:
     keys = {port: setting for setting, port in needs.ports}
-    span, reserved = answer.one("range"), answer.one("reserved")
+    span, reserved = facts.first("range"), facts.first("reserved")
     try:
         inside = ephemeral_conflicts(keys, span, reserved)
     except ValueError as error:
         yield Problem(
-            f"{needs.node}: its host does not report its ephemeral ports ({error})",
+            f"{needs.node}: cannot read the host's ephemeral port range ({error})",
             "raftfleet needs Linux hosts with /proc",
         )
         return
@@ -179,8 +177,8 @@ def _ephemeral(needs: Needs, answer: _Answer) -> Iterator[Problem]:
         shown = ", ".join(f"{port.number} ({keys[port]})" for port in inside)
         more = ",".join([*filter(None, [reserved]), *(str(port.number) for port in inside)])
         yield Problem(
-            f"{needs.node}: inside its host's ephemeral range {'-'.join(span.split())}, "
-            f"where an outgoing connection may take it, is port {shown}",
+            f"{needs.node}: port {shown} is in the host's ephemeral range "
+            f"{'-'.join(span.split())}, so an outgoing connection could occupy it",
             "choose ports outside the range, or reserve them: "
             f"sysctl -w net.ipv4.ip_local_reserved_ports={more}",
         )
@@ -195,7 +193,7 @@ def ephemeral_conflicts(ports: Iterable[Port], range_text: str, reserved_text: s
     """
     limits = range_text.split()
     if len(limits) != 2:
-        raise ValueError(f"no range of ports: {range_text!r}")
+        raise ValueError(f"invalid port range: {range_text!r}")
     low, high = int(limits[0]), int(limits[1])
     spans = [_span(part) for part in reserved_text.strip().split(",") if part]
     return [
@@ -210,27 +208,29 @@ def _span(part: str) -> tuple[int, int]:
     return int(first), int(last or first)
 
 
-def _held(needs: Needs, answer: _Answer) -> Iterator[Problem]:
+def _ports_in_use(needs: Needs, facts: _HostFacts) -> Iterator[Problem]:
     taken = set()
-    for line in answer.all("held"):
+    for line in facts.all("held"):
         protocol, _, digits = line.partition(" ")
         if re.fullmatch("[0-9A-Fa-f]+", digits):
             taken.add((protocol, int(digits, 16)))
-    held = [one for one in needs.ports if (one[1].protocol, one[1].number) in taken]
+    held = [
+        (setting, port) for setting, port in needs.ports if (port.protocol, port.number) in taken
+    ]
     if held:
         shown = ", ".join(f"{port.protocol} {port.number} ({setting})" for setting, port in held)
         yield Problem(
-            f"{needs.node}: already in use on its host: {shown}",
-            f"see who holds it: ss -tulnp 'sport = :{held[0][1].number}'",
+            f"{needs.node}: ports already in use on its host: {shown}",
+            f"find the process that uses the port: ss -tulnp 'sport = :{held[0][1].number}'",
         )
 
 
-def _room(needs: Needs, answer: _Answer, program: Artifact) -> Sequence[Problem]:
-    numbers = [line.split(" ", 1) for line in answer.all("free") if line[:1].isdecimal()]
+def _disk_space(needs: Needs, facts: _HostFacts, program: Artifact) -> Sequence[Problem]:
+    numbers = [line.split(" ", 1) for line in facts.all("free") if line[:1].isdecimal()]
     if not numbers:
         return ()
     free, mount = int(numbers[0][0]), numbers[0][-1]
-    need = _ROOM_KIB + (0 if answer.all("installed") else program.size // 1024)
+    need = _MIN_FREE_KIB + (0 if facts.all("installed") else program.size // 1024)
     if free >= need:
         return ()
     return (

@@ -23,7 +23,7 @@ __all__ = ["GROUP", "installed_names", "installed_system"]
 GROUP: Final = "raftfleet.systems"
 """The entry point group of adapters."""
 
-_NEEDED: Final = ("ports", "status")
+_REQUIRED_METHODS: Final = ("ports", "status")
 
 
 def installed_names() -> set[str]:
@@ -38,41 +38,48 @@ def installed_system(name: str, shipped: Collection[str]) -> System | None:
     name, if the adapter cannot be imported, is not a valid `System`, or has the name of another
     adapter.
     """
-    found = [offer for offer in offers(GROUP) if offer.name == name]
-    if not found:
+    matches = [offer for offer in offers(GROUP) if offer.name == name]
+    if not matches:
         return None
-    offer, *others = found
+    offer, *duplicates = matches
     if name in shipped:
-        raise offer.error("raftfleet has an adapter of this name itself", _hint(offer))
-    if others:
-        raise offer.error(f"{others[0].package} has an adapter of this name too", _hint(offer))
-    return _made(offer)
+        raise offer.error("raftfleet has a built-in adapter with this name", _hint(offer))
+    if duplicates:
+        raise offer.error(
+            f"{duplicates[0].package} also provides an adapter with this name", _hint(offer)
+        )
+    return _instantiate(offer)
 
 
 def _hint(offer: Offer) -> str:
-    return f"give the entry point another name, or uninstall {offer.package}"
+    return f"rename the entry point, or uninstall {offer.package}"
 
 
-def _made(offer: Offer) -> System:
-    kind = offer.load()
-    if not (inspect.isclass(kind) and System in kind.__mro__):
+def _instantiate(offer: Offer) -> System:
+    adapter_class = offer.load()
+    if not (inspect.isclass(adapter_class) and System in adapter_class.__mro__):
         raise offer.error(
-            f"{offer.entry.value} is no adapter",
+            f"{offer.entry.value} is not an adapter",
             "an adapter is a class that derives from raftfleet.systems.System",
         )
-    for method in _NEEDED:
-        if getattr(kind, method) is getattr(System, method):
-            raise offer.error(f"{kind.__name__} has no method {method}", "every adapter needs it")
+    for method in _REQUIRED_METHODS:
+        if getattr(adapter_class, method) is getattr(System, method):
+            raise offer.error(
+                f"{adapter_class.__name__} has no method {method}",
+                "every adapter must implement it",
+            )
     try:
-        adapter = cast("System", kind())
-    except Exception as error:  # noqa: BLE001 - what somebody's class raises is theirs to see
-        problem = f"{kind.__name__}() raises {type(error).__name__}: {error}"
-        raise offer.error(problem, "an adapter is made without arguments") from None
+        adapter = cast("System", adapter_class())
+    except Exception as error:  # noqa: BLE001 - third-party code can raise anything
+        problem = f"{adapter_class.__name__}() raises {type(error).__name__}: {error}"
+        raise offer.error(problem, "an adapter's constructor must work without arguments") from None
     if getattr(adapter, "name", None) != offer.name:
         raise offer.error(
-            f"{kind.__name__}.name is {getattr(adapter, 'name', None)!r}",
-            f"it must be {offer.name!r}, as the entry point",
+            f"{adapter_class.__name__}.name is {getattr(adapter, 'name', None)!r}",
+            f"it must be {offer.name!r}, the name of the entry point",
         )
     if not getattr(adapter, "groups", ()):
-        raise offer.error(f"{kind.__name__}.groups is missing", 'for example groups = ("raft",)')
+        raise offer.error(
+            f"{adapter_class.__name__}.groups is missing", 'for example groups = ("raft",)'
+        )
     return adapter

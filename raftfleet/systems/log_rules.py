@@ -29,7 +29,7 @@ __all__ = ["LEVELS", "load_log_rules", "read_log_rules"]
 LEVELS = ("TRACE", "DEBUG", "INFO", "WARN", "ERROR")
 _KEYS = tuple(field.name for field in msgspec.structs.fields(LogRule))
 _LISTS = {"levels": LEVELS, "during": tuple(LogWindow)}
-_WITHOUT_EFFECT = ("before", "after", "after_cut", "by", "most")
+_OBSOLETE_KEYS = ("before", "after", "after_cut", "by", "most")
 """Keys of earlier releases that restricted when a line was harmless. They are now ignored."""
 
 
@@ -43,31 +43,31 @@ def read_log_rules(path: Path) -> tuple[LogRule, ...]:
     """Read log rules from a file. Raises `SourceError` with the location of any mistake."""
     loaded = load_yaml(path=path)
     if not isinstance(loaded, list) or not loaded:
-        raise SourceError(f"{path}: wants a list of rules", mark_of(loaded))
+        raise SourceError(f"{path}: must contain a list of rules", mark_of(loaded))
     rules: dict[str, LogRule] = {}
-    for given in loaded:
-        rule = _rule(given)
+    for entry in loaded:
+        rule = _rule(entry)
         if rule.name in rules:
-            raise SourceError(f"there are two rules {rule.name}", mark_of(given))
+            raise SourceError(f"there are two rules named {rule.name}", mark_of(entry))
         rules[rule.name] = rule
     return tuple(rules.values())
 
 
-def _rule(given: Any) -> LogRule:
-    mark = mark_of(given)
-    if not isinstance(given, dict):
-        raise SourceError("a rule is a mapping", mark, hint=f"keys: {', '.join(_KEYS)}")
-    given = {key: value for key, value in given.items() if key not in _WITHOUT_EFFECT}
-    for key in given:
-        _known(key, _KEYS, "key of a log rule", mark_of(key) or mark)
+def _rule(entry: Any) -> LogRule:
+    mark = mark_of(entry)
+    if not isinstance(entry, dict):
+        raise SourceError("a rule must be a mapping", mark, hint=f"keys: {', '.join(_KEYS)}")
+    entry = {key: value for key, value in entry.items() if key not in _OBSOLETE_KEYS}
+    for key in entry:
+        _check_choice(key, _KEYS, "key of a log rule", mark_of(key) or mark)
     for key in ("name", "judge"):
-        if key not in given:
-            raise SourceError(f"a rule wants {key}", mark)
-    plain = {str(key): _value(str(key), value, mark) for key, value in given.items()}
+        if key not in entry:
+            raise SourceError(f"the rule is missing the key {key}", mark)
+    plain = {str(key): _value(str(key), value, mark) for key, value in entry.items()}
     try:
         rule = msgspec.convert(plain, LogRule)
     except msgspec.ValidationError as error:
-        raise SourceError(f"rule {given['name']}: {error}", mark) from None
+        raise SourceError(f"rule {entry['name']}: {error}", mark) from None
     if not (rule.levels or rule.target or rule.message):
         raise SourceError(f"rule {rule.name} would match every line", mark)
     return rule
@@ -78,34 +78,34 @@ def _value(key: str, value: Any, mark: Mark | None) -> Any:
     if key in _LISTS:
         words = value if isinstance(value, list) else [value]
         for word in words:
-            _known(word, _LISTS[key], f"word for {key}", mark_of(word) or at)
+            _check_choice(word, _LISTS[key], f"valid value for {key}", mark_of(word) or at)
         return [str(word) for word in words]
     if key == "judge":
-        _known(value, LogVerdict, "word for judge", at)
+        _check_choice(value, LogVerdict, "valid value for judge", at)
     if key == "message":
-        _checked_expression(value, at)
+        _check_regex(value, at)
     return value
 
 
-def _checked_expression(value: Any, mark: Mark | None) -> None:
+def _check_regex(value: Any, mark: Mark | None) -> None:
     try:
         re.compile(value)
     except TypeError:
-        raise SourceError(f"message wants a text, not {value!r}", mark) from None
+        raise SourceError(f"message must be a string, not {value!r}", mark) from None
     except re.error as error:
-        text = f"message is no regular expression: {error}"
+        text = f"message is not a valid regular expression: {error}"
         raise SourceError(text, mark) from None
-    if odd := re.search(f"[{LOOKALIKE_SPACES}]", value):
+    if lookalike := re.search(f"[{LOOKALIKE_SPACES}]", value):
         raise SourceError(
-            f"message holds {name_character(odd[0])}, which logs do not",
+            f"message contains {name_character(lookalike[0])}, which does not occur in logs",
             mark,
-            hint=f"type an ordinary space; where it is meant, write \\u{ord(odd[0]):04x}",
+            hint=f"type an ordinary space or, if the character is intended, write \\u{ord(lookalike[0]):04x}",
         )
 
 
-def _known(word: Any, known: Iterable[str], what: str, mark: Mark | None) -> None:
+def _check_choice(word: Any, known: Iterable[str], label: str, mark: Mark | None) -> None:
     names = [str(name) for name in known]
     if str(word) not in names:
         close = nearest(str(word), names)
         hint = f"did you mean {close}?" if close else f"known: {', '.join(names)}"
-        raise SourceError(f"{word!r} is not a {what}", mark, hint=hint)
+        raise SourceError(f"{word!r} is not a {label}", mark, hint=hint)

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
 from raftfleet.journal.events import LogTally
 from raftfleet.journal.log_rules import LineBurst
+from raftfleet.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -25,9 +25,9 @@ __all__ = ["Line", "tally", "template_of"]
 _BURST_GAP = 2.0
 """A burst of log lines ends after this many seconds without another line."""
 _ROUTINE = ("TRACE", "DEBUG", "INFO")
-_EXAMPLES = 3
-_LONGEST = 300
-_TEMPLATE = 160
+_MAX_EXAMPLES = 3
+_MAX_EXAMPLE_LENGTH = 300
+_MAX_TEMPLATE_LENGTH = 160
 _QUOTED = re.compile(r'"[^"]*"|\'[^\']*\'')
 _NUMBERED = re.compile(r"\b(?:[0-9a-f]{8,}|(?=[\w.:-]*\d)[\w.:-]+)\b")
 _NO_TIME = -1.0
@@ -47,13 +47,14 @@ def template_of(message: str) -> str:
 
     The variable parts are quoted strings and words that contain a digit, such as addresses and ids.
     """
-    return _NUMBERED.sub("#", _QUOTED.sub("'*'", message[: 4 * _TEMPLATE]))[:_TEMPLATE]
+    return _NUMBERED.sub("#", _QUOTED.sub("'*'", message[: 4 * _MAX_TEMPLATE_LENGTH]))[
+        :_MAX_TEMPLATE_LENGTH
+    ]
 
 
-@dataclass(slots=True)
-class _Count:
-    times: list[float] = field(default_factory=list)
-    examples: list[str] = field(default_factory=list)
+class _Count(Record, frozen=True):
+    times: list[float]
+    examples: list[str]
 
 
 def tally(
@@ -74,10 +75,10 @@ def tally(
     for line in sorted(lines, key=lambda line: _NO_TIME if line.t is None else line.t):
         rule, peer = finder.rule_of(line)
         key = (rule, line.level, line.target, template_of(line.message), peer)
-        count = counts.setdefault(key, _Count())
+        count = counts.setdefault(key, _Count(times=[], examples=[]))
         count.times.append(_NO_TIME if line.t is None else round(line.t, 4))
-        if len(count.examples) < _EXAMPLES and (rule or line.level not in _ROUTINE):
-            count.examples.append(line.message[:_LONGEST])
+        if len(count.examples) < _MAX_EXAMPLES and (rule or line.level not in _ROUTINE):
+            count.examples.append(line.message[:_MAX_EXAMPLE_LENGTH])
     for (rule, level, target, template, peer), count in sorted(counts.items()):
         yield LogTally(
             t=t,
@@ -94,9 +95,9 @@ def tally(
 
 def _names(nodes: Sequence[NodeIdentity]) -> dict[str, str]:
     """Map node ids and addresses to node names, omitting addresses that several nodes share."""
-    shared = Counter(one.address for one in nodes)
-    by_address = {one.address: one.name for one in nodes if shared[one.address] == 1}
-    return by_address | {one.id: one.name for one in nodes}
+    shared = Counter(node.address for node in nodes)
+    by_address = {node.address: node.name for node in nodes if shared[node.address] == 1}
+    return by_address | {node.id: node.name for node in nodes}
 
 
 class _RuleFinder:
@@ -113,16 +114,16 @@ class _RuleFinder:
         candidates = self._candidates.get(key)
         if candidates is None:
             candidates = self._candidates[key] = [
-                one for one in self._rules if _may_match(one[0], *key)
+                (rule, regex) for rule, regex in self._rules if _may_match(rule, *key)
             ]
         for rule, expression in candidates:
-            found = expression.search(line.message)
-            if found:
-                return rule.name, self._peer(found)
+            match = expression.search(line.message)
+            if match:
+                return rule.name, self._peer(match)
         return "", ""
 
-    def _peer(self, found: re.Match[str]) -> str:
-        named = found.groupdict().get("peer") or ""
+    def _peer(self, match: re.Match[str]) -> str:
+        named = match.groupdict().get("peer") or ""
         return self._names.get(named) or self._names.get(named.rpartition(":")[0], "")
 
 

@@ -7,9 +7,10 @@ the same ports or directories.
 from __future__ import annotations
 
 import ipaddress
-from dataclasses import dataclass
 from itertools import combinations, product
 from typing import TYPE_CHECKING
+
+from raftfleet.record import Record
 
 from .setting_errors import mark_at, setting_error
 
@@ -23,12 +24,11 @@ if TYPE_CHECKING:
 
 __all__ = ["Neighbour", "check_addresses", "check_machines"]
 
-_STEP = 1000
-_HIGHEST = 0xFFFF
+_OFFSET_STEP = 1000
+_MAX_PORT = 0xFFFF
 
 
-@dataclass(frozen=True, slots=True)
-class Neighbour:
+class Neighbour(Record, frozen=True):
     """The ports and directories that a node uses, each paired with the setting that configures it.
 
     ``home_setting`` is the setting for the node's home directory. Unlike its other directories, the
@@ -53,78 +53,78 @@ def check_addresses(nodes: Sequence[Node]) -> None:
         address = node.identity.address
         if _is(address, "is_unspecified") or not address:
             raise setting_error(
-                f"{node.name}: the other nodes cannot reach a node at {address or 'no address'!r}",
+                f"{node.name}: other nodes cannot connect to it at {address or 'no address'!r}",
                 mark_at(node.variables, "ansible_host", of_value=True),
                 "set ansible_host, or raft_address, to the machine's own address",
             )
         if len(machines) > 1 and (_is(address, "is_loopback") or address == "localhost"):
             raise setting_error(
-                f"{node.name} advertises {address}, which on every machine means that machine "
-                f"itself, but the nodes are on {len(machines)} machines",
+                f"{node.name} advertises the loopback address {address}, "
+                f"but the nodes are on {len(machines)} machines",
                 mark_at(node.variables, "ansible_host", of_value=True),
                 "set raft_address to an address the other machines can reach",
             )
 
 
-def _is(address: str, what: str) -> bool:
+def _is(address: str, attribute: str) -> bool:
     try:
-        return bool(getattr(ipaddress.ip_address(address), what))
+        return bool(getattr(ipaddress.ip_address(address), attribute))
     except ValueError:
         return False
 
 
-def check_machines(every: Sequence[Neighbour]) -> None:
+def check_machines(neighbours: Sequence[Neighbour]) -> None:
     """Raise `UsageError` if two nodes on one machine use the same port or directory."""
-    for one, other in combinations(every, 2):
-        if one.node.identity.machine == other.node.identity.machine:
-            _check_ports(one, other, every)
-            _check_directories(one, other)
+    for first, second in combinations(neighbours, 2):
+        if first.node.identity.machine == second.node.identity.machine:
+            _check_ports(first, second, neighbours)
+            _check_directories(first, second)
 
 
-def _check_ports(one: Neighbour, other: Neighbour, every: Sequence[Neighbour]) -> None:
-    mine, theirs = one.uses, other.uses
-    both = [use for use in mine if use in theirs]
-    if not both:
+def _check_ports(first: Neighbour, second: Neighbour, neighbours: Sequence[Neighbour]) -> None:
+    first_ports, second_ports = first.uses, second.uses
+    conflicts = [use for use in first_ports if use in second_ports]
+    if not conflicts:
         return
-    protocol, number = both[0]
-    more = f" (and {len(both) - 1} more ports)" if len(both) > 1 else ""
+    protocol, number = conflicts[0]
+    more = f" (and {len(conflicts) - 1} more ports)" if len(conflicts) > 1 else ""
     raise setting_error(
-        f"{one.node.name} and {other.node.name} are on one machine "
-        f"({one.node.identity.machine}) and both use {protocol} port {number}{more}: "
-        f"{mine[both[0]]} of {one.node.name}, {theirs[both[0]]} of {other.node.name}",
-        mark_at(other.node.variables, "raft_port_offset"),
-        _offset_hint(other, every),
+        f"{first.node.name} and {second.node.name} are on one machine "
+        f"({first.node.identity.machine}) and both use {protocol} port {number}{more}: "
+        f"{first_ports[conflicts[0]]} of {first.node.name}, {second_ports[conflicts[0]]} of {second.node.name}",
+        mark_at(second.node.variables, "raft_port_offset"),
+        _offset_hint(second, neighbours),
     )
 
 
-def _offset_hint(other: Neighbour, every: Sequence[Neighbour]) -> str:
+def _offset_hint(neighbour: Neighbour, neighbours: Sequence[Neighbour]) -> str:
     """Suggest the smallest round offset that avoids all ports of the machine's other nodes."""
-    machine = other.node.identity.machine
+    machine = neighbour.node.identity.machine
     taken = {
         use
-        for one in every
-        if one is not other and one.node.identity.machine == machine
-        for use in one.uses
+        for peer in neighbours
+        if peer is not neighbour and peer.node.identity.machine == machine
+        for use in peer.uses
     }
-    shift = int(str(other.node.variables.get("raft_port_offset") or 0))
-    bases = [(protocol, number - shift) for protocol, number in other.uses]
-    for offset in range(_STEP, _HIGHEST, _STEP):
+    shift = int(str(neighbour.node.variables.get("raft_port_offset") or 0))
+    bases = [(protocol, number - shift) for protocol, number in neighbour.uses]
+    for offset in range(_OFFSET_STEP, _MAX_PORT, _OFFSET_STEP):
         moved = {(protocol, number + offset) for protocol, number in bases}
-        if not moved & taken and max(number for _, number in moved) <= _HIGHEST:
-            return f"set raft_port_offset: {offset} for {other.node.name}"
+        if not moved & taken and max(number for _, number in moved) <= _MAX_PORT:
+            return f"set raft_port_offset: {offset} for {neighbour.node.name}"
     return "give each node a different raft_port_offset"
 
 
-def _check_directories(one: Neighbour, other: Neighbour) -> None:
-    home = one.home_setting
-    for (name, path), (name_there, there) in product(one.directories, other.directories):
-        if (path == there or (name != home and there.is_relative_to(path))) or (
-            name_there != home and path.is_relative_to(there)
+def _check_directories(first: Neighbour, second: Neighbour) -> None:
+    home = first.home_setting
+    for (name, path), (second_name, second_path) in product(first.directories, second.directories):
+        if (path == second_path or (name != home and second_path.is_relative_to(path))) or (
+            second_name != home and path.is_relative_to(second_path)
         ):
             raise setting_error(
-                f"{one.node.name} and {other.node.name} are on one machine "
-                f"({one.node.identity.machine}) and share a directory: "
-                f"{name} of {one.node.name} is {path}, {name_there} of {other.node.name} is {there}",
-                mark_at(other.node.variables, name_there),
-                f'{home}: "{other.node.home}/{{{{ inventory_hostname }}}}" keeps them apart',
+                f"{first.node.name} and {second.node.name} are on one machine "
+                f"({first.node.identity.machine}) and share a directory: "
+                f"{name} of {first.node.name} is {path}, {second_name} of {second.node.name} is {second_path}",
+                mark_at(second.node.variables, second_name),
+                f'{home}: "{second.node.home}/{{{{ inventory_hostname }}}}" gives each node its own directory',
             )

@@ -36,53 +36,53 @@ def existing_file(path: str, setting: str, digest: str = "") -> Path:
 
     Raises `UsageError` if the file is missing or the digest does not match.
     """
-    found = Path(path).expanduser()
-    if not found.is_file():
-        what = "is a directory" if found.is_dir() else "does not exist"
+    file = Path(path).expanduser()
+    if not file.is_file():
+        problem = "is a directory" if file.is_dir() else "does not exist"
         raise UsageError(
-            f"{setting}: {found} {what} on this machine",
-            hint=f"it must be a path on the controller; relative paths begin at {Path.cwd()}",
+            f"{setting}: {file} {problem} on this machine",
+            hint=f"it must be a path on the controller; relative paths are resolved from {Path.cwd()}",
         )
-    has = file_digest(found)
-    if digest and has != digest.lower().removeprefix("sha256:"):
-        wanted = f"{setting.partition('_')[0]}_digest"
+    actual = file_digest(file)
+    if digest and actual != digest.lower().removeprefix("sha256:"):
+        digest_setting = f"{setting.partition('_')[0]}_digest"
         raise UsageError(
-            f"{setting}: {found} does not match {wanted}: its SHA-256 is {has}",
-            hint=f"download the file again, or correct {wanted}",
+            f"{setting}: {file} does not match {digest_setting}: its SHA-256 is {actual}",
+            hint=f"download the file again, or correct {digest_setting}",
         )
-    return found
+    return file
 
 
-def program_artifact(path: Path, target: PurePosixPath, wants: str) -> Artifact:
+def program_artifact(path: Path, target: PurePosixPath, hint: str) -> Artifact:
     """Return the `Artifact` that installs a binary at ``target``.
 
     Raises `UsageError`, with ``hint`` as its hint, if the file is not a Linux executable.
     """
-    machine = architecture(path, wants)
+    machine = architecture(path, hint)
     return Artifact(
-        path,
-        target,
-        _MODE,
-        path.stat().st_size,
-        file_digest(path),
-        machine,
+        source=path,
+        target=target,
+        mode=_MODE,
+        size=path.stat().st_size,
+        digest=file_digest(path),
+        architecture=machine,
         interpreted=machine is None,
     )
 
 
-def architecture(program: Path | bytes, wants: str = "") -> str | None:
+def architecture(program: Path | bytes, hint: str = "") -> str | None:
     """Return a binary's architecture as ``uname -m`` prints it, or None for a script.
 
     Raises `UsageError` if the file is not a Linux executable.
     """
     head = program[:20] if isinstance(program, bytes) else _head(program)
-    name = "the program" if isinstance(program, bytes) else str(program)
+    name = "the file" if isinstance(program, bytes) else str(program)
     if head.startswith(b"#!"):
         return None
     if not head.startswith(b"\x7fELF") or len(head) < 20:
         raise UsageError(
-            f"{name} is neither a Linux program nor a script (it begins with {head[:8]!r})",
-            hint=wants or None,
+            f"{name} is neither a Linux binary nor a script (it begins with {head[:8]!r})",
+            hint=hint or None,
         )
     order = ">" if head[5] == 2 else "<"
     machine = struct.unpack_from(f"{order}H", head, 18)[0]

@@ -545,8 +545,8 @@ def needed(part: Part | None, name: str, system: System) -> Part:
     """Return an optional part of an adapter, or raise `TaskError` if it is not implemented."""
     if part is None:
         raise TaskError(
-            f"the adapter of {system.name} has no part {name}, which this needs",
-            hint=f"raftfleet/systems/protocol.py says what the part {name} is",
+            f"the adapter of {system.name} has no part {name}, which this task needs",
+            hint=f"raftfleet/systems/protocol.py describes the part {name}",
         )
     return part
 

@@ -50,8 +50,8 @@ def test_a_wrong_folder_is_refused_and_leaves_nothing(
     damaged = make_recording(tmp_path / "damaged")
     (damaged / "drill.json").write_text("{")
     for folder, words in (
-        (tmp_path, "no recording"),
-        (damaged, "drill.json:1:1: this is no declaration"),
+        (tmp_path, "not a recording"),
+        (damaged, "drill.json:1:1: invalid drill declaration"),
     ):
         assert run(["import", str(folder), "--runs", str(tmp_path / "runs")]) == 5
         assert words in capsys.readouterr().err

@@ -118,5 +118,5 @@ def test_a_user_with_few_rights_can_drill(secured: Fleet) -> None:
     assert [path for path in written if PASSWORD.encode() in path.read_bytes()] == []
 
     output = secured.run(*drills, "-e", "etcd_user=drills", "-e", "etcd_password=wrong")
-    assert "etcd refuses the password of user 'drills'" in output.text
+    assert "etcd rejected the password of user 'drills'" in output.text
     assert output.code != 0

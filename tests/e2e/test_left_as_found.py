@@ -201,7 +201,7 @@ def test_a_rehearsal_of_a_cluster_that_is_not_whole_says_so(
         output = cluster.run("drill", "b-rejoin", "--rehearse", "-i", cluster.inventory)
     assert output.code == ExitCode.TASK_FAILED, output.text
     assert "in the way: n3: " in output.text
-    assert "was not made by raftfleet" in output.text
+    assert "exists, is not empty" in output.text
 
 
 @contextmanager

@@ -177,7 +177,7 @@ def test_a_node_that_wants_a_token_gets_one_and_nobody_else_sees_the_secret(
 
     output.append(wrong.run("drill", "a-remove", "-i", wrong.inventory))
     assert output[2].code not in {0, 250}, output[2].text
-    assert "its admin API refuses the password of user 'keeper'" in output[2].text
+    assert "admin API rejected the password of user 'keeper'" in output[2].text
 
     for one in output:
         assert SECRET not in one.text

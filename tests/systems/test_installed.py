@@ -85,7 +85,7 @@ def test_the_adapter_of_a_package_is_found_by_its_name(install: Install) -> None
         ("nameless", "somebodys_adapters:Nameless", "Nameless.name is None"),
         ("good", "somebodys_adapters:Renamed", "Renamed.name is 'other'"),
         ("groupless", "somebodys_adapters:Groupless", "Groupless.groups is missing"),
-        ("robustmq", "somebodys_adapters:Good", "raftfleet has an adapter of this name itself"),
+        ("robustmq", "somebodys_adapters:Good", "raftfleet has a built-in adapter with this name"),
     ],
 )
 def test_a_package_that_brings_no_adapter_is_named_when_it_is_asked_for(
@@ -116,6 +116,6 @@ def test_a_recording_that_nobody_knows_names_the_packages_that_are_broken(
     install: Install, tmp_path: Path
 ) -> None:
     install(gone="not_there_at_all:X")
-    with pytest.raises(UsageError, match="no recording that raftfleet knows") as caught:
+    with pytest.raises(UsageError, match="not a recording in a supported format") as caught:
         read_recording(tmp_path)
     assert "gone of their-package" in str(caught.value.hint)

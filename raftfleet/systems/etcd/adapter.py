@@ -24,7 +24,7 @@ from .status import GROUP, NodeView, read_version
 from .store import delete, put, read_keys, stored_keys, swap, write_nothing
 from .timing import exit_times_of, timing_of
 from .variables import PREFIX, home_of, read_variables
-from .versions import enable_downgrade, program_version, why_no_way_back
+from .versions import downgrade_blocker, enable_downgrade, program_version
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -115,7 +115,7 @@ class Etcd(System):
 
     def no_way_back(self, old: str, new: str) -> str:
         """Return why etcd cannot be downgraded from ``new`` to ``old``, or "" if it can."""
-        return why_no_way_back(old, new)
+        return downgrade_blocker(old, new)
 
     def allow_way_back(self, at: Access, version: str, *, timeout: float) -> str:
         """Enable the downgrade of the cluster, as `etcdctl downgrade enable` does."""
@@ -163,7 +163,7 @@ class _Reads:
     def latest(
         self, at: Access, keys: Sequence[str], *, timeout: float
     ) -> Mapping[str, str | None]:
-        return read_keys(at, keys, timeout=timeout, own=False)
+        return read_keys(at, keys, timeout=timeout, serializable=False)
 
 
 class _Swaps:
@@ -218,7 +218,7 @@ class _Deploy:
         if not variables.binary:
             return ()
         path = existing_file(variables.binary, f"{PREFIX}binary", variables.digest)
-        wants = f"{PREFIX}binary must be an etcd that was built for the hosts"
+        wants = f"{PREFIX}binary must be an etcd binary built for the hosts"
         return (program_artifact(path, _PROGRAM, wants),)
 
     def files(self, node: Node, nodes: Sequence[Node]) -> Mapping[PurePosixPath, str]:
@@ -228,13 +228,13 @@ class _Deploy:
     def command(self, node: Node) -> Command:
         """Return the command that runs etcd. Without data, it bootstraps or joins a cluster."""
         variables = read_variables(node.name, node.variables)
-        given = {str(name): str(value) for name, value in variables.environment.items()}
+        environment = {str(name): str(value) for name, value in variables.environment.items()}
         program = f"./{_PROGRAM}" if variables.binary else "etcd"
         # Without `logger: zap`, etcd 3.4 logs local time without a time zone.
-        given = {"TZ": "UTC", **given}
+        environment = {"TZ": "UTC", **environment}
         joins = f"[ ! -e {JOINS} ] || {variable_of('initial-cluster-state')}=existing"
         line = f"set -a; . ./{ENVIRONMENT_FILE}; {joins}; set +a; exec {program}"
-        return Command(line, env=given, cwd=node.home)
+        return Command(line, env=environment, cwd=node.home)
 
     def as_started(self, node: Node, environment: Mapping[str, str]) -> Node:
         """Return the node with the heartbeat and election timeout from its start environment."""
@@ -242,12 +242,12 @@ class _Deploy:
             "heartbeat_interval": "heartbeat-interval",
             "election_timeout": "election-timeout",
         }
-        found = {
+        timing = {
             f"{PREFIX}{name}": environment[variable_of(option)]
             for name, option in options.items()
             if variable_of(option) in environment
         }
-        return replace(node, variables={**node.variables, **found})
+        return replace(node, variables={**node.variables, **timing})
 
     def directories(self, node: Node) -> Sequence[PurePosixPath]:
         """Return the install root and the data directory."""
@@ -261,8 +261,8 @@ class _Deploy:
 def _neighbour(settings: Settings) -> Neighbour:
     """Return a node's ports and directories. Directories of externally managed nodes are omitted."""
     home, node = f"{PREFIX}home", settings.node
-    ours = node.home != node.home.parent
-    directories = [(home, node.home), (f"{PREFIX}data_dir", settings.data_dir)] if ours else []
+    managed = node.home != node.home.parent
+    directories = [(home, node.home), (f"{PREFIX}data_dir", settings.data_dir)] if managed else []
     return Neighbour(node, _ports(settings), directories, home)
 
 
@@ -273,8 +273,8 @@ def _ports(settings: Settings) -> list[tuple[str, Port]]:
 def _needs(node: Node) -> host_check.Needs:
     settings = settings_of(node)
     missing = Problem(
-        f"{node.name}: its host has no etcd",
-        f"apt-get install etcd-server, or set {PREFIX}binary to a program on this machine",
+        f"{node.name}: etcd is not installed on its host",
+        f"apt-get install etcd-server, or set {PREFIX}binary to an etcd binary on the controller",
     )
     return host_check.Needs(
         node.name,

@@ -62,14 +62,16 @@ def read_digest(at: Access, revision: int, *, timeout: float) -> StoreDigest:
     """
     until = time.monotonic() + timeout
     body = json.dumps({"revision": revision}).encode()
-    answer = post(at, "maintenance/hashkv", body, timeout=timeout)
-    shown = answer.body
-    if answer.status != _OK:
+    response = post(at, "maintenance/hashkv", body, timeout=timeout)
+    content = response.body
+    if response.status != _OK:
         left = max(0.001, until - time.monotonic())
-        shown = read_peer_port(at, "/members/hashkv", timeout=left, body=body)
+        content = read_peer_port(at, "/members/hashkv", timeout=left, body=body)
     try:
-        found = msgspec.json.decode(shown, type=_Hash, strict=False)
+        result = msgspec.json.decode(content, type=_Hash, strict=False)
     except (msgspec.MsgspecError, RecursionError):
-        said = shown[:80].decode("utf-8", "replace").strip()
-        raise AccessError(f"no digest up to revision {revision}: {said!r}") from None
-    return StoreDigest(max(0, found.compact_revision), revision, f"{found.hash:08x}")
+        excerpt = content[:80].decode("utf-8", "replace").strip()
+        raise AccessError(
+            f"cannot read the digest up to revision {revision}: {excerpt!r}"
+        ) from None
+    return StoreDigest(max(0, result.compact_revision), revision, f"{result.hash:08x}")

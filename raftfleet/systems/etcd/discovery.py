@@ -39,9 +39,9 @@ _NUMBERS = {
     "election-timeout": f"{PREFIX}election_timeout",
 }
 _CERTIFICATES = {"cert-file": "api_host_cert_file", "key-file": "api_host_key_file"}
-_OF_K3S = "/var/lib/rancher/k3s/server"
+_K3S_DATA_DIR = "/var/lib/rancher/k3s/server"
 """The default data directory of a k3s server."""
-_FILE_OF_K3S = "db/etcd/config"
+_K3S_CONFIG_FILE = "db/etcd/config"
 _KEPT = ("pre-vote", "log-outputs")
 """Options that are copied to `etcd_config`, because drills and log collection depend on them."""
 
@@ -62,45 +62,49 @@ class Discovery:
         # etcd 3.6 can have a separate HTTP listener, and then serves HTTP only there.
         client = _urls(options, "listen-client-http-urls") or _urls(options, "listen-client-urls")
         peer = _urls(options, "listen-peer-urls")
-        found: dict[str, object] = dict(_access(client, peer))
+        variables: dict[str, object] = dict(_access(client, peer))
         if "name" in options:
-            found["raft_node_id"] = options["name"]
+            variables["raft_node_id"] = options["name"]
         directory = options.get("data-dir", "")
         if not directory and (process.environment or _config_file(process)):
             directory = f"{options.get('name', '')}.etcd"
         path = PurePosixPath(process.folder, directory)
         if directory and path.is_absolute():
-            found[f"{PREFIX}data_dir"] = str(path)
+            variables[f"{PREFIX}data_dir"] = str(path)
         if ca := options.get("trusted-ca-file"):  # the client CA usually also signs the servers
-            found["api_ca_file"] = ca
+            variables["api_ca_file"] = ca
             # etcd requires a client certificate. On the member's host, its server certificate can
             # be used.
-            files = {"api_host_ca_file": ca, **_own_certificate(options)}
-            found |= {key: str(PurePosixPath(process.folder, one)) for key, one in files.items()}
-        server, ends, _ = _config_file(process).rpartition(f"/{_FILE_OF_K3S}")
-        if ends:
-            found["kubernetes_config"] = f"{server}/cred/admin.kubeconfig"
-        found |= {name: int(options[one]) for one, name in _NUMBERS.items() if one in options}
+            files = {"api_host_ca_file": ca, **_server_certificate(options)}
+            variables |= {
+                key: str(PurePosixPath(process.folder, file)) for key, file in files.items()
+            }
+        server, in_k3s, _ = _config_file(process).rpartition(f"/{_K3S_CONFIG_FILE}")
+        if in_k3s:
+            variables["kubernetes_config"] = f"{server}/cred/admin.kubeconfig"
+        variables |= {
+            name: int(options[option]) for option, name in _NUMBERS.items() if option in options
+        }
         if kept := {name: options[name] for name in _KEPT if name in options}:
-            found[f"{PREFIX}config"] = kept
-        return found
+            variables[f"{PREFIX}config"] = kept
+        return variables
 
 
 def _options(process: RunningProcess) -> dict[str, str]:
     """Return the effective options. Defaults are added only if the full configuration is readable."""
     path = _config_file(process)
     if not path:
-        given = _given(process)
-        return _DEFAULTS | given if process.environment else given
+        options = _process_options(process)
+        return _DEFAULTS | options if process.environment else options
     if path not in process.files:
         return {}
     try:
-        written = yaml.safe_load(process.files[path]) or {}
+        config = yaml.safe_load(process.files[path]) or {}
     except yaml.YAMLError as error:
-        raise UsageError(f"{path}, the configuration of etcd, cannot be read: {error}") from None
-    security = written.get(_SECURITY)
-    written = {**written, **(security if isinstance(security, dict) else {})}
-    return _DEFAULTS | {name: _text(value) for name, value in written.items() if value is not None}
+        raise UsageError(f"cannot parse etcd's configuration file {path}: {error}") from None
+    security = config.get(_SECURITY)
+    config = {**config, **(security if isinstance(security, dict) else {})}
+    return _DEFAULTS | {name: _text(value) for name, value in config.items() if value is not None}
 
 
 def _config_file(process: RunningProcess) -> str:
@@ -110,16 +114,16 @@ def _config_file(process: RunningProcess) -> str:
     directory is its data directory.
     """
     if PurePosixPath(process.arguments[0].partition(" ")[0]).name.startswith("k3s"):
-        server = process.folder if process.folder.endswith("/server") else _OF_K3S
-        return f"{server}/{_FILE_OF_K3S}"
-    return _given(process).get(_CONFIG_FILE, "")
+        server = process.folder if process.folder.endswith("/server") else _K3S_DATA_DIR
+        return f"{server}/{_K3S_CONFIG_FILE}"
+    return _process_options(process).get(_CONFIG_FILE, "")
 
 
-def _own_certificate(options: Mapping[str, str]) -> dict[str, str]:
-    return {name: options[one] for one, name in _CERTIFICATES.items() if options.get(one)}
+def _server_certificate(options: Mapping[str, str]) -> dict[str, str]:
+    return {name: options[option] for option, name in _CERTIFICATES.items() if options.get(option)}
 
 
-def _given(process: RunningProcess) -> dict[str, str]:
+def _process_options(process: RunningProcess) -> dict[str, str]:
     """Return the options from the environment, overridden by those from the command line."""
     names = (*known_options(), _CONFIG_FILE)
     variables = {variable_of(name): name for name in names}
@@ -149,8 +153,8 @@ def _text(value: object) -> str:
 
 def _urls(options: Mapping[str, str], name: str) -> list[SplitResult]:
     """Return the URLs of an option, with loopback URLs last."""
-    urls = [urlsplit(one.strip()) for one in options.get(name, "").split(",")]
-    return sorted((one for one in urls if one.scheme in {"http", "https"}), key=_is_loopback)
+    urls = [urlsplit(url.strip()) for url in options.get(name, "").split(",")]
+    return sorted((url for url in urls if url.scheme in {"http", "https"}), key=_is_loopback)
 
 
 def _access(
@@ -171,8 +175,8 @@ def _is_loopback(url: SplitResult) -> bool:
     return url.hostname == "localhost" or _is(url.hostname, "is_loopback")
 
 
-def _is(host: str | None, what: str) -> bool:
+def _is(host: str | None, attribute: str) -> bool:
     try:
-        return bool(getattr(ipaddress.ip_address(host or ""), what))
+        return bool(getattr(ipaddress.ip_address(host or ""), attribute))
     except ValueError:
         return False

@@ -51,31 +51,31 @@ def call(at: Access, path: str, body: Mapping[str, object], kind: type[T], *, ti
     Failures that a retry cannot fix raise other errors: `AuthenticationError` if permission is
     denied, and `UsageError` if the gateway is disabled.
     """
-    answer = post(at, path, json.dumps(body).encode(), timeout=timeout)
-    if answer.status == _NOT_FOUND and answer.body.startswith(b"404 page"):
+    response = post(at, path, json.dumps(body).encode(), timeout=timeout)
+    if response.status == _NOT_FOUND and response.body.startswith(b"404 page"):
         raise UsageError(
-            f"{at.node.name}: its etcd has the JSON gateway turned off, which raftfleet needs",
-            hint="etcd 3.4 does that when it reads a configuration file: set enable-grpc-gateway: true there",
+            f"{at.node.name}: etcd's JSON gateway is turned off, but raftfleet needs it",
+            hint="set enable-grpc-gateway: true in etcd's configuration file (in 3.4 the file defaults to false)",
         )
     try:
-        if answer.status == _OK:
-            return msgspec.json.decode(answer.body, type=kind, strict=False)
+        if response.status == _OK:
+            return msgspec.json.decode(response.body, type=kind, strict=False)
         # etcd 3.4 appends a trailer to the JSON body of an error.
-        text, _ = json.JSONDecoder().raw_decode(answer.body.decode("utf-8", "replace"))
+        text, _ = json.JSONDecoder().raw_decode(response.body.decode("utf-8", "replace"))
         message = msgspec.convert(text, _Error).message
     except (msgspec.MsgspecError, ValueError, RecursionError):
-        shown = answer.body[:80].decode("utf-8", "replace")
-        raise AccessError(f"{path} answered HTTP status {answer.status} with {shown!r}") from None
+        shown = response.body[:80].decode("utf-8", "replace")
+        raise AccessError(f"{path} returned HTTP status {response.status} with {shown!r}") from None
     if message == _NO_USER and not at.node.variables.get(USER):
         raise AuthenticationError(
-            f"{at.node.name}: etcd answers only to its users, and no {USER} is set",
+            f"{at.node.name}: etcd requires authentication, but {USER} is not set",
             hint=f"set {USER} and etcd_password in the inventory, or give them with -e @FILE",
         )
     if message == _NOT_ALLOWED:
         raise AuthenticationError(
-            f"{at.node.name}: etcd does not allow {_PUT if path == 'kv/txn' else path} to user "
+            f"{at.node.name}: etcd denied {_PUT if path == 'kv/txn' else path} to user "
             f"{at.node.variables.get(USER)!r}",
-            hint="it needs readwrite on keys that begin with raftfleet-, and the role root to change members",
+            hint="grant the user readwrite on the key prefix raftfleet-; membership changes need the root role",
         )
     raise GatewayError(message)
 

@@ -21,7 +21,7 @@ class _Renewed(msgspec.Struct, frozen=True, rename={"seconds": "TTL"}):
     seconds: int = 0
 
 
-class _Answer(msgspec.Struct, frozen=True):
+class _KeepAlive(msgspec.Struct, frozen=True):
     result: _Renewed = _Renewed()
 
 
@@ -36,9 +36,9 @@ class Locks:
         """Grant a lease, then create the lock's key with that lease unless the key exists."""
         until = time.monotonic() + timeout
         lease = {"ID": str(holder), "TTL": str(int(self.seconds))}
-        made = ask_for_change(at, "lease/grant", lease, msgspec.Raw, timeout)
-        if not isinstance(made, msgspec.Raw):
-            return made
+        granted = ask_for_change(at, "lease/grant", lease, msgspec.Raw, timeout)
+        if not isinstance(granted, msgspec.Raw):
+            return granted
         taken = create_with_lease(at, lock, holder, timeout=max(0.001, until - time.monotonic()))
         if isinstance(taken, CasMismatch):
             self.release(at, lock, holder, timeout=max(0.001, until - time.monotonic()))
@@ -49,13 +49,13 @@ class Locks:
     ) -> WriteOutcome | CasMismatch:
         """Renew the lease."""
         del lock
-        said = ask_for_change(at, "lease/keepalive", {"ID": str(holder)}, _Answer, timeout)
-        if not isinstance(said, _Answer):
-            return said
-        return Ack() if said.result.seconds else CasMismatch()
+        response = ask_for_change(at, "lease/keepalive", {"ID": str(holder)}, _KeepAlive, timeout)
+        if not isinstance(response, _KeepAlive):
+            return response
+        return Ack() if response.result.seconds else CasMismatch()
 
     def release(self, at: Access, lock: str, holder: int, *, timeout: float) -> WriteOutcome:
         """Revoke the lease, which also deletes the lock's key."""
         del lock
-        said = ask_for_change(at, "lease/revoke", {"ID": str(holder)}, msgspec.Raw, timeout)
-        return Ack() if isinstance(said, msgspec.Raw) else said
+        response = ask_for_change(at, "lease/revoke", {"ID": str(holder)}, msgspec.Raw, timeout)
+        return Ack() if isinstance(response, msgspec.Raw) else response

@@ -31,13 +31,13 @@ __all__ = ["USER", "post"]
 USER = f"{PREFIX}user"
 
 _OK = 200
-_LEARNS = 1.0
+_LEARNER_LOGIN_INTERVAL = 1.0
 """The minimum number of seconds between two logins on behalf of a learner."""
-_WANTS_LOGIN = (b"user name is empty", b"invalid auth token", b"revision of auth store is old")
+_LOGIN_REQUIRED = (b"user name is empty", b"invalid auth token", b"revision of auth store is old")
 _NOT_ENABLED = b"authentication is not enabled"
 _LEARNER = b"not supported for learner"
 _NAMED_CERTIFICATE = b"CommonName of client"
-_WRONG = b"invalid user ID or password"
+_WRONG_PASSWORD = b"invalid user ID or password"
 
 
 class _Granted(msgspec.Struct, frozen=True):
@@ -69,16 +69,16 @@ class _Session:
             return token
         # A learner accepts a token only after it has replicated the login, which can take a while.
         if time.monotonic() < self._next_for_learner:
-            raise AccessError("a learner that does not know its users yet")
-        self._next_for_learner = time.monotonic() + _LEARNS
-        for other in _members_beside(at):
-            if token := _log_in(other, until):
+            raise AccessError("the learner has not replicated the authentication data yet")
+        self._next_for_learner = time.monotonic() + _LEARNER_LOGIN_INTERVAL
+        for peer in _logged_in_peers(at):
+            if token := _log_in(peer, until):
                 return token
-        raise AccessError("a learner, and no member is known to log in through")
+        raise AccessError("cannot log in: the node is a learner, and no voting member is available")
 
 
 _sessions: MutableMapping[Access, _Session] = WeakKeyDictionary()
-_adding = threading.Lock()
+_sessions_lock = threading.Lock()
 
 
 def post(at: Access, path: str, body: bytes, *, timeout: float) -> Answer:
@@ -90,24 +90,24 @@ def post(at: Access, path: str, body: bytes, *, timeout: float) -> Answer:
     until = time.monotonic() + timeout
     if not at.node.variables.get(USER):
         return _post(at, path, body, "", until)
-    with _adding:
+    with _sessions_lock:
         session = _sessions.setdefault(at, _Session())
     token = session.token
     if token is None and path.startswith("kv/"):
         # Log in first, because etcd rejects an unauthenticated write only after appending it to the
         # log.
         token = session.renew(at, None, until)
-    answer = _post(at, path, body, token or "", until)
-    if answer.status == _OK or not any(one in answer.body for one in _WANTS_LOGIN):
-        return answer
+    response = _post(at, path, body, token or "", until)
+    if response.status == _OK or not any(error in response.body for error in _LOGIN_REQUIRED):
+        return response
     return _post(at, path, body, session.renew(at, token, until), until)
 
 
-def _members_beside(at: Access) -> list[Access]:
+def _logged_in_peers(at: Access) -> list[Access]:
     """Return the connections to other nodes that are logged in with the same credentials."""
-    with _adding:
-        known = [one for one, session in _sessions.items() if session.token and one is not at]
-    return [one for one in known if _credentials(one) == _credentials(at)]
+    with _sessions_lock:
+        known = [peer for peer, session in _sessions.items() if session.token and peer is not at]
+    return [peer for peer in known if _credentials(peer) == _credentials(at)]
 
 
 def _credentials(at: Access) -> tuple[str, str]:
@@ -117,36 +117,36 @@ def _credentials(at: Access) -> tuple[str, str]:
 
 def _post(at: Access, path: str, body: bytes, token: str, until: float) -> Answer:
     headers = {"Authorization": token} if token else None
-    answer = at.request(
+    response = at.request(
         "client", "POST", f"/v3/{path}", timeout=_left(until), body=body, headers=headers
     )
-    if answer.status != _OK and _NAMED_CERTIFICATE in answer.body:
+    if response.status != _OK and _NAMED_CERTIFICATE in response.body:
         raise AuthenticationError(
-            f"{at.node.name}: with authentication, etcd accepts no certificate with a CommonName here",
-            hint="give api_cert_file a certificate without one; the user is that of etcd_user",
+            f"{at.node.name}: with authentication enabled, etcd's gateway rejects client certificates that have a CommonName",
+            hint="set api_cert_file to a certificate without a CommonName; etcd_user selects the user",
         )
-    return answer
+    return response
 
 
 def _log_in(at: Access, until: float) -> str | None:
     """Log in and return the token: "" if authentication is disabled, None if the node is a learner."""
     user, password = _credentials(at)
-    asked = json.dumps({"name": user, "password": password}).encode()
-    answer = _post(at, "auth/authenticate", asked, "", until)
-    if _NOT_ENABLED in answer.body:
+    body = json.dumps({"name": user, "password": password}).encode()
+    response = _post(at, "auth/authenticate", body, "", until)
+    if _NOT_ENABLED in response.body:
         return ""
-    if _LEARNER in answer.body:
+    if _LEARNER in response.body:
         return None
-    if _WRONG in answer.body:
+    if _WRONG_PASSWORD in response.body:
         raise AuthenticationError(
-            f"{at.node.name}: etcd refuses the password of user {user!r}",
-            hint=f"{PREFIX}user and {PREFIX}password are those of `etcdctl user add`",
+            f"{at.node.name}: etcd rejected the password of user {user!r}",
+            hint=f"{PREFIX}user and {PREFIX}password must match a user created with `etcdctl user add`",
         )
     try:
-        return msgspec.json.decode(answer.body, type=_Granted).token
+        return msgspec.json.decode(response.body, type=_Granted).token
     except (msgspec.MsgspecError, RecursionError):
         # Do not show the response, because it may contain a token.
-        raise AccessError(f"logging in gave no token, but HTTP status {answer.status}") from None
+        raise AccessError(f"the login returned no token (HTTP status {response.status})") from None
 
 
 def _left(until: float) -> float:

@@ -63,9 +63,9 @@ _COLUMNS = re.compile(
     r"([\dT:.Z+-]+)\t([a-z]+)\t(?:([\w.-]+)\t)?([^\t]+\.go:\d+)\t([^\t]*)(?:\t(\{.*\}))?"
 )
 _TOKEN = re.compile(rb'(invalid auth token(?:: |[^\n]*?"token": ?"))[^"\s]+')
-_BEFORE_ITS_OPTIONS = "flags"
+_STARTUP_TARGET = "flags"
 """The target of the lines that etcd logs before it has read its `log-level` option."""
-_WHERE_IT_WAS = {"local-member-id", "cluster-id", "stacktrace"}
+_IGNORED_FIELDS = {"local-member-id", "cluster-id", "stacktrace"}
 
 
 class Logs:
@@ -79,7 +79,7 @@ class Logs:
     def files(self, node: Node) -> Sequence[str]:
         """Return the files in etcd's `log-outputs` option, or the process's output by default."""
         named = settings_of(node).options.get("log-outputs", "default").split(",")
-        return tuple(dict.fromkeys(one if "/" in one else OUTPUT for one in named))
+        return tuple(dict.fromkeys(output if "/" in output else OUTPUT for output in named))
 
     def rules(self) -> Sequence[LogRule]:
         """Return the rules in `config/logs/etcd.yml`."""
@@ -105,36 +105,36 @@ def redact(text: bytes) -> bytes:
 
 
 def _records(text: str, zone: tzinfo) -> Iterator[tuple[float, str, str, str]]:
-    moment = None
+    timestamp = None
     for line in text.splitlines():
         try:
             record = _record(line, zone)
         except (msgspec.MsgspecError, ValueError, RecursionError):
             continue  # the line is still being written
         if record is not None:
-            moment, level, target, message = record
-            early = target == _BEFORE_ITS_OPTIONS and level == "INFO"
-            yield moment, "DEBUG" if early else level, target, message
-        elif moment is not None and line.startswith(("panic: ", "fatal error: ")):
-            yield moment, "ERROR", "runtime", line
+            timestamp, level, target, message = record
+            early = target == _STARTUP_TARGET and level == "INFO"
+            yield timestamp, "DEBUG" if early else level, target, message
+        elif timestamp is not None and line.startswith(("panic: ", "fatal error: ")):
+            yield timestamp, "ERROR", "runtime", line
 
 
 def _record(line: str, zone: tzinfo) -> tuple[float, str, str, str] | None:
     if line.startswith("{"):
         return _structured(msgspec.json.decode(line, type=dict[str, Any]))
-    if found := _TEXT.fullmatch(line):
-        stamp, level, package, message = found.groups()
-        return _moment(stamp, zone), _level(level), package.rpartition("/")[2], message
-    if found := _COLUMNS.fullmatch(line):
-        stamp, level, logger, caller, message, more = found.groups()
+    if match := _TEXT.fullmatch(line):
+        stamp, level, package, message = match.groups()
+        return _unix_time(stamp, zone), _level(level), package.rpartition("/")[2], message
+    if match := _COLUMNS.fullmatch(line):
+        stamp, level, logger, caller, message, more = match.groups()
         fields = msgspec.json.decode(more, type=dict[str, Any]) if more else {}
-        own = {"ts": stamp, "level": level, "logger": logger or "", "caller": caller}
-        return _structured({**fields, **own, "msg": message})
-    if found := _PLAIN.fullmatch(line):
-        raft, before, stamp, after, message = found.groups()
+        columns = {"ts": stamp, "level": level, "logger": logger or "", "caller": caller}
+        return _structured({**fields, **columns, "msg": message})
+    if match := _PLAIN.fullmatch(line):
+        raft, before, stamp, after, message = match.groups()
         # The timestamp is in whole seconds. Round up, so that no line appears to precede its cause.
-        moment = _moment(stamp.replace("/", "-"), zone) + 1
-        return moment, _level(before or after or "INFO"), raft or "grpc", message
+        timestamp = _unix_time(stamp.replace("/", "-"), zone) + 1
+        return timestamp, _level(before or after or "INFO"), raft or "grpc", message
     return None
 
 
@@ -152,18 +152,18 @@ class _Fields(msgspec.Struct, frozen=True):
 def _structured(fields: dict[str, Any]) -> tuple[float, str, str, str]:
     """Convert a zap record, appending its error and extra fields to the message."""
     known = msgspec.convert(fields, _Fields)
-    moment = _moment(known.ts) if isinstance(known.ts, str) else known.ts
+    timestamp = _unix_time(known.ts) if isinstance(known.ts, str) else known.ts
     message = known.msg.strip(" .")
     if known.error:
         message += f": {known.error}"
-    rest = fields.keys() - _WHERE_IT_WAS - {*_Fields.__struct_fields__}
+    rest = fields.keys() - _IGNORED_FIELDS - {*_Fields.__struct_fields__}
     if rest:
         message += f" ({', '.join(f'{name}={fields[name]}' for name in fields if name in rest)})"
     target = known.logger or known.caller.rpartition("/")[0]
-    return moment, _level(known.level.upper()), target, message
+    return timestamp, _level(known.level.upper()), target, message
 
 
-def _moment(stamp: str, zone: tzinfo | None = None) -> float:
+def _unix_time(stamp: str, zone: tzinfo | None = None) -> float:
     at = datetime.fromisoformat(stamp)
     return (at.replace(tzinfo=zone) if zone else at).timestamp()
 

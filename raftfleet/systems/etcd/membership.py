@@ -47,22 +47,22 @@ class Membership:
 
     def promote(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
         """Promote a learner to a voter. etcd refuses if the learner is too far behind."""
-        return self._by_number(at, "promote", node, timeout)
+        return self._change_by_id(at, "promote", node, timeout)
 
     def remove(self, at: Access, node: Node, *, timeout: float) -> WriteOutcome:
         """Remove a member. Its process then exits by itself."""
-        return self._by_number(at, "remove", node, timeout)
+        return self._change_by_id(at, "remove", node, timeout)
 
-    def _by_number(self, at: Access, path: str, node: Node, timeout: float) -> WriteOutcome:
+    def _change_by_id(self, at: Access, path: str, node: Node, timeout: float) -> WriteOutcome:
         until = time.monotonic() + timeout
         try:
             members = read_members(at, timeout=timeout)
         except AccessError as error:
             return Refused(str(error))
-        number = next((one.id for one in members if _is(one, node)), None)
-        if number is None:
+        member_id = next((member.id for member in members if _is(member, node)), None)
+        if member_id is None:
             return Refused(f"etcd has no member {node.identity.id}")
-        return _change(at, path, {"ID": str(number)}, max(0.001, until - time.monotonic()))
+        return _change(at, path, {"ID": str(member_id)}, max(0.001, until - time.monotonic()))
 
 
 def _is(member: Member, node: Node) -> bool:
@@ -77,8 +77,8 @@ def _change(at: Access, path: str, body: dict[str, object], timeout: float) -> W
     except UnsentError as error:
         return Refused(str(error))
     except GatewayError as error:
-        unclear = error.message.startswith(_MAY_HAVE_CHANGED)
-        return Unknown(error.message) if unclear else Refused(error.message)
+        indeterminate = error.message.startswith(_MAY_HAVE_CHANGED)
+        return Unknown(error.message) if indeterminate else Refused(error.message)
     except AccessError as error:
         return Unknown(str(error))
     return Ack()

@@ -10,12 +10,12 @@ from __future__ import annotations
 import ipaddress
 import re
 import shlex
-from dataclasses import dataclass
 from functools import cache
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
 from raftfleet.journal.values import Port
+from raftfleet.record import Record
 from raftfleet.shipped import shipped
 from raftfleet.systems.setting_errors import mark_at, nearest_hint, setting_error
 
@@ -34,7 +34,7 @@ ENVIRONMENT_FILE = PurePosixPath("config/etcd.env")
 _CONFIG = f"{PREFIX}config"
 _HIGHEST_PORT = 0xFFFF
 _NAME = re.compile(r"[^\s,=]+")
-_ELSEWHERE = {
+_DERIVED_OPTIONS = {
     "name": "raft_node_id",
     "data-dir": f"{PREFIX}data_dir",
     "heartbeat-interval": f"{PREFIX}heartbeat_interval",
@@ -60,8 +60,7 @@ def variable_of(option: str) -> str:
     return f"ETCD_{option.replace('-', '_').upper()}"
 
 
-@dataclass(frozen=True, slots=True)
-class Settings:
+class Settings(Record, frozen=True):
     """One etcd node's settings. ``options`` holds all etcd options except the member list."""
 
     node: Node
@@ -89,9 +88,9 @@ class Settings:
 
     def environment_file(self, nodes: Sequence[Node]) -> str:
         """Render the environment file with all options. ``nodes`` are all nodes of the cluster."""
-        members = ",".join(f"{one.identity.id}={settings_of(one).peer_url}" for one in nodes)
-        given = {"initial-cluster-state": "new", **self.options, "initial-cluster": members}
-        lines = [f"{variable_of(name)}={shlex.quote(text)}" for name, text in given.items()]
+        members = ",".join(f"{node.identity.id}={settings_of(node).peer_url}" for node in nodes)
+        config = {"initial-cluster-state": "new", **self.options, "initial-cluster": members}
+        lines = [f"{variable_of(name)}={shlex.quote(text)}" for name, text in config.items()]
         header = (
             f"# Written by raftfleet for {self.node.name}; the next deployment overwrites it.\n"
         )
@@ -102,13 +101,13 @@ def settings_of(node: Node) -> Settings:
     """Return a node's settings. Raises `UsageError` for an unknown option or invalid value."""
     variables = read_variables(node.name, node.variables)
     _check(node, variables)
-    given = {name: _option(node, variables.config, name) for name in variables.config}
-    settings = Settings(node, variables, given)
+    config = {name: _option(node, variables.config, name) for name in variables.config}
+    settings = Settings(node, variables, config)
     client, peer = settings.ports
     everywhere, address = _addresses(node.identity.address)
     # etcd uses TLS on a port if it has a certificate for it, and the URL scheme has to match.
-    client_scheme = "https" if given.keys() & {"cert-file", "auto-tls"} else "http"
-    peer_scheme = "https" if given.keys() & {"peer-cert-file", "peer-auto-tls"} else "http"
+    client_scheme = "https" if config.keys() & {"cert-file", "auto-tls"} else "http"
+    peer_scheme = "https" if config.keys() & {"peer-cert-file", "peer-auto-tls"} else "http"
     options = {
         "name": node.identity.id,
         # Use a subdirectory, because etcd warns about raftfleet's marker file in its data
@@ -121,7 +120,7 @@ def settings_of(node: Node) -> Settings:
         "listen-peer-urls": f"{peer_scheme}://{everywhere}:{peer.number}",
         "initial-advertise-peer-urls": f"{peer_scheme}://{address}:{peer.number}",
     }
-    return Settings(node, variables, options | given)
+    return Settings(node, variables, options | config)
 
 
 def _addresses(address: str) -> tuple[str, str]:
@@ -136,14 +135,14 @@ def _addresses(address: str) -> tuple[str, str]:
 def _check(node: Node, variables: Variables) -> None:
     if not _NAME.fullmatch(node.identity.id):
         raise setting_error(
-            f"{node.name}: a member of etcd cannot be named {node.identity.id!r}",
+            f"{node.name}: an etcd member cannot be named {node.identity.id!r}",
             mark_at(node.variables, "raft_node_id", of_value=True),
-            "set raft_node_id to a name without blanks, commas and =",
+            "set raft_node_id to a name without spaces, commas or =",
         )
     for name in ("client_port", "peer_port"):
         if getattr(variables, name) + variables.port_offset > _HIGHEST_PORT:
             raise setting_error(
-                f"{node.name}: {PREFIX}{name} plus raft_port_offset is beyond {_HIGHEST_PORT}",
+                f"{node.name}: {PREFIX}{name} plus raft_port_offset exceeds {_HIGHEST_PORT}",
                 mark_at(node.variables, "raft_port_offset", of_value=True),
                 "choose a smaller raft_port_offset",
             )
@@ -156,33 +155,33 @@ def _check(node: Node, variables: Variables) -> None:
         )
 
 
-def _option(node: Node, given: Mapping[str, object], name: str) -> str:
+def _option(node: Node, config: Mapping[str, object], name: str) -> str:
     """Validate an option in `etcd_config` and return its value as a string."""
-    mark = mark_at(given, name)
-    if name in _ELSEWHERE:
+    mark = mark_at(config, name)
+    if name in _DERIVED_OPTIONS:
         raise setting_error(
-            f"{node.name}: {_CONFIG}: {name} is not set directly",
+            f"{node.name}: {_CONFIG}: {name} cannot be set directly",
             mark,
-            f"it comes from {_ELSEWHERE[name]}",
+            f"it is derived from {_DERIVED_OPTIONS[name]}",
         )
     if name not in known_options():
         raise setting_error(
-            f"{node.name}: {_CONFIG}: {name} is not an option of etcd",
+            f"{node.name}: {_CONFIG}: {name} is not an etcd option",
             mark,
             nearest_hint(
                 name,
                 known_options(),
-                f"for an option of a newer etcd: {PREFIX}environment: {{{variable_of(name)}: ...}}",
+                f"to set an option of a newer etcd version, use {PREFIX}environment: {{{variable_of(name)}: ...}}",
             ),
         )
-    value = given[name]
+    value = config[name]
     if isinstance(value, bool):
         return str(value).lower()
-    if isinstance(value, list) and all(isinstance(one, str) for one in value):
+    if isinstance(value, list) and all(isinstance(item, str) for item in value):
         return ",".join(value)
     if not isinstance(value, str | int | float):
         raise setting_error(
-            f"{node.name}: {_CONFIG}: {name} wants a text, a number or a list of texts, not {value!r}",
-            mark_at(given, name, of_value=True),
+            f"{node.name}: {_CONFIG}: {name} must be a string, a number or a list of strings, not {value!r}",
+            mark_at(config, name, of_value=True),
         )
     return str(value)

@@ -30,7 +30,7 @@ __all__ = ["GROUP", "Member", "NodeView", "read_members", "read_version"]
 
 GROUP = "raft"
 _ALARM = re.compile(r"alarm:(\w+)")
-_STOPS_WRITES = {
+_WRITE_BLOCKING_ALARMS = {
     "NOSPACE": "compact and defragment it, then `etcdctl alarm disarm`",
     "CORRUPT": "replace the member whose data differ, then `etcdctl alarm disarm`",
 }
@@ -54,7 +54,7 @@ class _Status(msgspec.Struct, frozen=True, rename="camel"):
     @property
     def alarms(self) -> tuple[str, ...]:
         """The names of the active alarms, such as NOSPACE, extracted from ``errors``."""
-        return tuple(sorted({found[1] for one in self.errors if (found := _ALARM.search(one))}))
+        return tuple(sorted({match[1] for error in self.errors if (match := _ALARM.search(error))}))
 
 
 class _Raft(msgspec.Struct, frozen=True, rename={"state": "raftState"}):
@@ -112,8 +112,8 @@ def read_members(at: Access, *, timeout: float) -> Sequence[Member]:
     Raises `AccessError`. It always does so for a learner, which serves the list only on its peer
     port.
     """
-    asked = {"linearizable": False}
-    return call(at, "cluster/member/list", asked, _Members, timeout=timeout).members
+    request = {"linearizable": False}
+    return call(at, "cluster/member/list", request, _Members, timeout=timeout).members
 
 
 def _read_at_peer_port(at: Access, *, timeout: float) -> Sequence[Member]:
@@ -121,7 +121,7 @@ def _read_at_peer_port(at: Access, *, timeout: float) -> Sequence[Member]:
     try:
         return msgspec.json.decode(listed, type=list[_PeerMember])
     except (msgspec.MsgspecError, RecursionError) as error:
-        raise AccessError(f"/members of the peer port cannot be read: {error}") from None
+        raise AccessError(f"cannot parse /members from the peer port: {error}") from None
 
 
 class NodeView:
@@ -143,24 +143,24 @@ class NodeView:
     def read(self, *, timeout: float) -> GroupStatus:
         """Return the node's local view. Raises `AccessError` if it does not respond in time."""
         until = time.monotonic() + timeout
-        seen = self._status(until)
-        applied, committed = seen.raft_applied_index, seen.raft_index
+        status = self._status(until)
+        applied, committed = status.raft_applied_index, status.raft_index
         if applied > committed:
             # etcd reads the two indices one after the other, so the commit index may be stale.
             committed = self._status(until).raft_index
-        term, role, leader = self._vote(seen, until)
-        members = self._members(seen, until)
+        term, role, leader = self._leadership(status, until)
+        members = self._members(status, until)
         return GroupStatus(
             term=term,
-            role=Role.LEARNER if seen.is_learner else role,
+            role=Role.LEARNER if status.is_learner else role,
             leader=self._names.get(leader, str(leader)) if leader else None,
             last_log=committed,
-            alarms=seen.alarms,
+            alarms=status.alarms,
             no_failover=next(
                 (
-                    f"whoever leads refuses writes because of the alarm {alarm}: {mends}"
-                    for alarm, mends in _STOPS_WRITES.items()
-                    if alarm in seen.alarms
+                    f"any leader will refuse writes while the {alarm} alarm is active: {remedy}"
+                    for alarm, remedy in _WRITE_BLOCKING_ALARMS.items()
+                    if alarm in status.alarms
                 ),
                 None,
             ),
@@ -172,31 +172,33 @@ class NodeView:
     def _status(self, until: float) -> _Status:
         return call(self._at, "maintenance/status", {}, _Status, timeout=_left(until))
 
-    def _vote(self, seen: _Status, until: float) -> tuple[int, Role, int]:
+    def _leadership(self, status: _Status, until: float) -> tuple[int, Role, int]:
         """Return term, role and leader, from /debug/vars until the status shows the same values."""
-        if seen.leader and self._settled == (seen.raft_term, seen.leader):
-            role = Role.LEADER if seen.leader == seen.header.member_id else Role.FOLLOWER
-            return seen.raft_term, role, seen.leader
+        if status.leader and self._settled == (status.raft_term, status.leader):
+            role = Role.LEADER if status.leader == status.header.member_id else Role.FOLLOWER
+            return status.raft_term, role, status.leader
         raft = _read_raft(self._at, timeout=_left(until))
         self._settled = (raft.term, int(raft.lead, 16))
         return raft.term, _ROLES[raft.state], int(raft.lead, 16)
 
-    def _members(self, seen: _Status, until: float) -> Sequence[Member] | None:
-        state = (seen.header.cluster_id, seen.header.member_id, seen.raft_applied_index)
+    def _members(self, status: _Status, until: float) -> Sequence[Member] | None:
+        state = (status.header.cluster_id, status.header.member_id, status.raft_applied_index)
         if self._listed is None or self._listed[0] != state:
-            read = _read_at_peer_port if seen.is_learner else read_members
+            read = _read_at_peer_port if status.is_learner else read_members
             try:
                 members = read(self._at, timeout=_left(until))
             except AccessError:
-                if seen.is_learner:
+                if status.is_learner:
                     return None
                 raise
-            self._names.update({one.id: self._label(one) for one in members})
+            self._names.update({member.id: self._label(member) for member in members})
             self._listed = (state, members)
         return self._listed[1]
 
     def _labels(self, members: Sequence[Member], *, learners: bool) -> tuple[str, ...]:
-        return tuple(sorted(self._label(one) for one in members if one.is_learner is learners))
+        return tuple(
+            sorted(self._label(member) for member in members if member.is_learner is learners)
+        )
 
     def _label(self, member: Member) -> str:
         """Return a member's name, or its peer URL if no name is known."""
@@ -205,15 +207,17 @@ class NodeView:
 
 
 def _read_raft(at: Access, *, timeout: float) -> _Raft:
-    answer = at.request("client", "GET", "/debug/vars", timeout=timeout)
+    response = at.request("client", "GET", "/debug/vars", timeout=timeout)
     try:
-        raft = msgspec.json.decode(answer.body, type=_Variables).raft
+        raft = msgspec.json.decode(response.body, type=_Variables).raft
     except (msgspec.MsgspecError, RecursionError):
         raft = None
     if raft is None or raft.state not in _ROLES:
-        raise AccessError(f"/debug/vars does not show its term (HTTP status {answer.status})")
+        raise AccessError(
+            f"/debug/vars does not contain the Raft term (HTTP status {response.status})"
+        )
     if int(raft.id, 16) == 0:
-        raise AccessError("it is shutting down")
+        raise AccessError("the member is shutting down")
     return raft
 
 

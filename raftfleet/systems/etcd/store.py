@@ -30,7 +30,7 @@ __all__ = [
 
 T = TypeVar("T")
 
-_CHANGED_NOTHING = (
+_DEFINITE_FAILURES = (
     "etcdserver: key is not provided",
     "etcdserver: request is too large",
     "etcdserver: too many requests",
@@ -74,8 +74,8 @@ def delete(at: Access, key: str, *, timeout: float) -> WriteOutcome:
 def write_nothing(at: Access, key: str, *, timeout: float) -> None:
     """Test write permission on a key with a transaction whose condition is always false."""
     never = {"key": _encoded(key), "target": "CREATE", "result": "LESS", "create_revision": "0"}
-    put_it = {"request_put": {"key": _encoded(key), "value": ""}}
-    call(at, "kv/txn", {"compare": [never], "success": [put_it]}, msgspec.Raw, timeout=timeout)
+    put_request = {"request_put": {"key": _encoded(key), "value": ""}}
+    call(at, "kv/txn", {"compare": [never], "success": [put_request]}, msgspec.Raw, timeout=timeout)
 
 
 def swap(
@@ -100,21 +100,21 @@ def _absent(key: str) -> dict[str, str]:
 
 
 def _put_if(
-    at: Access, condition: dict[str, str], put_it: dict[str, str], timeout: float
+    at: Access, condition: dict[str, str], put_request: dict[str, str], timeout: float
 ) -> WriteOutcome | CasMismatch:
     body = {
         "compare": [{**condition, "result": "EQUAL"}],
-        "success": [{"request_put": {"key": condition["key"], **put_it}}],
+        "success": [{"request_put": {"key": condition["key"], **put_request}}],
     }
-    answer = ask_for_change(at, "kv/txn", body, _Compared, timeout)
-    if not isinstance(answer, _Compared):
-        return answer
-    return Ack() if answer.succeeded else CasMismatch()
+    response = ask_for_change(at, "kv/txn", body, _Compared, timeout)
+    if not isinstance(response, _Compared):
+        return response
+    return Ack() if response.succeeded else CasMismatch()
 
 
 def _write(at: Access, path: str, body: dict[str, object], timeout: float) -> WriteOutcome:
-    answer = ask_for_change(at, path, body, msgspec.Raw, timeout)
-    return answer if isinstance(answer, Refused | Unknown) else Ack()
+    response = ask_for_change(at, path, body, msgspec.Raw, timeout)
+    return response if isinstance(response, Refused | Unknown) else Ack()
 
 
 def ask_for_change(
@@ -126,40 +126,42 @@ def ask_for_change(
     except UnsentError as error:
         return Refused(str(error))
     except GatewayError as error:
-        certain = error.message in _CHANGED_NOTHING
+        certain = error.message in _DEFINITE_FAILURES
         return Refused(error.message) if certain else Unknown(error.message)
     except AccessError as error:
         return Unknown(str(error))
 
 
 def read_keys(
-    at: Access, keys: Sequence[str], *, timeout: float, own: bool = True
+    at: Access, keys: Sequence[str], *, timeout: float, serializable: bool = True
 ) -> dict[str, str | None]:
     """Read keys, and return None for each missing key.
 
     A ``serializable`` read uses the node's local data. Otherwise the read is linearizable.
     """
     until = time.monotonic() + timeout
-    found: dict[str, str | None] = {}
+    values: dict[str, str | None] = {}
     for key in keys:
         left = until - time.monotonic()
         if left <= 0:
-            raise AccessError(f"{len(found)} of {len(keys)} keys were read in {timeout:g} s")
-        pairs = _range(at, {"key": _encoded(key)}, left, own=own)
-        found[key] = _decoded(pairs[0].value) if pairs else None
-    return found
+            raise AccessError(f"only {len(values)} of {len(keys)} keys were read in {timeout:g} s")
+        pairs = _range(at, {"key": _encoded(key)}, left, serializable=serializable)
+        values[key] = _decoded(pairs[0].value) if pairs else None
+    return values
 
 
 def stored_keys(at: Access, prefix: str, *, timeout: float) -> list[str]:
     """Return the sorted keys in this node's local data that start with ``prefix``."""
     start = prefix.encode() or b"\0"
     body = {"key": _base64(start), "range_end": _base64(_after(start)), "keys_only": True}
-    return [_decoded(one.key) for one in _range(at, body, timeout)]
+    return [_decoded(pair.key) for pair in _range(at, body, timeout)]
 
 
-def _range(at: Access, body: dict[str, object], timeout: float, *, own: bool = True) -> list[_Pair]:
+def _range(
+    at: Access, body: dict[str, object], timeout: float, *, serializable: bool = True
+) -> list[_Pair]:
     """Read a key range. Unless ``serializable`` is set, the node consults the leader first."""
-    return call(at, "kv/range", {**body, "serializable": own}, _Range, timeout=timeout).kvs
+    return call(at, "kv/range", {**body, "serializable": serializable}, _Range, timeout=timeout).kvs
 
 
 def _after(prefix: bytes) -> bytes:

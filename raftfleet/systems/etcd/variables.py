@@ -23,10 +23,10 @@ __all__ = ["PREFIX", "Variables", "home_of", "read_variables"]
 PREFIX = "etcd_"
 _PASSWORD = f"{PREFIX}password"
 
-_Text = Annotated[str, msgspec.Meta(description="a text")]
+_Text = Annotated[str, msgspec.Meta(description="a string")]
 _Port = Annotated[int, msgspec.Meta(ge=1, le=0xFFFF, description="a port from 1 to 65535")]
-_Offset = Annotated[int, msgspec.Meta(ge=0, le=0xFFFF, description="a whole number from 0")]
-_Milliseconds = Annotated[int, msgspec.Meta(ge=1, description="milliseconds, a whole number")]
+_Offset = Annotated[int, msgspec.Meta(ge=0, le=0xFFFF, description="a non-negative integer")]
+_Milliseconds = Annotated[int, msgspec.Meta(ge=1, description="a whole number of milliseconds")]
 _Mapping = Annotated[dict[str, Any], msgspec.Meta(description="a mapping")]
 
 
@@ -67,7 +67,7 @@ def read_variables(node: str, variables: Mapping[str, object]) -> Variables:
                 f"{node}: {name} is not a variable of the etcd adapter",
                 mark_at(variables, name),
                 nearest_hint(
-                    name, _NAMES, f"do not begin the names of your own variables with {PREFIX}"
+                    name, _NAMES, f"the prefix {PREFIX} is reserved, so rename your own variable"
                 ),
             )
     return Variables(
@@ -88,7 +88,7 @@ def _checked(node: str, name: str, variables: Mapping[str, object]) -> Any:
         return msgspec.convert(value, wanted, strict=wanted is _Text)
     except msgspec.ValidationError:
         mark = mark_at(variables, name, of_value=True)
-        text = f"{node}: {name} wants {wanted.__metadata__[0].description}"
+        text = f"{node}: {name} must be {wanted.__metadata__[0].description}"
         if name != _PASSWORD:
             text += f", not {value!r}"
         elif mark:
@@ -104,8 +104,8 @@ def home_of(node: str, variables: Mapping[str, object]) -> PurePosixPath:
     path = PurePosixPath(home)
     if not path.is_absolute() or path == path.parent or ".." in path.parts:
         raise setting_error(
-            f"{node}: {name} wants an absolute path below /, not {home!r}",
+            f"{node}: {name} must be an absolute path below /, not {home!r}",
             mark_at(variables, name, of_value=True),
-            "for example /opt/etcd: raftfleet manages everything in it",
+            "for example /opt/etcd (raftfleet manages the entire directory)",
         )
     return path

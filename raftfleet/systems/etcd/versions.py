@@ -22,12 +22,12 @@ from .gateway import GatewayError, call
 if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access
 
-__all__ = ["enable_downgrade", "program_version", "why_no_way_back"]
+__all__ = ["downgrade_blocker", "enable_downgrade", "program_version"]
 
-_SAYS: Final = re.compile(r"etcd Version: (\S+)")
+_VERSION_OUTPUT: Final = re.compile(r"etcd Version: (\S+)")
 _MINOR: Final = re.compile(r"(\d+)\.(\d+)")
 _TIMEOUT: Final = 10.0
-_CAN_BE_LOWERED: Final = (3, 6)
+_SUPPORTS_DOWNGRADE: Final = (3, 6)
 
 
 class _Versions(msgspec.Struct, frozen=True):
@@ -55,29 +55,31 @@ def program_version(binary: str) -> str:
         return ""
     command = [str(Path(binary).expanduser().absolute()), "--version"]
     try:
-        ran = subprocess.run(command, capture_output=True, text=True, timeout=_TIMEOUT, check=False)
+        result = subprocess.run(
+            command, capture_output=True, text=True, timeout=_TIMEOUT, check=False
+        )
     except (OSError, subprocess.TimeoutExpired):
         return ""
-    found = _SAYS.match(ran.stdout)
-    return found[1] if found else ""
+    match = _VERSION_OUTPUT.match(result.stdout)
+    return match[1] if match else ""
 
 
-def why_no_way_back(old: str, new: str) -> str:
+def downgrade_blocker(old: str, new: str) -> str:
     """Return why a cluster cannot be downgraded from ``new`` to ``old``, or "" if it can."""
     before, after = _minor(old), _minor(new)
-    if before >= after or not before or after == _CAN_BE_LOWERED == _next(before):
+    if before >= after or not before or after == _SUPPORTS_DOWNGRADE == _next(before):
         return ""
-    return f"members of etcd {before[0]}.{before[1]} are refused then"
+    return f"the upgraded cluster rejects etcd {before[0]}.{before[1]} members"
 
 
 def enable_downgrade(at: Access, version: str, *, timeout: float) -> str:
     """Enable a downgrade to ``version``. Return why it is not possible yet, or "" once it is."""
     until = time.monotonic() + timeout
-    answer = at.request("client", "GET", "/version", timeout=timeout)
+    response = at.request("client", "GET", "/version", timeout=timeout)
     try:
-        versions = msgspec.json.decode(answer.body, type=_Versions)
+        versions = msgspec.json.decode(response.body, type=_Versions)
     except (msgspec.MsgspecError, RecursionError):
-        raise AccessError(f"/version answered with HTTP status {answer.status}") from None
+        raise AccessError(f"/version returned HTTP status {response.status}") from None
     if _minor(versions.server) == _minor(version):
         return ""  # patch releases are compatible
     status = call(
@@ -99,14 +101,14 @@ def enable_downgrade(at: Access, version: str, *, timeout: float) -> str:
             return error.message
     stored = status.storage_version
     if _minor(version) < max(_minor(versions.cluster), _minor(stored)):
-        return f"the cluster has version {versions.cluster}, its data that of {stored}"
+        return f"the cluster version is {versions.cluster} and the storage version is {stored}"
     return "" if status.downgrade_info.enabled else "the downgrade has only just been enabled"
 
 
 def _minor(version: str) -> tuple[int, ...]:
     """Return (major, minor) of a version, or an empty tuple if it cannot be parsed."""
-    found = _MINOR.match(version)
-    return (int(found[1]), int(found[2])) if found else ()
+    match = _MINOR.match(version)
+    return (int(match[1]), int(match[2])) if match else ()
 
 
 def _next(minor: tuple[int, ...]) -> tuple[int, ...]:

@@ -170,7 +170,7 @@ class _Listing:
 
     def keys(self, at: Access, prefix: str, *, timeout: float) -> Sequence[str]:
         listed = self._admins.of(at).tenants(containing=prefix, timeout=timeout)
-        return [one.tenant_name for one in listed if one.tenant_name.startswith(prefix)]
+        return [tenant.tenant_name for tenant in listed if tenant.tenant_name.startswith(prefix)]
 
 
 class _Peers:
@@ -181,7 +181,7 @@ class _Peers:
 
     def ids(self, at: Access, *, timeout: float) -> Sequence[str]:
         info = self._admins.of(at).info(timeout=timeout)
-        return [str(one.node_id) for one in info.broker_node_list]
+        return [str(broker.node_id) for broker in info.broker_node_list]
 
 
 class _Logs:
@@ -247,8 +247,8 @@ class _Deploy:
         preset = {PRESET: era_name(variables)} if variables.binary == SIMULATOR else {}
         if preset and variables.simulator_defects:
             preset[_DEFECTS] = ",".join(variables.simulator_defects)
-        given = {str(name): str(value) for name, value in variables.environment.items()}
-        return Command(f"exec ./{PROGRAM} -c {SERVER}", env=preset | given, cwd=node.home)
+        environment = {str(name): str(value) for name, value in variables.environment.items()}
+        return Command(f"exec ./{PROGRAM} -c {SERVER}", env=preset | environment, cwd=node.home)
 
     def as_started(self, node: Node, environment: Mapping[str, str]) -> Node:
         """Return a simulated node with the timing preset from its start environment.

@@ -120,17 +120,17 @@ class Admin:
 
     def tenants(self, *, containing: str = "", timeout: float) -> list[Tenant]:
         """Return the tenants in the node's cache, optionally filtered by a substring of the name."""
-        wanted = {"limit": str(_PAGE_SIZE), "page": "1"}
+        query = {"limit": str(_PAGE_SIZE), "page": "1"}
         if containing:
-            wanted["tenant_name"] = containing
-        page = self._read(f"{_LIST}?{urlencode(wanted)}", _Page, timeout)
+            query["tenant_name"] = containing
+        page = self._read(f"{_LIST}?{urlencode(query)}", _Page, timeout)
         if len(page.data) != page.total_count:
-            raise AccessError(f"{len(page.data)} of {page.total_count} tenants were listed")
+            raise AccessError(f"only {len(page.data)} of {page.total_count} tenants were listed")
         return page.data
 
     def _read(self, path: str, kind: type[T], timeout: float) -> T:
-        answer = self.ask("GET", path, timeout=timeout)
-        return _decoded(_data(answer), kind, path)
+        response = self.ask("GET", path, timeout=timeout)
+        return _decoded(_data(response), kind, path)
 
     # --- writing -----------------------------------------------------------------------------
 
@@ -160,8 +160,8 @@ class Admin:
         timeout, writes were often seen to commit later.
         """
         try:
-            answer = self.ask("POST", f"{_TENANT}{verb}", body, timeout=timeout)
-            _data(answer)
+            response = self.ask("POST", f"{_TENANT}{verb}", body, timeout=timeout)
+            _data(response)
         except AuthenticationError:
             raise
         except AdminError as error:
@@ -180,12 +180,12 @@ class Admin:
         """Send a request with a token if required. If the token is rejected, log in and retry once."""
         until = self._clock() + timeout
         token = self._login.token(timeout=timeout)
-        answer = self._once(method, path, body, token, until)
-        if answer.status == _UNAUTHORISED:
+        response = self._once(method, path, body, token, until)
+        if response.status == _UNAUTHORISED:
             # Retrying is safe, because the broker checks the token before it writes.
             token = self._login.renew(token, timeout=self._left(until))
-            answer = self._once(method, path, body, token, until)
-        return answer
+            response = self._once(method, path, body, token, until)
+        return response
 
     def _once(self, method: str, path: str, body: object, token: str, until: float) -> Answer:
         content = b"" if body is None else json.dumps(body).encode()
@@ -197,7 +197,7 @@ class Admin:
     def _left(self, until: float) -> float:
         left = until - self._clock()
         if left <= 0:
-            raise AccessError("no time was left to ask")
+            raise AccessError("timed out before the request could be sent")
         return left
 
 
@@ -208,21 +208,21 @@ def _bearer(token: str) -> dict[str, str]:
 def _exists(reason: str, name: str) -> bool:
     # Rust's formatting escapes any quotes in the name with backslashes.
     names = (name, json.dumps(name, ensure_ascii=False)[1:-1])
-    return any(f"Tenant {one} already exists" in reason for one in names)
+    return any(f"Tenant {variant} already exists" in reason for variant in names)
 
 
-def _data(answer: Answer) -> msgspec.Raw:
+def _data(response: Answer) -> msgspec.Raw:
     """Return the ``data`` of a successful response, or raise `AdminError`."""
     try:
-        envelope = msgspec.json.decode(answer.body, type=_Envelope)
+        envelope = msgspec.json.decode(response.body, type=_Envelope)
     except (msgspec.MsgspecError, RecursionError):
-        shown = answer.body[:80].decode("utf-8", "replace")
-        reason = f"HTTP status {answer.status} with {shown!r}, which is no answer of the admin API"
-        raise AdminError(reason, answer.status) from None
-    if answer.status != _OK or envelope.code != _SUCCESS:
-        said = envelope.error or envelope.message
-        said = said or f"HTTP status {answer.status}, code {envelope.code}, no reason"
-        raise AdminError(said, answer.status)
+        shown = response.body[:80].decode("utf-8", "replace")
+        reason = f"HTTP status {response.status} with {shown!r}, which is not an admin API response"
+        raise AdminError(reason, response.status) from None
+    if response.status != _OK or envelope.code != _SUCCESS:
+        reason = envelope.error or envelope.message
+        reason = reason or f"HTTP status {response.status}, code {envelope.code}, no reason"
+        raise AdminError(reason, response.status)
     return envelope.data
 
 
@@ -230,4 +230,4 @@ def _decoded(data: msgspec.Raw, kind: type[T], path: str) -> T:
     try:
         return msgspec.json.decode(data, type=kind)
     except (msgspec.MsgspecError, RecursionError) as error:
-        raise AccessError(f"{path} cannot be read: {error}") from None
+        raise AccessError(f"cannot parse the response of {path}: {error}") from None

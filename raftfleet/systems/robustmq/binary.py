@@ -33,9 +33,13 @@ def artifacts_of(variables: Variables) -> tuple[Artifact, ...]:
     for Linux or does not match `robustmq_digest`.
     """
     if bool(variables.binary) == bool(variables.release):
-        named = "both robustmq_binary and robustmq_release" if variables.binary else "no program"
+        named = (
+            "both robustmq_binary and robustmq_release"
+            if variables.binary
+            else "neither robustmq_binary nor robustmq_release"
+        )
         raise UsageError(
-            f"the inventory names {named}",
+            f"the inventory sets {named}",
             hint="set robustmq_binary to a broker-server, robustmq_release to a release tarball, "
             f"or robustmq_binary to {SIMULATOR}",
         )
@@ -45,8 +49,8 @@ def artifacts_of(variables: Variables) -> tuple[Artifact, ...]:
         program = existing_file(variables.binary, "robustmq_binary", variables.digest)
     else:
         program = _unpacked(existing_file(variables.release, "robustmq_release", variables.digest))
-    wants = "robustmq_binary must be a broker-server that was built for the hosts"
-    return (program_artifact(program, PROGRAM, wants),)
+    hint = "robustmq_binary must be a broker-server binary built for the hosts"
+    return (program_artifact(program, PROGRAM, hint),)
 
 
 def _simulator() -> Artifact:
@@ -60,11 +64,11 @@ def _simulator() -> Artifact:
 def _unpacked(release: Path) -> Path:
     """Extract the binary from a release tarball into the user's cache once, and return its path."""
     base = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
-    kept = base / "raftfleet" / "robustmq" / file_digest(release) / PROGRAM.name
-    if kept.is_file():
-        return kept
-    kept.parent.mkdir(parents=True, exist_ok=True)
-    part = kept.with_name(f"{kept.name}.{os.getpid()}.part")
+    cached = base / "raftfleet" / "robustmq" / file_digest(release) / PROGRAM.name
+    if cached.is_file():
+        return cached
+    cached.parent.mkdir(parents=True, exist_ok=True)
+    part = cached.with_name(f"{cached.name}.{os.getpid()}.part")
     try:
         with tarfile.open(release) as archive, part.open("wb") as out:
             _copy_program(archive, out)
@@ -74,8 +78,8 @@ def _unpacked(release: Path) -> Path:
             f"robustmq_release: {release} cannot be unpacked: {error}",
             hint="it must be a release such as robustmq-0.4.11-linux-amd64.tar.gz",
         ) from None
-    part.rename(kept)
-    return kept
+    part.rename(cached)
+    return cached
 
 
 def _copy_program(archive: tarfile.TarFile, out: IO[bytes]) -> None:
@@ -87,10 +91,10 @@ def _copy_program(archive: tarfile.TarFile, out: IO[bytes]) -> None:
                 while chunk := source.read(1 << 20):
                     out.write(chunk)
                 return
-    raise tarfile.TarError(f"it holds no {_IN_RELEASE}")
+    raise tarfile.TarError(f"it does not contain {_IN_RELEASE}")
 
 
 def release_version(name: str) -> str:
     """Return the version in a release's file name, or ""."""
-    found = re.search(r"-v?(\d+\.\d+\.\d+[0-9A-Za-z.+-]*?)-linux", name)
-    return found.group(1) if found else ""
+    match = re.search(r"-v?(\d+\.\d+\.\d+[0-9A-Za-z.+-]*?)-linux", name)
+    return match.group(1) if match else ""

@@ -30,44 +30,44 @@ _HOME = "robustmq_home"
 
 def check_cluster(nodes: Sequence[Node]) -> None:
     """Raise `UsageError` for the first setting that prevents these nodes from forming a cluster."""
-    every = [settings_of(node, nodes) for node in nodes]
+    cluster = [settings_of(node, nodes) for node in nodes]
     check_addresses(nodes)
-    _check_agreement(every)
-    for one in every:
-        _check_own_ports(one)
-        _check_own_paths(one)
-    for one, other in combinations(every, 2):
-        _check_identity(one.node, other.node)
-    check_machines([_neighbour(one) for one in every])
+    _check_agreement(cluster)
+    for settings in cluster:
+        _check_node_ports(settings)
+        _check_node_paths(settings)
+    for first, second in combinations(cluster, 2):
+        _check_identity(first.node, second.node)
+    check_machines([_neighbour(settings) for settings in cluster])
 
 
-def _neighbour(one: Settings) -> Neighbour:
-    ports = [(key.name, port) for key, port in one.ports()]
-    return Neighbour(one.node, ports, [(_HOME, one.node.home), *_paths(one)], _HOME)
+def _neighbour(settings: Settings) -> Neighbour:
+    ports = [(key.name, port) for key, port in settings.ports()]
+    return Neighbour(settings.node, ports, [(_HOME, settings.node.home), *_paths(settings)], _HOME)
 
 
-def _check_identity(one: Node, other: Node) -> None:
-    if one.identity.id == other.identity.id:
+def _check_identity(first: Node, second: Node) -> None:
+    if first.identity.id == second.identity.id:
         raise setting_error(
-            f"{one.name} and {other.name} both have raft_node_id {one.identity.id}",
-            mark_at(other.variables, "raft_node_id", of_value=True),
-            "give each node a different id, and never reuse one",
+            f"{first.name} and {second.name} both have raft_node_id {first.identity.id}",
+            mark_at(second.variables, "raft_node_id", of_value=True),
+            "give each node a different id, and never reuse an id",
         )
-    apart = one.identity.machine != other.identity.machine
-    if apart and endpoint(one) == endpoint(other):
+    apart = first.identity.machine != second.identity.machine
+    if apart and endpoint(first) == endpoint(second):
         raise setting_error(
-            f"{one.name} and {other.name} are different machines, but both have the address "
-            f"{endpoint(one)}",
-            mark_at(other.variables, "ansible_host", of_value=True),
+            f"{first.name} and {second.name} are different machines, but both have the address "
+            f"{endpoint(first)}",
+            mark_at(second.variables, "ansible_host", of_value=True),
             "set ansible_host, or raft_address, to each machine's own address",
         )
 
 
-def _check_agreement(every: Sequence[Settings]) -> None:
+def _check_agreement(cluster: Sequence[Settings]) -> None:
     names = ["cluster_name", *(key.name for key in server_keys().values() if key.agree)]
     for name in names:
         default = server_keys()[name].default
-        values = {one.node.name: one.values.get(name, default) for one in every}
+        values = {settings.node.name: settings.values.get(name, default) for settings in cluster}
         first = next(iter(values), "")
         for node, value in values.items():
             if value != values[first]:
@@ -75,39 +75,39 @@ def _check_agreement(every: Sequence[Settings]) -> None:
                     f"the nodes of one cluster must agree on {name}: "
                     f"{first} has {values[first]!r}, {node} has {value!r}",
                     None,
-                    "set it once, for the whole group",
+                    "set it once, for the whole inventory group",
                 )
 
 
-def _check_own_ports(one: Settings) -> None:
+def _check_node_ports(settings: Settings) -> None:
     seen: dict[tuple[str, int], str] = {}
-    for key, port in one.ports():
+    for key, port in settings.ports():
         use = (port.protocol, port.number)
         if use in seen:
             raise setting_error(
-                f"{one.node.name} uses {port.protocol} port {port.number} twice: "
+                f"{settings.node.name} uses {port.protocol} port {port.number} twice: "
                 f"{seen[use]} and {key.name}",
-                mark_at(one.node.variables, "robustmq_config"),
+                mark_at(settings.node.variables, "robustmq_config"),
                 "change one of them in robustmq_config",
             )
         seen[use] = key.name
 
 
-def _paths(one: Settings) -> Iterator[tuple[str, PurePosixPath]]:
-    yield "data_path", one.data_paths[0]
-    for path in one.data_paths[1:]:
+def _paths(settings: Settings) -> Iterator[tuple[str, PurePosixPath]]:
+    yield "data_path", settings.data_paths[0]
+    for path in settings.data_paths[1:]:
         yield "storage_runtime.data_path", path
-    yield "log.log_path", one.log_path
+    yield "log.log_path", settings.log_path
 
 
-def _check_own_paths(one: Settings) -> None:
-    node, home = one.node.name, one.node.home
-    paths = list(_paths(one))
+def _check_node_paths(settings: Settings) -> None:
+    node, home = settings.node.name, settings.node.home
+    paths = list(_paths(settings))
     for name, path in paths[:-1]:
         if home.is_relative_to(path):
             raise setting_error(
                 f"{node}: wiping {name} ({path}) would remove the whole install root {home}",
-                mark_at(one.node.variables, "robustmq_config"),
+                mark_at(settings.node.variables, "robustmq_config"),
                 "choose a directory below it, for example ./data/meta",
             )
     for (name, path), (other, inner) in combinations(paths, 2):
@@ -115,6 +115,6 @@ def _check_own_paths(one: Settings) -> None:
             raise setting_error(
                 f"{node}: {name} ({path}) and {other} ({inner}) overlap, "
                 "so wiping one would remove the other",
-                mark_at(one.node.variables, "robustmq_config"),
+                mark_at(settings.node.variables, "robustmq_config"),
                 "use separate directories",
             )

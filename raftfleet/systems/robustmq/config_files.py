@@ -73,7 +73,7 @@ def _nested(values: Mapping[str, Value]) -> Table:
             assert isinstance(inner, dict)  # noqa: S101 - no key is also a section
             table = inner
         table[last] = value
-    return root  # type: ignore[return-value]  # built of nothing else
+    return root  # type: ignore[return-value]  # contains only tables and values
 
 
 def toml(table: Table) -> str:

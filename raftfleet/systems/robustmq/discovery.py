@@ -43,26 +43,26 @@ class Discovery:
         if path not in process.files:
             return {}
         try:
-            written = tomllib.loads(process.files[path])
+            server_toml = tomllib.loads(process.files[path])
         except tomllib.TOMLDecodeError as error:
             raise UsageError(
-                f"{path}, the configuration of a node, cannot be read: {error}"
+                f"cannot parse the node's configuration file {path}: {error}"
             ) from None
         known = {
-            "raft_node_id": written.get("broker_id"),
-            "raft_address": written.get("broker_ip"),
-            f"{PREFIX}cluster_name": written.get("cluster_name"),
+            "raft_node_id": server_toml.get("broker_id"),
+            "raft_address": server_toml.get("broker_ip"),
+            f"{PREFIX}cluster_name": server_toml.get("cluster_name"),
             f"{PREFIX}era": process.environment.get(PRESET),
-            f"{PREFIX}config": _config(written, _home(path, process.environment)),
+            f"{PREFIX}config": _config(server_toml, _home(path, process.environment)),
         }
         return {name: value for name, value in known.items() if value}
 
 
 def _path(arguments: Sequence[str]) -> str:
     """Return the argument of `-c` or `--conf`, or the default path of server.toml."""
-    words = [word for one in arguments for word in one.split("=", 1)]
-    given = (after for word, after in pairwise(words) if word in {"-c", "--conf"})
-    return next(given, str(SERVER))
+    words = [word for argument in arguments for word in argument.split("=", 1)]
+    paths = (after for word, after in pairwise(words) if word in {"-c", "--conf"})
+    return next(paths, str(SERVER))
 
 
 def _home(path: str, environment: Mapping[str, str]) -> PurePosixPath:
@@ -72,25 +72,25 @@ def _home(path: str, environment: Mapping[str, str]) -> PurePosixPath:
     return PurePosixPath(environment.get("PWD", guess))
 
 
-def _config(written: Mapping[str, Any], home: PurePosixPath) -> dict[str, Any]:
+def _config(server_toml: Mapping[str, Any], home: PurePosixPath) -> dict[str, Any]:
     """Return the value for `robustmq_config`. Keys absent from the file get the broker's default."""
-    found: dict[str, Any] = {}
+    config: dict[str, Any] = {}
     for key in server_keys().values():
         if key.fixed:
             continue
         *sections, last = key.name.split(".")
-        table: Any = written
+        table: Any = server_toml
         for section in sections:
             table = table.get(section, {})
         value = table.get(last, key.default)
         if key.kind == "directory" and value:
             value = str(home / value)
         elif key.kind == "directories" and value:
-            value = [str(home / one) for one in value]
-        ours = key.default if key.write is None else key.write
-        if value not in (None, [], ours):
-            inner = found
+            value = [str(home / directory) for directory in value]
+        default = key.default if key.write is None else key.write
+        if value not in (None, [], default):
+            inner = config
             for section in sections:
                 inner = inner.setdefault(section, {})
             inner[last] = value
-    return found
+    return config

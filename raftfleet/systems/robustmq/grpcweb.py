@@ -56,47 +56,49 @@ def frame(message: bytes = b"") -> bytes:
     return _HEAD.pack(0, len(message)) + message
 
 
-def messages(answer: Answer) -> list[bytes]:
+def messages(response: Answer) -> list[bytes]:
     """Return the protobuf messages in a gRPC-web response.
 
     Raises `NotGrpcError` if the response is not gRPC-web, `GrpcError` for a non-zero status, and
     `AccessError` if it is truncated.
     """
-    _raise_for(answer.headers.get("grpc-status"), answer.headers.get("grpc-message", ""))
-    kind = answer.headers.get("content-type", "")
-    if answer.status != 200 or not kind.startswith("application/grpc-web"):
+    _raise_for(response.headers.get("grpc-status"), response.headers.get("grpc-message", ""))
+    kind = response.headers.get("content-type", "")
+    if response.status != 200 or not kind.startswith("application/grpc-web"):
         raise NotGrpcError(
-            f"HTTP status {answer.status}, content type {kind or 'missing'!r}, "
-            f"body {_shown(answer.body)}, which is no gRPC-web answer"
+            f"HTTP status {response.status}, content type {kind or 'missing'!r}, "
+            f"body {_shown(response.body)}, which is not a gRPC-web response"
         )
-    return list(_messages_in(answer.body, has_status="grpc-status" in answer.headers))
+    return list(_messages_in(response.body, has_status="grpc-status" in response.headers))
 
 
 @lru_cache(maxsize=32)  # most polls return the same response as the previous poll
 def _messages_in(body: bytes, *, has_status: bool) -> tuple[bytes, ...]:
-    found, trailers = [], None
+    payloads, trailers = [], None
     for flag, payload in _frames(body):
         if flag & _TRAILER:
             trailers = _header_block(payload)
         else:
-            found.append(payload)
+            payloads.append(payload)
     if trailers is None and not has_status:
-        raise AccessError(f"the gRPC-web answer ends without trailers: {_shown(body)}")
+        raise AccessError(f"the gRPC-web response ends without trailers: {_shown(body)}")
     if trailers is not None:
         _raise_for(trailers.get("grpc-status"), trailers.get("grpc-message", ""))
-    return tuple(found)
+    return tuple(payloads)
 
 
 def _frames(body: bytes) -> Iterator[tuple[int, bytes]]:
     at = 0
     while at < len(body):
         if at + _HEAD.size > len(body):
-            raise AccessError(f"the gRPC-web answer ends inside a frame head: {_shown(body[at:])}")
+            raise AccessError(
+                f"the gRPC-web response ends inside a frame header: {_shown(body[at:])}"
+            )
         flag, size = _HEAD.unpack_from(body, at)
         at += _HEAD.size
         if at + size > len(body):
             raise AccessError(
-                f"the gRPC-web answer was cut short: {len(body) - at} of {size} bytes of a frame"
+                f"the gRPC-web response is truncated: {len(body) - at} of {size} bytes of a frame"
             )
         yield flag, body[at : at + size]
         at += size
@@ -112,7 +114,7 @@ def _raise_for(status: str | None, message: str) -> None:
     if status is None:
         return
     if not status.isdecimal():
-        raise AccessError(f"the gRPC status is no number: {status[:40]!r}")
+        raise AccessError(f"the gRPC status is not a number: {status[:40]!r}")
     if int(status):
         raise GrpcError(int(status), unquote(message))
 
@@ -133,11 +135,11 @@ def bytes_field(message: bytes, number: int) -> bytes:
 
     Raises `AccessError` if the message is not valid protobuf.
     """
-    found = b""
+    content = b""
     for field, value in _fields(message):
         if field == number and isinstance(value, bytes):
-            found = value
-    return found
+            content = value
+    return content
 
 
 def string_field(message: bytes, number: int) -> str:
@@ -145,11 +147,11 @@ def string_field(message: bytes, number: int) -> str:
 
     Raises `AccessError` if the message is not valid protobuf.
     """
-    found = bytes_field(message, number)
+    content = bytes_field(message, number)
     try:
-        return found.decode("utf-8")
+        return content.decode("utf-8")
     except UnicodeDecodeError:
-        raise AccessError(f"field {number} is no UTF-8 text: {_shown(found)}") from None
+        raise AccessError(f"field {number} is not valid UTF-8: {_shown(content)}") from None
 
 
 def _fields(message: bytes) -> Iterator[tuple[int, bytes | int]]:
@@ -167,9 +169,9 @@ def _fields(message: bytes) -> Iterator[tuple[int, bytes | int]]:
         elif wire in (1, 5):
             size = 8 if wire == 1 else 4
         else:
-            raise AccessError(f"wire type {wire} is no protobuf: {_shown(message)}")
+            raise AccessError(f"invalid protobuf wire type {wire}: {_shown(message)}")
         if at + size > len(message):
-            raise AccessError(f"a protobuf message was cut short: {_shown(message)}")
+            raise AccessError(f"a protobuf message is truncated: {_shown(message)}")
         yield tag >> 3, message[at : at + size]
         at += size
 
@@ -184,7 +186,7 @@ def _varint(message: bytes, at: int) -> tuple[int, int]:
         value |= (byte & 0x7F) << shift
         if byte < 0x80:
             return value, at
-    raise AccessError(f"a protobuf number does not end: {_shown(message)}")
+    raise AccessError(f"unterminated protobuf varint: {_shown(message)}")
 
 
 def _shown(data: bytes, most: int = 60) -> str:

@@ -61,20 +61,20 @@ class Login:
                 return self._token
             if self._at.over_loopback and not self._token:
                 return ""
-            return self._ask(timeout)
+            return self._log_in(timeout)
 
     def renew(self, rejected: str, *, timeout: float) -> str:
         """Return a new token to replace a rejected token. Raises the same errors as `token`."""
         with _held(self._lock, timeout):
             if self._token and self._token != rejected and self._clock() < self._until:
                 return self._token
-            return self._ask(timeout)
+            return self._log_in(timeout)
 
-    def _ask(self, timeout: float) -> str:
+    def _log_in(self, timeout: float) -> str:
         self._token, self._until = "", 0.0
         sent = self._clock()
         body = json.dumps({"username": self._user, "password": self._password}).encode()
-        answer = self._at.request(
+        response = self._at.request(
             "http",
             "POST",
             _PATH,
@@ -83,19 +83,21 @@ class Login:
             headers={"content-type": "application/json"},
         )
         name = self._at.node.name
-        if answer.status == _UNAUTHORISED:
+        if response.status == _UNAUTHORISED:
             raise AuthenticationError(
-                f"{name}: its admin API refuses the password of user {self._user!r}",
-                hint="robustmq_config: {admin: {username: ..., password: ...}} must be what the "
+                f"{name}: the admin API rejected the password of user {self._user!r}",
+                hint="robustmq_config: {admin: {username: ..., password: ...}} must match the credentials that the "
                 "node was started with",
             )
         try:
-            granted = msgspec.json.decode(answer.body, type=_Granted).data
+            granted = msgspec.json.decode(response.body, type=_Granted).data
         except (msgspec.MsgspecError, RecursionError):
             granted = _Token("", 0)
         if not _sendable(granted.token):
             # Do not show the response, because it may contain a token.
-            raise AccessError(f"{name}: logging in gave no token, but HTTP status {answer.status}")
+            raise AccessError(
+                f"{name}: the login returned no token (HTTP status {response.status})"
+            )
         self._token = granted.token
         self._until = sent + granted.expires_in * (1 - _RENEW_EARLY)
         return self._token

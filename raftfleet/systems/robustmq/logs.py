@@ -79,8 +79,8 @@ def redact(text: bytes) -> bytes:
     return _secrets().sub(_masked, text)
 
 
-def _masked(found: re.Match[bytes]) -> bytes:
-    key, quote, escaped_quote = found.groups()
+def _masked(match: re.Match[bytes]) -> bytes:
+    key, quote, escaped_quote = match.groups()
     mark = quote or escaped_quote
     return bytes(key + mark + b"***" + mark)
 
@@ -91,7 +91,7 @@ def _secrets() -> re.Pattern[bytes]:
 
     The value ends at the matching unescaped quote.
     """
-    names = {key.rsplit(".", 1)[-1] for key, one in server_keys().items() if one.secret}
+    names = {name.rsplit(".", 1)[-1] for name, key in server_keys().items() if key.secret}
     either = "|".join(sorted(names)).encode()
     key = rb"(\b(?:" + either + rb')(?:\\?")?\s*[:=]\s*)'
     return re.compile(key + rb'(?:(")(?:[^"\\\n]|\\.)*"|(\\")(?:[^"\\\n]|\\\\(?:\\"|.))*\\")')

@@ -31,7 +31,7 @@ class _Result(msgspec.Struct, frozen=True, rename="camel"):
     server_info: _Server
 
 
-class _Answer(msgspec.Struct, frozen=True):
+class _Response(msgspec.Struct, frozen=True):
     result: _Result
 
 
@@ -50,10 +50,12 @@ def program_name(at: Access, *, timeout: float) -> str:
 
 def _server_info(at: Access, timeout: float) -> _Server:
     headers = {"content-type": "application/json"}
-    answer = at.request("http", "POST", "/mcp", timeout=timeout, body=_INITIALIZE, headers=headers)
-    if answer.status != _OK:
+    response = at.request(
+        "http", "POST", "/mcp", timeout=timeout, body=_INITIALIZE, headers=headers
+    )
+    if response.status != _OK:
         return _Server()
     try:
-        return msgspec.json.decode(answer.body, type=_Answer).result.server_info
+        return msgspec.json.decode(response.body, type=_Response).result.server_info
     except (msgspec.MsgspecError, RecursionError):
         return _Server()

@@ -78,7 +78,7 @@ class Key(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 @cache
 def server_keys() -> dict[str, Key]:
     """Return all keys of server.toml by dotted name, in the order in which they are written."""
-    found = {}
+    keys = {}
     for name, attributes in server_keys_data().items():
         try:
             key = msgspec.convert({"name": name, **attributes}, Key)
@@ -86,21 +86,21 @@ def server_keys() -> dict[str, Key]:
             raise UsageError(f"server-keys.yml: {name}: {error}") from None
         if key.kind not in _KINDS:
             raise UsageError(f"server-keys.yml: {name}: unknown kind {key.kind!r}")
-        found[name] = key
-    return found
+        keys[name] = key
+    return keys
 
 
 @dataclass(frozen=True, slots=True)
-class _Wrong(Exception):  # noqa: N818 - never leaves this module
-    wanted: str
+class _InvalidValueError(Exception):
+    expected: str
 
 
 def checked(key: Key, value: object) -> Value:
     """Validate a value for a key. Raises `ValueError` with a description of the expected value."""
     try:
         return _checked(key, value)
-    except _Wrong as wrong:
-        raise ValueError(f"wants {wrong.wanted}, not {_shown(value)}") from None
+    except _InvalidValueError as error:
+        raise ValueError(f"must be {error.expected}, not {_shown(value)}") from None
 
 
 def _checked(key: Key, value: object) -> Value:
@@ -117,47 +117,49 @@ def _checked(key: Key, value: object) -> Value:
 
 def _bool(value: object) -> bool:
     if not isinstance(value, bool):
-        raise _Wrong("true or false")
+        raise _InvalidValueError("true or false")
     return value
 
 
 def _float(value: object) -> float:
     if isinstance(value, bool) or not isinstance(value, int | float):
-        raise _Wrong("a number")
+        raise _InvalidValueError("a number")
     return float(value)
 
 
 def _integer(key: Key, value: object) -> int:
     least, most = (1 if key.kind == "port" else key.least), _MAXIMUM[key.kind]
-    what = "a port" if key.kind == "port" else "a whole number"
+    noun = "a port" if key.kind == "port" else "a whole number"
     if isinstance(value, bool) or not isinstance(value, int) or not least <= value <= most:
-        raise _Wrong(f"{what} from {least} to {most}")
+        raise _InvalidValueError(f"{noun} from {least} to {most}")
     return int(value)
 
 
 def _text(key: Key, value: object) -> str:
     if not isinstance(value, str):
-        raise _Wrong("a text")
+        raise _InvalidValueError("a string")
     if key.choices and value not in key.choices:
-        raise _Wrong(f"one of {', '.join(key.choices)}")
+        raise _InvalidValueError(f"one of {', '.join(key.choices)}")
     if key.kind != "text" and not value:
-        raise _Wrong("a path")
+        raise _InvalidValueError("a path")
     return str(value)
 
 
 def _list(key: Key, value: object) -> list[str]:
     if not isinstance(value, list | tuple) or not all(isinstance(v, str) for v in value):
-        raise _Wrong("a list of texts")
+        raise _InvalidValueError("a list of strings")
     if any(v not in key.choices for v in value if key.choices):
-        raise _Wrong(f"a list of {', '.join(key.choices)}")
+        raise _InvalidValueError(f"a list of {', '.join(key.choices)}")
     if key.kind == "directories" and not (value and all(value)):
-        raise _Wrong("at least one path (a node without one exits with status 1)")
+        raise _InvalidValueError(
+            "a list of at least one path (otherwise the node exits with status 1)"
+        )
     return [str(v) for v in value]
 
 
 def _shown(value: object) -> str:
-    names = {str: "the text", bool: "the truth value", int: "the number", float: "the number"}
+    names = {str: "the string", bool: "the boolean", int: "the number", float: "the number"}
     for kind in (bool, str, int, float):
         if isinstance(value, kind):
             return f"{names[kind]} {value!r}"
-    return {dict: "a mapping", list: "a list", type(None): "nothing"}.get(type(value), repr(value))
+    return {dict: "a mapping", list: "a list", type(None): "null"}.get(type(value), repr(value))

@@ -7,11 +7,11 @@ port, so that several nodes can share a machine.
 from __future__ import annotations
 
 import ipaddress
-from dataclasses import dataclass
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
 from raftfleet.journal.values import Port
+from raftfleet.record import Record
 from raftfleet.systems.setting_errors import mark_at, nearest_hint, setting_error
 
 from .server_keys import Key, Value, checked, server_keys
@@ -29,8 +29,7 @@ _OVERLAY = f"{PREFIX}config"
 _HIGHEST = 0xFFFF
 
 
-@dataclass(frozen=True, slots=True)
-class Settings:
+class Settings(Record, frozen=True):
     """One node's settings. ``values`` holds what is written to server.toml, by dotted key."""
 
     node: Node
@@ -59,7 +58,7 @@ class Settings:
         """The node's data directories: Raft's first, then the storage engine's."""
         engine = self.values["storage_runtime.data_path"]
         assert isinstance(engine, list)  # noqa: S101 - its kind was checked
-        return (self.path(self.values["data_path"]), *(self.path(one) for one in engine))
+        return (self.path(self.values["data_path"]), *(self.path(path) for path in engine))
 
     @property
     def credentials(self) -> tuple[str, str]:
@@ -127,7 +126,7 @@ def _flat(
         elif any(key.startswith(f"{name}.") for key in known):
             if not isinstance(value, dict):
                 raise setting_error(
-                    f"{node}: {_OVERLAY}: {name} is a section and wants a mapping",
+                    f"{node}: {_OVERLAY}: {name} is a section and must be a mapping",
                     mark_at(overlay, word, of_value=True),
                 )
             yield from _flat(node, value, f"{name}.")
@@ -155,9 +154,9 @@ def _hint(word: str, prefix: str) -> str:
 def _accepted(node: str, key: Key, value: object, mark: Mark | None) -> Value:
     if key.fixed:
         raise setting_error(
-            f"{node}: {_OVERLAY}: {key.name} is not set directly",
+            f"{node}: {_OVERLAY}: {key.name} cannot be set directly",
             mark,
-            f"it comes from {key.fixed}",
+            f"it is derived from {key.fixed}",
         )
     try:
         return checked(key, value)
@@ -169,9 +168,9 @@ def _broker_id(node: Node) -> int:
     text = node.identity.id
     if not text.isascii() or not text.isdecimal() or text != str(int(text)) or int(text) == 0:
         raise setting_error(
-            f"{node.name}: raft_node_id wants a whole number from 1, not {text!r}",
+            f"{node.name}: raft_node_id must be a positive integer, not {text!r}",
             mark_at(node.variables, "raft_node_id", of_value=True),
-            "the broker's ids are numbers: raft_node_id: 1",
+            "RobustMQ's broker ids are numeric, for example raft_node_id: 1",
         )
     return int(text)
 
@@ -184,10 +183,10 @@ def _check_address(node: Node) -> None:
         return
     if version != 4:
         given = next(
-            (one for one in ("raft_address", "ansible_host") if node.variables.get(one)), ""
+            (name for name in ("raft_address", "ansible_host") if node.variables.get(name)), ""
         )
         raise setting_error(
-            f"{node.name}: the broker listens on IPv4 only, so the others cannot reach it at "
+            f"{node.name}: the broker listens on IPv4 only, so other nodes cannot reach it at "
             f"{node.identity.address}",
             mark_at(node.variables, given, of_value=True),
             "SSH may still use IPv6: set raft_address to the host's IPv4 address",
@@ -199,7 +198,7 @@ def _check_roles(node: Node, values: Mapping[str, Value], variables: Variables) 
     mark = mark_at(variables.config, "roles", of_value=True)
     if not isinstance(roles, list) or "meta" not in roles:
         raise setting_error(
-            f"{node.name}: {_OVERLAY}: roles leaves out meta: the node would hold no Raft group",
+            f"{node.name}: {_OVERLAY}: roles must include meta, or the node runs no Raft group",
             mark,
             "roles: [meta, broker, engine]",
         )
@@ -219,7 +218,7 @@ def _shift_ports(node: Node, values: dict[str, Value], offset: int) -> None:
         assert isinstance(base, int)  # noqa: S101 - its kind was checked
         if base + offset > _HIGHEST:
             raise setting_error(
-                f"{node.name}: {key.name} {base} plus raft_port_offset {offset} is beyond {_HIGHEST}",
+                f"{node.name}: {key.name} {base} plus raft_port_offset {offset} exceeds {_HIGHEST}",
                 mark_at(node.variables, "raft_port_offset", of_value=True),
                 "choose a smaller raft_port_offset",
             )

@@ -108,39 +108,39 @@ def _without_cluster_status(
     other.
     """
     if isinstance(first, NotGrpcError):
-        answer = admin.ask("GET", "/api/info", timeout=_left(until))
-        view = info_view(answer, at.node.identity.id)
+        response = admin.ask("GET", "/api/info", timeout=_left(until))
+        view = info_view(response, at.node.identity.id)
         if view is not None:
             return view
     view = metrics_view(at.request("http", "GET", "/metrics", timeout=_left(until)))
     if not view:
-        raise AccessError("/metrics names no Raft group")
+        raise AccessError("/metrics lists no Raft group")
     return view
 
 
 def _left(until: float) -> float:
     left = until - time.monotonic()
     if left <= 0:
-        raise AccessError("no time was left for another source")
+        raise AccessError("timed out before another status source could be tried")
     return left
 
 
 def cluster_status(at: Access, *, timeout: float) -> dict[str, GroupStatus]:
     """Call ClusterStatus. Raises `AccessError` unless the node returns its own complete view."""
-    answer = at.request(
+    response = at.request(
         "grpc", "POST", _CLUSTER_STATUS, timeout=timeout, body=frame(), headers=HEADERS
     )
-    found = messages(answer)
-    if len(found) != 1:
-        raise AccessError(f"ClusterStatus returns one message, but there were {len(found)}")
-    return dict(_status_in(found[0], at.node.identity.id))
+    payloads = messages(response)
+    if len(payloads) != 1:
+        raise AccessError(f"expected one message from ClusterStatus, but received {len(payloads)}")
+    return dict(_status_in(payloads[0], at.node.identity.id))
 
 
 @lru_cache(maxsize=32)  # most polls return the same response as the previous poll
 def _status_in(message: bytes, node_id: str) -> Mapping[str, GroupStatus]:
     groups = _decoded(string_field(message, 1))
     if not groups:
-        raise AccessError("ClusterStatus names no Raft group")
+        raise AccessError("ClusterStatus lists no Raft group")
     return _status_of_node(groups, node_id)
 
 
@@ -148,33 +148,33 @@ def _decoded(text: str) -> dict[str, _RaftMetrics]:
     try:
         return _METRICS.decode(text)
     except (msgspec.MsgspecError, RecursionError) as error:
-        raise AccessError(f"ClusterStatus cannot be read ({error}): {text[:80]!r}") from None
+        raise AccessError(f"cannot parse ClusterStatus ({error}): {text[:80]!r}") from None
 
 
 def _status_of_node(groups: dict[str, _RaftMetrics], node_id: str) -> dict[str, GroupStatus]:
-    others = {str(one.id) for one in groups.values()} - {node_id}
-    if others:
+    other_ids = {str(metrics.id) for metrics in groups.values()} - {node_id}
+    if other_ids:
         raise AccessError(
-            f"node {' and '.join(sorted(others))} answered in the place of node {node_id}"
+            f"node {' and '.join(sorted(other_ids))} responded instead of node {node_id}"
         )
-    return {name: _status(one) for name, one in sorted(groups.items())}
+    return {name: _status(metrics) for name, metrics in sorted(groups.items())}
 
 
-def _status(one: _RaftMetrics) -> GroupStatus:
-    role = _ROLES.get(one.state)
+def _status(metrics: _RaftMetrics) -> GroupStatus:
+    role = _ROLES.get(metrics.state)
     if role is None:
-        raise AccessError(f"{one.state!r} is no state of a Raft node")
-    if "Err" in one.running_state:
+        raise AccessError(f"{metrics.state!r} is not a known Raft state")
+    if "Err" in metrics.running_state:
         role = Role.STOPPED
-    membership = one.membership_config.membership
+    membership = metrics.membership_config.membership
     voters, learners = _members(membership.configs, tuple(membership.nodes))
-    ack = one.millis_since_quorum_ack
+    ack = metrics.millis_since_quorum_ack
     return GroupStatus(
-        term=one.current_term,
+        term=metrics.current_term,
         role=role,
-        leader=None if one.current_leader is None else str(one.current_leader),
-        last_log=one.last_log_index,
-        last_applied=one.last_applied.index if one.last_applied else None,
+        leader=None if metrics.current_leader is None else str(metrics.current_leader),
+        last_log=metrics.last_log_index,
+        last_applied=metrics.last_applied.index if metrics.last_applied else None,
         voters=voters,
         learners=learners,
         quorum_ack_age=None if ack is None else ack / 1000,
@@ -188,34 +188,34 @@ def _members(
     """Return the sets of voters, and the learners."""
     voters = tuple(tuple(map(str, sorted(config))) for config in configs)
     learners = set(nodes).difference(*voters)
-    return voters, tuple(sorted(learners, key=lambda one: (len(one), one)))
+    return voters, tuple(sorted(learners, key=lambda node_id: (len(node_id), node_id)))
 
 
-def info_view(answer: Answer, node_id: str) -> dict[str, GroupStatus] | None:
+def info_view(response: Answer, node_id: str) -> dict[str, GroupStatus] | None:
     """Return the Raft state in an `/api/info` response, or None if it is not this node's.
 
     None is also returned for errors (HTTP 200 with code 100 and empty data) and for rejected
     requests (401), because they contain no information about the node.
     """
-    if answer.status != 200:
+    if response.status != 200:
         return None
     try:
-        groups = _INFO.decode(answer.body).data.meta
+        groups = _INFO.decode(response.body).data.meta
         return _status_of_node(groups, node_id) if groups else None
     except (msgspec.MsgspecError, AccessError, RecursionError):
         return None
 
 
-def metrics_view(answer: Answer) -> dict[str, GroupStatus]:
+def metrics_view(response: Answer) -> dict[str, GroupStatus]:
     """Return the log indices in `/metrics`, which are up to a second old, without term or role."""
-    if answer.status != 200:
-        raise AccessError(f"/metrics answered with HTTP status {answer.status}")
+    if response.status != 200:
+        raise AccessError(f"/metrics returned HTTP status {response.status}")
     indices: dict[str, dict[str, int]] = {}
-    for name, group, number in _INDEX.findall(answer.body.decode("utf-8", "replace")):
+    for name, group, number in _INDEX.findall(response.body.decode("utf-8", "replace")):
         indices.setdefault(group, {})[name] = int(number)
     return {
         group: GroupStatus(
-            last_log=found.get("last_log_index"), last_applied=found.get("last_applied")
+            last_log=values.get("last_log_index"), last_applied=values.get("last_applied")
         )
-        for group, found in sorted(indices.items())
+        for group, values in sorted(indices.items())
     }

@@ -66,14 +66,16 @@ def _write(at: Access, method: str, message: bytes, timeout: float) -> WriteOutc
 def read_registers(at: Access, keys: Sequence[str], *, timeout: float) -> dict[str, str | None]:
     """Read registers from the node's local data. A missing or empty register maps to None."""
     until = time.monotonic() + timeout
-    found: dict[str, str | None] = {}
+    values: dict[str, str | None] = {}
     for key in keys:
         left = until - time.monotonic()
         if left <= 0:
-            raise AccessError(f"{len(found)} of {len(keys)} registers were read in {timeout:g} s")
-        answer = _call(at, "Get", encoded(key), left)
-        found[key] = (string_field(answer[0], 1) if answer else "") or None
-    return found
+            raise AccessError(
+                f"only {len(values)} of {len(keys)} registers were read in {timeout:g} s"
+            )
+        response = _call(at, "Get", encoded(key), left)
+        values[key] = (string_field(response[0], 1) if response else "") or None
+    return values
 
 
 def stored_tenants(at: Access, prefix: str, *, timeout: float) -> list[str]:
@@ -87,11 +89,13 @@ def _tenant_name(message: bytes) -> str:
     content = bytes_field(message, 1)
     size = int.from_bytes(content[:8], "little")
     if len(content) < 8 + size or size > _LONGEST_NAME:
-        raise AccessError(f"ListTenant sent something that is not a tenant: {content[:40]!r}")
+        raise AccessError(f"ListTenant returned a malformed tenant: {content[:40]!r}")
     return content[8 : 8 + size].decode("utf-8", "replace")
 
 
 def _call(at: Access, method: str, message: bytes, timeout: float) -> list[bytes]:
     path = f"{SERVICE}{method}"
-    answer = at.request("grpc", "POST", path, timeout=timeout, body=frame(message), headers=HEADERS)
-    return messages(answer)
+    response = at.request(
+        "grpc", "POST", path, timeout=timeout, body=frame(message), headers=HEADERS
+    )
+    return messages(response)

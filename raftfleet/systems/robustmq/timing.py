@@ -8,10 +8,10 @@ for a range of versions, and `robustmq_timing` sets the values directly.
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from raftfleet.journal.values import Timing, VoteOrder
+from raftfleet.record import Record
 from raftfleet.systems.protocol import ExitTimes
 from raftfleet.systems.setting_errors import mark_at, nearest_hint, setting_error
 
@@ -41,8 +41,7 @@ VOTE_ORDER = VoteOrder.TERM_AND_NODE
 """The broker is built without openraft's feature `single-term-leader`."""
 
 
-@dataclass(frozen=True, slots=True)
-class Era:
+class Era(Record, frozen=True):
     """A timing preset for a range of RobustMQ versions. All values are in seconds.
 
     ``exit_bound`` is the time limit for a graceful exit. ``watchdog`` is the time after which the
@@ -81,7 +80,7 @@ _VERSIONS = {"seed": ((0, 4, 1), (0, 4, 6)), "head": ((0, 4, 7), (0, 4, 11))}
 """The first and last version of each preset. Later versions are unknown, as timing changes often."""
 
 UNKNOWN = (
-    "how long elections take is not known; the inventory can say it: "
+    "the election timing is unknown; set it in the inventory with "
     "robustmq_era: head (timeouts of 10-20 s) or seed (1.5-3 s)"
 )
 """The hint to show when `timing_of` returns None."""
@@ -100,22 +99,27 @@ def timing_of(node: Node) -> Timing | None:
     ``election_max`` (`handle_tick_election`).
     """
     variables = read_variables(node.name, node.variables)
-    given = _figures(node, variables)
+    values = _configured_timing(node, variables)
     era = _era(node, variables)
     if era is not None:
-        given = {name: float(getattr(era, name)) for name in _REQUIRED} | given
-    if not given:
+        values = {name: float(getattr(era, name)) for name in _REQUIRED} | values
+    if not values:
         return None
-    missing = [name for name in _REQUIRED if name not in given]
+    missing = [name for name in _REQUIRED if name not in values]
     if missing:
-        raise _refuse(node, "timing", f"lacks {', '.join(missing)}", "or name a robustmq_era")
-    if not 0 < given["heartbeat"] < given["election_min"] <= given["election_max"]:
-        raise _refuse(
-            node, "timing", "wants heartbeat < election_min <= election_max, all above 0", None
+        raise _error(
+            node,
+            "timing",
+            f"is missing {', '.join(missing)}",
+            "add the missing keys, or set robustmq_era",
         )
-    given.setdefault("leader_lease", given["election_max"])
-    given.setdefault("tick", round(1.5 * given["heartbeat"], 6))
-    heartbeat, shortest, longest, lease, tick = (given[name] for name in (*_REQUIRED, *_OPTIONAL))
+    if not 0 < values["heartbeat"] < values["election_min"] <= values["election_max"]:
+        raise _error(
+            node, "timing", "must satisfy 0 < heartbeat < election_min <= election_max", None
+        )
+    values.setdefault("leader_lease", values["election_max"])
+    values.setdefault("tick", round(1.5 * values["heartbeat"], 6))
+    heartbeat, shortest, longest, lease, tick = (values[name] for name in (*_REQUIRED, *_OPTIONAL))
     return Timing(_IMPLEMENTATION, heartbeat, shortest, longest, lease, tick, 2 * longest)
 
 
@@ -136,8 +140,8 @@ def era_name(variables: Variables) -> str:
 
 def era_of_version(version: str) -> str:
     """Return the name of the timing preset for a RobustMQ version, or "" if it is unknown."""
-    found = re.fullmatch(r"(\d+)\.(\d+)\.(\d+)", version)
-    number = tuple(map(int, found.groups())) if found else ()
+    match = re.fullmatch(r"(\d+)\.(\d+)\.(\d+)", version)
+    number = tuple(map(int, match.groups())) if match else ()
     eras = (era for era, (first, last) in _VERSIONS.items() if first <= number <= last)
     return next(eras, "")
 
@@ -148,30 +152,30 @@ def _era(node: Node, variables: Variables) -> Era | None:
         return None
     if name not in ERAS:
         hint = nearest_hint(name, ERAS, f"known: {', '.join(ERAS)}")
-        raise _refuse(node, "era", f"does not know {name!r}", hint)
+        raise _error(node, "era", f"has the unknown value {name!r}", hint)
     return ERAS[name]
 
 
-def _figures(node: Node, variables: Variables) -> dict[str, float]:
+def _configured_timing(node: Node, variables: Variables) -> dict[str, float]:
     known = (*_REQUIRED, *_OPTIONAL)
-    found: dict[str, float] = {}
+    values: dict[str, float] = {}
     timing: Mapping[str, object] = variables.timing
     for name, value in timing.items():
         if name not in known:
             raise setting_error(
-                f"{node.name}: {PREFIX}timing: {name} is not one of its figures",
+                f"{node.name}: {PREFIX}timing: {name} is not a valid key",
                 mark_at(timing, name),
                 nearest_hint(name, known, f"known: {', '.join(known)}"),
             )
         if isinstance(value, bool) or not isinstance(value, int | float):
             raise setting_error(
-                f"{node.name}: {PREFIX}timing: {name} wants seconds, not {value!r}",
+                f"{node.name}: {PREFIX}timing: {name} must be a number of seconds, not {value!r}",
                 mark_at(timing, name, of_value=True),
             )
-        found[name] = float(value)
-    return found
+        values[name] = float(value)
+    return values
 
 
-def _refuse(node: Node, name: str, message: str, hint: str | None) -> Exception:
+def _error(node: Node, name: str, message: str, hint: str | None) -> Exception:
     mark = mark_at(node.variables, f"{PREFIX}{name}", of_value=True)
     return setting_error(f"{node.name}: {PREFIX}{name} {message}", mark, hint)

@@ -70,14 +70,14 @@ def read_variables(node: str, variables: Mapping[str, object]) -> Variables:
         if name in _NAMES:
             values[_NAMES[name]] = _checked(node, name, variables)
         elif name.startswith(PREFIX):
-            own = {known.removeprefix(PREFIX) for known in _NAMES if known.startswith(PREFIX)}
-            hint = nearest_hint(name.removeprefix(PREFIX), sorted(own), "").replace(
+            suffixes = {known.removeprefix(PREFIX) for known in _NAMES if known.startswith(PREFIX)}
+            hint = nearest_hint(name.removeprefix(PREFIX), sorted(suffixes), "").replace(
                 "mean ", f"mean {PREFIX}"
             )
             raise setting_error(
                 f"{node}: {name} is not a variable of the robustmq adapter",
                 mark_at(variables, name),
-                hint or f"do not begin the names of your own variables with {PREFIX}",
+                hint or f"the prefix {PREFIX} is reserved, so rename your own variable",
             )
     return Variables(**values)  # type: ignore[arg-type]  # each value was checked by its name
 
@@ -89,9 +89,9 @@ def home_of(node: str, variables: Mapping[str, object]) -> PurePosixPath:
     path = PurePosixPath(str(home))
     if not path.is_absolute() or path == path.parent or ".." in path.parts:
         raise setting_error(
-            f"{node}: {name} wants an absolute path below /, not {str(home)!r}",
+            f"{node}: {name} must be an absolute path below /, not {str(home)!r}",
             mark_at(variables, name, of_value=True),
-            "for example /opt/robustmq: raftfleet manages everything in it",
+            "for example /opt/robustmq (raftfleet manages the entire directory)",
         )
     return path
 
@@ -119,22 +119,29 @@ def check_certificates(node: Node) -> None:
 def _checked(node: str, name: str, variables: Mapping[str, object]) -> object:
     field_name, value = _NAMES[name], variables[name]
     if field_name in _MAPPINGS:
-        good, wanted = isinstance(value, dict), "a mapping"
+        valid, expected = isinstance(value, dict), "a mapping"
     elif field_name in _SECONDS:
         number = _number(value)
-        good, wanted, value = value is None or (number or 0) > 0, "seconds above 0", number
+        valid, expected, value = (
+            value is None or (number or 0) > 0,
+            "a positive number of seconds",
+            number,
+        )
     elif field_name == "simulator_defects":
         return _defects(node, name, variables)
     elif field_name == "port_offset":
         number = _number(value)
-        good, wanted = number is not None and number == int(number) >= 0, "a whole number from 0"
+        valid, expected = (
+            number is not None and number == int(number) >= 0,
+            "a non-negative integer",
+        )
         value = int(number or 0)
     else:
-        good, wanted = isinstance(value, str) or value is None, "a text"
+        valid, expected = isinstance(value, str) or value is None, "a string"
         value = str(value or "")
-    if not good:
+    if not valid:
         raise setting_error(
-            f"{node}: {name} wants {wanted}, not {variables[name]!r}",
+            f"{node}: {name} must be {expected}, not {variables[name]!r}",
             mark_at(variables, name, of_value=True),
         )
     if field_name == "environment" and isinstance(value, dict):
@@ -148,12 +155,12 @@ def _defects(node: str, name: str, variables: Mapping[str, object]) -> list[str]
     given = value.split(",") if isinstance(value, str) else value
     mark = mark_at(variables, name, of_value=True)
     if not isinstance(given, list) or not all(isinstance(defect, str) for defect in given):
-        raise setting_error(f"{node}: {name} wants a list of texts, not {value!r}", mark)
+        raise setting_error(f"{node}: {name} must be a list of strings, not {value!r}", mark)
     names = [text for defect in given if (text := defect.strip())]
     for defect in names:
         if defect not in DEFECTS:
             hint = nearest_hint(defect, DEFECTS, f"known: {', '.join(DEFECTS)}")
-            raise setting_error(f"{node}: {name} does not know {defect!r}", mark, hint)
+            raise setting_error(f"{node}: {name} has the unknown value {defect!r}", mark, hint)
     return names
 
 
@@ -171,12 +178,12 @@ def _check_environment(node: str, environment: Mapping[str, object]) -> None:
     for key, value in environment.items():
         if str(key).startswith(_OVERRIDE):
             raise setting_error(
-                f"{node}: {PREFIX}environment: {key} would change server.toml behind our back",
+                f"{node}: {PREFIX}environment: {key} would override server.toml without validation",
                 mark_at(environment, key),
                 f"set the key in {PREFIX}config instead",
             )
         if isinstance(value, bool) or not isinstance(value, str | int | float):
             raise setting_error(
-                f"{node}: {PREFIX}environment: {key} wants a text, not {value!r}",
+                f"{node}: {PREFIX}environment: {key} must be a string, not {value!r}",
                 mark_at(environment, key, of_value=True),
             )

@@ -35,5 +35,5 @@ def test_a_revision_is_what_a_node_has_applied(at: At) -> None:
 
 def test_what_is_no_digest_is_said(at: At) -> None:
     node = at({HASH: "hashkv-future", PEERS: "no-key"})
-    with pytest.raises(AccessError, match="no digest up to revision 9"):
+    with pytest.raises(AccessError, match="cannot read the digest up to revision 9"):
         Adapter().digests.read(node, 9, timeout=1)

@@ -120,7 +120,7 @@ def test_what_our_login_may_not_read_is_not_guessed() -> None:
 
 
 def test_a_file_that_is_no_yaml_is_named() -> None:
-    with pytest.raises(UsageError, match=r"/etcd.yml, the configuration of etcd"):
+    with pytest.raises(UsageError, match=r"configuration file .*/etcd.yml"):
         found("--config-file /etcd.yml", etcd="a: [")
 
 

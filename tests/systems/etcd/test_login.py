@@ -68,7 +68,7 @@ def test_a_cluster_without_authentication_is_called_without_a_token(at: FakeAcce
 def test_a_wrong_password_is_named_and_not_shown(at: FakeAccess) -> None:
     at.answers = {LOGIN: refused("authentication failed, invalid user ID or password")}
     with pytest.raises(
-        AuthenticationError, match="refuses the password of user 'drills'"
+        AuthenticationError, match="rejected the password of user 'drills'"
     ) as caught:
         stored_keys(at, "k", timeout=1)
     assert PASSWORD not in str(caught.value)
@@ -95,19 +95,19 @@ def test_a_learner_is_called_with_a_token_of_another_member(fake_access: type[Fa
 
 def test_what_the_user_may_not_do_is_named(at: FakeAccess) -> None:
     at.answers = {LOGIN: granted("one.1"), PUT: Answer(403, {}, refused("permission denied").body)}
-    with pytest.raises(AuthenticationError, match="does not allow kv/put to user 'drills'"):
+    with pytest.raises(AuthenticationError, match="denied kv/put to user 'drills'"):
         put(at, "k", "v", timeout=1)
 
 
 def test_a_certificate_that_etcd_refuses_for_its_name_is_explained(at: FakeAccess) -> None:
     text = b"CommonName of client sending a request against gateway will be ignored"
     at.answers = {LOGIN: Answer(400, {}, text)}
-    with pytest.raises(AuthenticationError, match=r"e1: .* no certificate with a CommonName"):
+    with pytest.raises(AuthenticationError, match=r"e1: .* certificates that have a CommonName"):
         stored_keys(at, "k", timeout=1)
 
 
 def test_a_password_that_is_no_text_is_not_shown() -> None:
-    with pytest.raises(UsageError, match="etcd_password wants a text") as caught:
+    with pytest.raises(UsageError, match="etcd_password must be a string") as caught:
         read_variables("e1", {"etcd_password": 55005500})
     assert "5500" not in str(caught.value)
     assert "quotes" in str(caught.value)

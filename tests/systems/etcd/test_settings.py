@@ -37,15 +37,15 @@ def test_numbers_may_come_as_text_from_the_command_line() -> None:
     ("variables", "message", "hint"),
     [
         ({"etcd_hom": "/x"}, "etcd_hom is not a variable", "did you mean etcd_home?"),
-        ({"etcd_binary": 7}, "etcd_binary wants a text, not 7", ""),
+        ({"etcd_binary": 7}, "etcd_binary must be a string, not 7", ""),
         ({"etcd_client_port": 0}, "etcd_client_port wants a port from 1 to 65535, not 0", ""),
-        ({"etcd_config": ["a"]}, "etcd_config wants a mapping", ""),
+        ({"etcd_config": ["a"]}, "etcd_config must be a mapping", ""),
         ({"etcd_election_timeout": 300}, "less than five times", "ten times the heartbeat"),
-        ({"raft_port_offset": 64000}, "plus raft_port_offset is beyond", "smaller"),
-        ({"etcd_config": {"pre_vote": True}}, "pre_vote is not an option", "did you mean pre-vote"),
-        ({"etcd_config": {"name": "x"}}, "name is not set directly", "comes from raft_node_id"),
-        ({"etcd_config": {"zzzz": 1}}, "zzzz is not an option", "etcd_environment: {ETCD_ZZZZ"),
-        ({"etcd_config": {"cors": {}}}, "cors wants a text, a number or a list", ""),
+        ({"raft_port_offset": 64000}, "plus raft_port_offset exceeds", "smaller"),
+        ({"etcd_config": {"pre_vote": True}}, "pre_vote is not an etcd option", "did you mean pre-vote"),
+        ({"etcd_config": {"name": "x"}}, "name cannot be set directly", "derived from raft_node_id"),
+        ({"etcd_config": {"zzzz": 1}}, "zzzz is not an etcd option", "etcd_environment: {ETCD_ZZZZ"),
+        ({"etcd_config": {"cors": {}}}, "cors must be a string, a number or a list", ""),
     ],
 )
 def test_a_wrong_setting_is_refused(variables: Mapping[str, Any], message: str, hint: str) -> None:
@@ -67,7 +67,7 @@ def test_nodes_on_one_machine_need_their_own_ports_and_directories() -> None:
     assert ports.hint == "set raft_port_offset: 1000 for e2"
     directories = refusal(raft_port_offset=1000)
     assert "share a directory: etcd_home of e1 is /opt/etcd" in directories.message
-    assert directories.hint == 'etcd_home: "/opt/etcd/{{ inventory_hostname }}" keeps them apart'
+    assert directories.hint == 'etcd_home: "/opt/etcd/{{ inventory_hostname }}" gives each node its own directory'
 
 
 def test_nodes_that_others_deployed_share_a_machine_as_they_like() -> None:
@@ -77,7 +77,7 @@ def test_nodes_that_others_deployed_share_a_machine_as_they_like() -> None:
 
 
 def test_a_home_is_an_absolute_path() -> None:
-    with pytest.raises(UsageError, match="etcd_home wants an absolute path"):
+    with pytest.raises(UsageError, match="etcd_home must be an absolute path"):
         Adapter().deploy.home("e1", {"etcd_home": "here"})
 
 
@@ -125,7 +125,7 @@ def test_the_program_is_the_hosts_own_unless_one_is_named(tmp_path: Path) -> Non
     assert [str(one.target) for one in deploy.artifacts(brought)] == ["bin/etcd"]
     assert deploy.command(brought).line.endswith("exec ./bin/etcd")
     (problem,) = deploy.judge_host(own, "range 1 2\nreserved\nend\n")
-    assert problem.message == "e1: its host has no etcd"
+    assert problem.message == "e1: etcd is not installed on its host"
 
 
 def test_the_known_options_are_those_of_help() -> None:

@@ -43,7 +43,7 @@ def test_a_node_tells_its_alarms(at: At) -> None:
     seen = Adapter().status(node, timeout=1)["raft"]
     assert seen.alarms == ("NOSPACE",)
     assert seen.no_failover == (
-        "whoever leads refuses writes because of the alarm NOSPACE: "
+        "any leader will refuse writes while the NOSPACE alarm is active: "
         "compact and defragment it, then `etcdctl alarm disarm`"
     )
 
@@ -142,5 +142,5 @@ def test_an_index_that_was_applied_while_etcd_answered_is_in_its_log(at: At) -> 
 def test_another_server_on_the_port_is_no_node(at: At, body: bytes) -> None:
     node = at({})
     node.answers = {("client", f"/v3/{STATUS}"): Answer(200, {}, body)}
-    with pytest.raises(AccessError, match="maintenance/status answered HTTP status 200 with"):
+    with pytest.raises(AccessError, match="maintenance/status returned HTTP status 200 with"):
         Adapter().status(node, timeout=1)

@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 @pytest.mark.parametrize(
     ("old", "new", "refused"),
     [
-        ("3.4.23", "3.5.21", "members of etcd 3.4 are refused then"),
-        ("3.4.23", "3.6.0", "members of etcd 3.4 are refused then"),
+        ("3.4.23", "3.5.21", "the upgraded cluster rejects etcd 3.4 members"),
+        ("3.4.23", "3.6.0", "the upgraded cluster rejects etcd 3.4 members"),
         ("3.5.21", "3.6.0", ""),
         ("3.5.4", "3.5.21", ""),
         ("3.6.0", "3.5.21", ""),
@@ -57,9 +57,9 @@ def test_the_downgrade_is_enabled_until_the_data_are_those_of_the_old_version(at
 
     early = "etcdserver: invalid downgrade target version"
     assert lacks("3.5.0", "3.5.0", enabled=False, refused=early) == early
-    assert "has version 3.6.0" in lacks("3.6.0", "3.6.0", enabled=False)
+    assert "cluster version is 3.6.0" in lacks("3.6.0", "3.6.0", enabled=False)
     assert json.loads(node.requests[-1][3]) == {"action": "ENABLE", "version": "3.5"}
-    assert "its data that of 3.6.0" in lacks("3.5.0", "3.6.0", enabled=True)
+    assert "storage version is 3.6.0" in lacks("3.5.0", "3.6.0", enabled=True)
     assert lacks("3.5.0", "3.5.0", enabled=True) == ""
 
 

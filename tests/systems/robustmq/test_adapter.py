@@ -79,9 +79,9 @@ def test_a_defect_that_does_not_exist_is_refused_with_the_nearest_that_does(
 ) -> None:
     with pytest.raises(UsageError) as caught:
         system.check([make_node(1, robustmq_simulator_defects=["cash-gap"])])
-    assert "does not know 'cash-gap'" in caught.value.message
+    assert "has the unknown value 'cash-gap'" in caught.value.message
     assert "cache-gap" in str(caught.value.hint)
-    with pytest.raises(UsageError, match="wants a list of texts"):
+    with pytest.raises(UsageError, match="must be a list of strings"):
         system.check([make_node(1, robustmq_simulator_defects={"cache-gap": True})])
 
 
@@ -131,10 +131,10 @@ def test_the_version_comes_from_the_inventory_or_the_release(
     ("variables", "words"),
     [
         ({"robustmq_config": {"grpc_prot": 1}}, "grpc_prot is not a key"),
-        ({"robustmq_era": "yesterday"}, "does not know 'yesterday'"),
+        ({"robustmq_era": "yesterday"}, "has the unknown value 'yesterday'"),
         ({"robustmq_hoem": "/x"}, "robustmq_hoem is not a variable"),
         ({"robustmq_tls_key": "/x"}, "robustmq_tls_cert is not set"),
-        ({"robustmq_home": "here"}, "robustmq_home wants an absolute path"),
+        ({"robustmq_home": "here"}, "robustmq_home must be an absolute path"),
     ],
 )
 def test_check_refuses_what_cannot_work(

@@ -140,7 +140,7 @@ def test_a_node_that_wants_a_token_even_over_loopback_gets_one(ask: Ask) -> None
 
 def test_a_wrong_password_is_said_by_name_and_not_shown(ask: Ask) -> None:
     admin, _ = ask({INFO: sample("info-n2"), LOGIN: sample("login-wrong-n1")})
-    with pytest.raises(AuthenticationError, match=r"n1: .* refuses the password of user 'admin'"):
+    with pytest.raises(AuthenticationError, match=r"n1: .* rejected the password of user 'admin'"):
         admin.info(timeout=5)
     with pytest.raises(AuthenticationError, match="password"):
         admin.create_tenant("t", timeout=5)
@@ -202,7 +202,7 @@ def test_the_login_counts_against_the_deadline(
             return super().request(*words, **options)  # type: ignore[no-any-return]
 
     at = Slow(make_node(1), {LOGIN: granted("t"), INFO: sample("info-n2")}, over_loopback=False)
-    with pytest.raises(AccessError, match="no time was left"):
+    with pytest.raises(AccessError, match="timed out before"):
         Admin(at, "admin", PASSWORD, now).info(timeout=2)
     assert len(at.requests) == 1
 
@@ -261,11 +261,11 @@ def test_tenants_are_looked_for_by_a_part_of_their_names(ask: Ask) -> None:
     [
         (failed("asked in vain"), "^asked in vain$"),
         (failed("", 500), "HTTP status 500, code 100, no reason"),
-        (sample("unknown-path-n1"), "HTTP status 404 with '', which is no answer"),
+        (sample("unknown-path-n1"), "HTTP status 404 with '', which is not an admin API response"),
         (Answer(502, {}, b"<html>Bad Gateway</html>"), "HTTP status 502 with '<html>"),
         (Answer(200, {}, b'{"code":0,"data":"","error":null}'), "/api/info cannot be read"),
         (Answer(200, {}, b'{"code":0}'), "/api/info cannot be read"),
-        (Answer(200, {}, b"[]"), "no answer of the admin API"),
+        (Answer(200, {}, b"[]"), "not an admin API response"),
     ],
 )
 def test_an_error_is_an_error_whatever_its_data_is(ask: Ask, answer: Answer, says: str) -> None:

@@ -70,7 +70,7 @@ def test_what_linux_cannot_run_is_refused(program: bytes, tmp_path: Path) -> Non
     path = tmp_path / "broker-server"
     path.write_bytes(program)
     error = artifact_error(Variables(binary=str(path)))
-    assert f"{path} is neither a Linux program nor a script" in error.message
+    assert f"{path} is neither a Linux binary nor a script" in error.message
 
 
 def test_a_bare_binary_is_installed_as_it_is(tmp_path: Path) -> None:
@@ -146,7 +146,7 @@ def test_a_broken_release_leaves_nothing_in_the_cache(tmp_path: Path, own_cache:
 @pytest.mark.parametrize(
     ("variables", "message", "hint"),
     [
-        (Variables(), "the inventory names no program", "robustmq_release to a release tarball"),
+        (Variables(), "sets neither robustmq_binary nor", "robustmq_release to a release tarball"),
         (Variables(binary="a", release="b"), "both robustmq_binary and robustmq_release", "set"),
         (
             Variables(binary="/nowhere/b"),

@@ -197,7 +197,7 @@ def test_a_loopback_address_is_fine_on_one_machine(make_node: MakeNode) -> None:
 @pytest.mark.parametrize("address", ["0.0.0.0", ""])
 def test_an_address_nobody_can_reach_is_refused(make_node: MakeNode, address: str) -> None:
     error = check_error([readdressed(make_node(1), address, "a:22")])
-    assert "cannot reach a node at" in error.message
+    assert "cannot connect to it at" in error.message
 
 
 def test_two_machines_with_one_address_are_refused(make_node: MakeNode) -> None:

@@ -64,7 +64,7 @@ def test_a_good_host_has_no_problems(settings: Settings) -> None:
 
 def test_a_program_for_another_machine_is_named_first(settings: Settings) -> None:
     messages = said(settings, "machine x86_64", "machine aarch64\nforeign /opt/robustmq")
-    assert messages[0] == "n1: the program is for x86_64, but its host is aarch64"
+    assert messages[0] == "n1: the binary is built for x86_64, but its host is aarch64"
     assert len(messages) == 2
 
 
@@ -93,7 +93,7 @@ def test_a_directory_that_is_or_can_be_ours_is_fine(settings: Settings, word: st
 
 def test_a_directory_of_somebody_else_is_refused(settings: Settings) -> None:
     (message,) = said(settings, "absent /opt/robustmq/data/meta", "foreign /opt/robustmq/data/meta")
-    assert "/opt/robustmq/data/meta exists, is not empty and was not made by raftfleet" in message
+    assert "/opt/robustmq/data/meta exists, is not empty and was not created by raftfleet" in message
 
 
 def test_a_place_we_may_not_write_to_is_refused(settings: Settings) -> None:
@@ -143,7 +143,7 @@ def test_ports_in_the_ephemeral_range_are_named_with_the_way_out(make_node: Make
     settings = settings_of(make_node(robustmq_config=overlay))
     text = FINE.replace("reserved\n", "reserved 8080,9148-9150\n")
     (problem,) = problems_of(settings, text, None, running=False)
-    assert problem.message.startswith("n1: inside its host's ephemeral range 32768-60999")
+    assert "ephemeral range 32768-60999" in problem.message
     assert problem.message.endswith("58080 (http_port), 40000 (amqp_runtime.tcp_port)")
     assert problem.hint.endswith("ip_local_reserved_ports=8080,9148-9150,58080,40000")
     reserved = FINE.replace("reserved\n", "reserved 40000,58000-58100\n")
@@ -152,7 +152,7 @@ def test_ports_in_the_ephemeral_range_are_named_with_the_way_out(make_node: Make
 
 def test_a_host_that_tells_no_range_of_ports_is_no_good_host(settings: Settings) -> None:
     (message,) = said(settings, "range 32768 60999", "range")
-    assert message == "n1: its host does not report its ephemeral ports (no range of ports: '')"
+    assert message == "n1: cannot read the host's ephemeral port range (invalid port range: '')"
 
 
 def test_a_host_full_of_another_cluster_is_one_problem(settings: Settings) -> None:

@@ -61,7 +61,7 @@ def test_what_is_not_written_has_the_brokers_default_and_not_raftfleets() -> Non
 def test_a_file_that_is_hidden_or_broken() -> None:
     assert Discovery().variables(RunningProcess(ARGUMENTS, {})) == {}
     broken = RunningProcess(ARGUMENTS, {}, {str(SERVER): "broker_id ="})
-    with pytest.raises(UsageError, match=r"config/server.toml, the configuration of a node"):
+    with pytest.raises(UsageError, match=r"configuration file .*config/server.toml"):
         Discovery().variables(broken)
 
 

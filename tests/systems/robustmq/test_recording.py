@@ -351,33 +351,33 @@ def test_the_recorders_own_conclusions_change_nothing(tmp_path: Path) -> None:
 
 
 def test_what_is_no_recording_is_refused(tmp_path: Path) -> None:
-    with pytest.raises(UsageError, match="no folder"):
+    with pytest.raises(UsageError, match="does not exist"):
         read_recording(tmp_path / "nowhere")
-    with pytest.raises(UsageError, match="no recording that raftfleet knows"):
+    with pytest.raises(UsageError, match="not a recording in a supported format"):
         read_recording(tmp_path)
 
 
 @pytest.mark.parametrize(
     ("file", "content", "words"),
     [
-        ("events.jsonl", b"", "events.jsonl:1:1: the first event must be the set-up"),
+        ("events.jsonl", b"", "events.jsonl:1:1: the first event must be of kind setup"),
         ("events.jsonl", b'{"t": 1}\n', "events.jsonl:1:1"),
-        ("events.jsonl", b'{"t":0,"kind":"setup","wall":1}\n', "the set-up wants nodes"),
-        ("drill.json", b"{", "drill.json:1:1: this is no declaration of a drill"),
+        ("events.jsonl", b'{"t":0,"kind":"setup","wall":1}\n', "must have the field nodes"),
+        ("drill.json", b"{", "drill.json:1:1: invalid drill declaration"),
         ("drill.json", b'{"id": "x"}', "missing required field `expects`"),
         ("drill.json", b'{"id":"x","expects":[],"from_t":1,"watch":"long"}', "Expected `float`"),
-        ("drill.json", b'{"id":"x","expects":[],"from_t":1e9}', "after the last event"),
+        ("drill.json", b'{"id":"x","expects":[],"from_t":1e9}', "later than the last event"),
         ("status.jsonl.gz", b"plain", "cannot be read"),
         (
             "status.jsonl.gz",
             gzip.compress(b"{}\n", mtime=0),
-            "status.jsonl.gz:1:1: a status line wants",
+            "status.jsonl.gz:1:1: a status line must have",
         ),
         ("status.jsonl.gz", gzip.compress(b"[]\n", mtime=0), "this line is not an object"),
         (
             "status.jsonl.gz",
             gzip.compress(b'{"node":1,"t2":1,"status":{"g":[]}}\n', mtime=0),
-            "status.jsonl.gz:1:1: this is no ClusterStatus",
+            "status.jsonl.gz:1:1: invalid ClusterStatus",
         ),
     ],
 )

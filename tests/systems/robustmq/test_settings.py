@@ -59,19 +59,19 @@ def test_the_place_of_an_unknown_key_is_shown(make_node: MakeNode) -> None:
 def test_a_value_of_the_wrong_kind_is_refused_at_its_place(make_node: MakeNode) -> None:
     marks = {"http_port": Mark("hosts.yml", 2, 14, "robustmq_config:\n  http_port: high\n")}
     error = settings_error(make_node, MarkedDict({"http_port": "high"}, values=marks))
-    assert error.message.endswith("http_port wants a port from 1 to 65535, not the text 'high'")
+    assert error.message.endswith("http_port wants a port from 1 to 65535, not the string 'high'")
     assert str(error).startswith("hosts.yml:2:14: ")
 
 
 @pytest.mark.parametrize(
     ("overlay", "message", "hint"),
     [
-        ({"broker_id": 2}, "broker_id is not set directly", "it comes from raft_node_id"),
-        ({"meta_addrs": {}}, "meta_addrs is not set directly", "it comes from the inventory group"),
-        ({"log": {"log_config": "x"}}, "log.log_config is not set directly", "log.log_path"),
+        ({"broker_id": 2}, "broker_id cannot be set directly", "derived from raft_node_id"),
+        ({"meta_addrs": {}}, "meta_addrs cannot be set directly", "derived from the inventory group"),
+        ({"log": {"log_config": "x"}}, "log.log_config cannot be set directly", "log.log_path"),
         ({"cluster_name": "x"}, "cluster_name is not set", "robustmq_cluster_name"),
-        ({"nats_runtime": 4222}, "nats_runtime is a section and wants a mapping", ""),
-        ({"roles": ["broker", "engine"]}, "roles leaves out meta", "[meta, broker, engine]"),
+        ({"nats_runtime": 4222}, "nats_runtime is a section and must be a mapping", ""),
+        ({"roles": ["broker", "engine"]}, "roles must include meta", "[meta, broker, engine]"),
         ({"roles": ["meta"]}, "role meta alone exits with status 1", "[meta, broker, engine]"),
         ({"storage_runtime": {"data_path": []}}, "at least one path", ""),
     ],
@@ -88,13 +88,13 @@ def test_what_cannot_be_set_is_refused(
 def test_an_id_that_is_no_whole_number_is_refused(make_node: MakeNode, identity: str) -> None:
     node = make_node()
     wrong = type(node.identity)("n1", identity, "10.0.0.1", "m")
-    with pytest.raises(UsageError, match="raft_node_id wants a whole number from 1"):
+    with pytest.raises(UsageError, match="raft_node_id must be a positive integer"):
         settings_of(type(node)(wrong, node.home, {}))
 
 
 def test_a_port_pushed_beyond_the_last_one_is_refused(make_node: MakeNode) -> None:
     error = settings_error(make_node, {"http_port": 65000}, raft_port_offset=1000)
-    assert "http_port 65000 plus raft_port_offset 1000 is beyond 65535" in error.message
+    assert "http_port 65000 plus raft_port_offset 1000 exceeds 65535" in error.message
 
 
 def test_the_overlay_wins_and_the_offset_moves_every_port(make_node: MakeNode) -> None:

@@ -153,15 +153,15 @@ def test_a_group_whose_core_has_ended_is_stopped(ask: Ask, changes: dict[str, ob
 @pytest.mark.parametrize(
     ("status", "words"),
     [
-        (one_group(id=2), "node 2 answered in the place of node 1"),
-        (one_group(state="Emperor"), "'Emperor' is no state"),
+        (one_group(id=2), "node 2 responded instead of node 1"),
+        (one_group(state="Emperor"), "'Emperor' is not a known Raft state"),
         (one_group(current_term="three"), "cannot be read"),
         (one_group(current_term=None), "cannot be read"),
         (one_group(membership_config=None), "cannot be read"),
         ({"metadata_0": {}}, "cannot be read"),
-        ({}, "names no Raft group"),
+        ({}, "lists no Raft group"),
         ([1, 2], "cannot be read"),
-        (b"\xff\xfe", "no UTF-8 text"),
+        (b"\xff\xfe", "not valid UTF-8"),
         (b"not json", "cannot be read"),
         (b"", "cannot be read"),
     ],
@@ -174,7 +174,7 @@ def test_an_answer_that_makes_no_sense_is_no_view(ask: Ask, status: object, word
 
 def test_two_messages_are_no_cluster_status(ask: Ask, recorded_answer: Recorded) -> None:
     one = recorded_answer("cluster-status-n1.json")
-    with pytest.raises(AccessError, match="returns one message, but there were 2"):
+    with pytest.raises(AccessError, match="one message .* received 2"):
         ask(1, {STATUS: Answer(200, one.headers, frame() + one.body)})
 
 
@@ -249,7 +249,7 @@ def test_the_fallback_uses_only_the_time_that_is_left(
     first, second = access.timeouts
     assert first == 5
     assert 0 < second < 5
-    with pytest.raises(AccessError, match="no time was left"):
+    with pytest.raises(AccessError, match="timed out before"):
         read_status(access, admin(access), timeout=0)
 
 

@@ -128,7 +128,7 @@ def test_a_name_may_have_128_characters_however_many_bytes_they_take(
 
 
 def test_what_is_no_tenant_is_refused(access: Callable[..., RecordedAccess]) -> None:
-    with pytest.raises(AccessError, match="not a tenant"):
+    with pytest.raises(AccessError, match="malformed tenant"):
         stored_tenants(access("ListTenant", grpc(field(b"\xff" * 20))), "", timeout=2.0)
 
 

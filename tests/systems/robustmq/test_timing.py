@@ -89,17 +89,17 @@ def test_figures_stand_alone_or_over_an_era(make_node: MakeNode) -> None:
 @pytest.mark.parametrize(
     ("variables", "words"),
     [
-        ({"robustmq_era": "haed"}, "robustmq_era does not know 'haed'"),
+        ({"robustmq_era": "haed"}, "robustmq_era has the unknown value 'haed'"),
         ({"robustmq_timing": {"heartbeat": 1}}, "lacks election_min, election_max"),
-        ({"robustmq_timing": {"hartbeat": 1}}, "hartbeat is not one of its figures"),
-        ({"robustmq_timing": {"heartbeat": "1s"}}, "heartbeat wants seconds, not '1s'"),
+        ({"robustmq_timing": {"hartbeat": 1}}, "hartbeat is not a valid key"),
+        ({"robustmq_timing": {"heartbeat": "1s"}}, "heartbeat must be a number of seconds, not '1s'"),
         (
             {"robustmq_timing": {"heartbeat": 1, "election_min": 3, "election_max": 2}},
             "heartbeat < election_min <= election_max",
         ),
         (
             {"robustmq_timing": {"heartbeat": 0, "election_min": 1, "election_max": 2}},
-            "all above 0",
+            "must satisfy 0 < heartbeat",
         ),
     ],
 )

@@ -44,15 +44,15 @@ def test_numbers_may_come_as_text_from_the_command_line() -> None:
     ("name", "value", "message", "hint"),
     [
         ("robustmq_hom", "/opt/x", "robustmq_hom is not a variable", "did you mean robustmq_home?"),
-        ("robustmq_zzz", 1, "robustmq_zzz is not a variable", "do not begin"),
-        ("robustmq_config", ["http_port"], "robustmq_config wants a mapping", ""),
-        ("robustmq_environment", "A=1", "robustmq_environment wants a mapping", ""),
-        ("robustmq_binary", 7, "robustmq_binary wants a text, not 7", ""),
-        ("robustmq_exit_bound", 0, "robustmq_exit_bound wants seconds above 0, not 0", ""),
-        ("robustmq_watchdog", "soon", "robustmq_watchdog wants seconds above 0", ""),
-        ("raft_port_offset", -1, "raft_port_offset wants a whole number from 0, not -1", ""),
-        ("raft_port_offset", 1.5, "raft_port_offset wants a whole number from 0, not 1.5", ""),
-        ("raft_port_offset", True, "raft_port_offset wants a whole number from 0", ""),
+        ("robustmq_zzz", 1, "robustmq_zzz is not a variable", "is reserved"),
+        ("robustmq_config", ["http_port"], "robustmq_config must be a mapping", ""),
+        ("robustmq_environment", "A=1", "robustmq_environment must be a mapping", ""),
+        ("robustmq_binary", 7, "robustmq_binary must be a string, not 7", ""),
+        ("robustmq_exit_bound", 0, "robustmq_exit_bound must be a number of seconds above 0, not 0", ""),
+        ("robustmq_watchdog", "soon", "robustmq_watchdog must be a number of seconds above 0", ""),
+        ("raft_port_offset", -1, "raft_port_offset must be a non-negative integer, not -1", ""),
+        ("raft_port_offset", 1.5, "raft_port_offset must be a non-negative integer, not 1.5", ""),
+        ("raft_port_offset", True, "raft_port_offset must be a non-negative integer", ""),
     ],
 )
 def test_a_wrong_variable_is_refused(name: str, value: object, message: str, hint: str) -> None:
@@ -65,9 +65,9 @@ def test_a_wrong_variable_is_refused(name: str, value: object, message: str, hin
 @pytest.mark.parametrize(
     ("environment", "message"),
     [
-        ({"ROBUST_MQ_SERVER_HTTP_PORT": "1"}, "would change server.toml behind our back"),
-        ({"RUST_BACKTRACE": True}, "RUST_BACKTRACE wants a text, not True"),
-        ({"RUST_BACKTRACE": ["1"]}, "RUST_BACKTRACE wants a text"),
+        ({"ROBUST_MQ_SERVER_HTTP_PORT": "1"}, "would override server.toml"),
+        ({"RUST_BACKTRACE": True}, "RUST_BACKTRACE must be a string, not True"),
+        ({"RUST_BACKTRACE": ["1"]}, "RUST_BACKTRACE must be a string"),
     ],
 )
 def test_an_environment_that_cannot_be_is_refused(
@@ -90,7 +90,7 @@ def test_the_place_of_a_wrong_variable_is_shown() -> None:
 
 @pytest.mark.parametrize("home", ["opt/robustmq", "/", "/opt/../etc", ""])
 def test_a_home_that_is_no_directory_of_its_own_is_refused(home: str) -> None:
-    with pytest.raises(UsageError, match="robustmq_home wants an absolute path"):
+    with pytest.raises(UsageError, match="robustmq_home must be an absolute path"):
         home_of("n1", {"robustmq_home": home})
 
 

@@ -39,37 +39,43 @@ class RobustMQRecording:
 
     def __init__(self, folder: Path) -> None:
         """Read the directory. Raises `SourceError`, with file and line, if it is invalid."""
-        self._one = one = read_recording(folder)
-        seen = list(statuses_of(one))  # first, because its errors include the line number
-        events = [_drill(one), *actions_of(one), *seen, *ticks_of(one), *traffic_of(one)]
+        self._recording = recording = read_recording(folder)
+        statuses = list(statuses_of(recording))  # first, because its errors include the line number
+        events = [
+            _drill(recording),
+            *actions_of(recording),
+            *statuses,
+            *ticks_of(recording),
+            *traffic_of(recording),
+        ]
         self._events = sorted(events, key=operator.attrgetter("t"))
-        self._logs = list(log_events(one))
+        self._logs = list(log_events(recording))
 
     @property
     def id(self) -> str:
         """The id of the recorded drill."""
-        return self._one.drill.id
+        return self._recording.drill.id
 
     def write_journal(self, recorder: Recorder) -> None:
         """Write the converted events to ``recorder``."""
-        one, end = self._one, EPOCH + self._one.end
-        begun = ev.RunStarted(
+        recording, end = self._recording, EPOCH + self._recording.end
+        started = ev.RunStarted(
             run=recorder.folder.name if recorder.folder else self.id,
-            argv=("raftfleet", "import", str(one.folder)),
+            argv=("raftfleet", "import", str(recording.folder)),
             versions={"raftfleet": __version__},
             seed=0,
-            inventory={node.name: node.address for node in one.nodes},
-            recording=str(one.folder),
-            t=EPOCH + one.begin,
+            inventory={node.name: node.address for node in recording.nodes},
+            recording=str(recording.folder),
+            t=EPOCH + recording.begin,
         )
         ended = (ev.DrillEnded(t=end, drill=self.id), *self._logs)
         last = ev.RunEnded(t=end, exit_code=0)
-        for event in (begun, one.described(), *self._events, *ended, last):
-            recorder.record(one.stamped(event))
+        for event in (started, recording.described(), *self._events, *ended, last):
+            recorder.record(recording.stamped(event))
 
 
-def _drill(one: Recording) -> ev.Event:
-    drill = one.drill
+def _drill(recording: Recording) -> ev.Event:
+    drill = recording.drill
     return ev.DrillStarted(
         t=EPOCH + drill.from_t,
         drill=drill.id,

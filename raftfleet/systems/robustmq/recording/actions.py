@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Incarnation, Interval
 
-from .logs import listening_times, log_trouble
+from .logs import listening_times, log_problem
 from .source import EPOCH
 from .statuses import group_statuses
 
@@ -29,16 +29,16 @@ _CHAIN = re.compile(
 )
 
 
-def actions_of(one: Recording) -> list[ev.Event]:
+def actions_of(recording: Recording) -> list[ev.Event]:
     """Return the actions of a recording, in the order of its events."""
-    return list(_Actions(one).run())
+    return list(_Actions(recording).run())
 
 
 class _Actions:
     """Tracks the nodes' processes while it converts the recorder's events in order."""
 
-    def __init__(self, one: Recording) -> None:
-        self._one = one
+    def __init__(self, recording: Recording) -> None:
+        self._recording = recording
         self._incarnations: dict[str, Incarnation] = {}
         self._alive: set[str] = set()
         self._started_at: dict[str, float] = {}
@@ -47,15 +47,15 @@ class _Actions:
         self._signalled: dict[str, float] = {}
         self._generation = 1
         self._faults: dict[str, str] = {}
-        self._listening = listening_times(one)
+        self._listening = listening_times(recording)
         self._next_status = 0
         self._voters: dict[str, set[str]] = {}
 
     def run(self) -> Iterator[ev.Event]:
-        for raw in self._one.events:
+        for raw in self._recording.events:
             yield from self._listeners(raw["t"])
             yield from self._convert(raw)
-        yield from self._listeners(self._one.end)
+        yield from self._listeners(self._recording.end)
         yield from self._unlogged()
 
     def _unlogged(self) -> Iterator[ev.Event]:
@@ -63,13 +63,17 @@ class _Actions:
 
         The listening ports of such nodes are unknown.
         """
-        logged = {name for name in self._one.names.values() if not log_trouble(self._one, name)}
+        logged = {
+            name
+            for name in self._recording.names.values()
+            if not log_problem(self._recording, name)
+        }
         for node in sorted(self._alive - self._ready - logged):
-            if node in self._seen_by(node, EPOCH + self._one.end):
-                yield from self._up(node, EPOCH + self._one.end)
+            if node in self._seen_by(node, EPOCH + self._recording.end):
+                yield from self._up(node, EPOCH + self._recording.end)
 
     def _convert(self, raw: dict[str, Any]) -> Iterator[ev.Event]:
-        t, node = EPOCH + raw["t"], self._one.name(raw.get("node"))
+        t, node = EPOCH + raw["t"], self._recording.name(raw.get("node"))
         match raw["kind"]:
             case "setup" | "round-begin" if raw.get("cluster", "fresh") == "fresh":
                 yield from self._new_generation(t)
@@ -77,8 +81,10 @@ class _Actions:
                 yield self._start(node, t)
             case "started" if node in self._alive:
                 yield from self._up(node, t)
-            case "waited" if found := _READY.fullmatch(str(raw.get("what"))):
-                yield from self._up(self._one.name(found[1]) if found[1] else self._last_started, t)
+            case "waited" if wait := _READY.fullmatch(str(raw.get("what"))):
+                yield from self._up(
+                    self._recording.name(wait[1]) if wait[1] else self._last_started, t
+                )
             case "signal" if node in self._incarnations:
                 self._signalled[node] = t
                 at = Interval(t - _SLACK, t)
@@ -138,19 +144,19 @@ class _Actions:
 
     def _seen_by(self, node: str, t: float) -> tuple[str, ...]:
         """Return the nodes that list ``node`` as a voter in every Raft group at time ``t``."""
-        lines = self._one.statuses
+        lines = self._recording.statuses
         while (
             self._next_status < len(lines) and EPOCH + lines[self._next_status]["t2"] <= t + _SLACK
         ):
             line = lines[self._next_status]
-            name, status = self._one.name(line["node"]), line["status"]
+            name, status = self._recording.name(line["node"]), line["status"]
             if isinstance(status, dict):
-                self._voters[name] = self._in_all(status)
+                self._voters[name] = self._voters_in_all_groups(status)
             self._next_status += 1
         return tuple(sorted(name for name, seen in self._voters.items() if node in seen))
 
-    def _in_all(self, status: dict[str, Any]) -> set[str]:
-        groups = group_statuses(self._one, status).values()
+    def _voters_in_all_groups(self, status: dict[str, Any]) -> set[str]:
+        groups = group_statuses(self._recording, status).values()
         sets = [{name for part in group.voters or () for name in part} for group in groups]
         return set.intersection(*sets) if sets else set()
 
@@ -181,7 +187,7 @@ class _Actions:
     def _process_check(self, raw: dict[str, Any], t: float) -> Iterator[ev.Event]:
         """Convert the recorder's check of which processes were running."""
         for number, alive in sorted(raw["alive"].items()):
-            node = self._one.name(number)
+            node = self._recording.name(number)
             if node not in self._incarnations:
                 continue
             shown = self._incarnations[node] if alive else None
@@ -200,7 +206,7 @@ class _Actions:
             if fault:
                 yield ev.FaultUndone(t=t, fault=fault, at=at)
             return
-        kind, peers = ("pause", ()) if raw["kind"] == "sigstop" else self._cut(raw, node)
+        kind, peers = ("pause", ()) if raw["kind"] == "sigstop" else self._partition(raw, node)
         fault = f"{kind}-{node}-{raw['t']:g}"
         if node in self._faults:
             yield ev.FaultUndone(t=t, fault=self._faults.pop(node), at=at)
@@ -211,9 +217,9 @@ class _Actions:
         self._faults[node] = fault
         yield ev.FaultConfirmed(t=t, fault=fault, at=at)
 
-    def _cut(self, raw: dict[str, Any], node: str) -> tuple[str, tuple[str, ...]]:
+    def _partition(self, raw: dict[str, Any], node: str) -> tuple[str, tuple[str, ...]]:
         """Return the kind of partition that the firewall rules create, and the blocked peers."""
-        by_address = {one.address: one.name for one in self._one.nodes}
+        by_address = {peer.address: peer.name for peer in self._recording.nodes}
         directions: dict[str, set[str]] = {}
         for direction, several, single in _CHAIN.findall(str(raw.get("rules", ""))):
             addresses = re.split(r"[,\s]+", (several or single).strip())

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import gzip
 import zlib
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Interval
+from raftfleet.record import Record
 from raftfleet.systems.log_rules import load_log_rules
 from raftfleet.systems.log_tally import Line, tally
 from raftfleet.systems.robustmq.logs import MARKERS, parse_log, redact
@@ -19,24 +20,24 @@ if TYPE_CHECKING:
 
     from .source import Recording
 
-__all__ = ["listening_times", "log_events", "log_trouble"]
+__all__ = ["listening_times", "log_events", "log_problem"]
 
 _LAST_LISTENER = "NATS Tcp Server started successfully, listening port"
 _SLACK = 0.005
 _LONGEST_MESSAGE = 2000
 
 
-class _Log(NamedTuple):
+class _Log(Record, frozen=True):
     """The readable part of a node's log, and why the rest is missing."""
 
     path: str
     content: bytes
-    trouble: str
+    problem: str
 
 
-def _read(one: Recording, node: str) -> _Log:
+def _read(recording: Recording, node: str) -> _Log:
     name = f"logs/{node}.server.log.gz"
-    path = one.folder / name
+    path = recording.folder / name
     try:
         packed = path.read_bytes()
     except OSError as error:
@@ -53,38 +54,38 @@ def _read(one: Recording, node: str) -> _Log:
     return _Log(name, content, "" if content.strip() else "it is empty")
 
 
-def log_trouble(one: Recording, node: str) -> str:
+def log_problem(recording: Recording, node: str) -> str:
     """Return why a node's log is incomplete, or "" if it is complete."""
-    return _read(one, node).trouble
+    return _read(recording, node).problem
 
 
-def listening_times(one: Recording) -> list[tuple[float, str]]:
+def listening_times(recording: Recording) -> list[tuple[float, str]]:
     """Return when each node logged that its last listener was up, on the journal's clock."""
-    found = [
-        (one.of_wall(stamp), node.name)
-        for node in one.nodes
-        for stamp, _, _, message in parse_log(_read(one, node.name).content)
+    times = [
+        (recording.of_wall(stamp), node.name)
+        for node in recording.nodes
+        for stamp, _, _, message in parse_log(_read(recording, node.name).content)
         if message.startswith(_LAST_LISTENER)
     ]
-    return sorted(found)
+    return sorted(times)
 
 
-def log_events(one: Recording) -> Iterator[ev.Event]:
+def log_events(recording: Recording) -> Iterator[ev.Event]:
     """Yield the events that collecting the logs at the end of the recording would have produced."""
-    t = EPOCH + one.end
+    t = EPOCH + recording.end
     rules = load_log_rules("robustmq")
-    for node in one.nodes:
-        log = _read(one, node.name)
-        if log.trouble:
-            yield ev.LogMissing(t=t, node=node.name, path=log.path, reason=log.trouble)
+    for node in recording.nodes:
+        log = _read(recording, node.name)
+        if log.problem:
+            yield ev.LogMissing(t=t, node=node.name, path=log.path, reason=log.problem)
         if not log.content:
             continue
         lines = [
-            Line(one.of_wall(stamp), level, target, _masked(message))
+            Line(recording.of_wall(stamp), level, target, _masked(message))
             for stamp, level, target, message in parse_log(log.content)
         ]
         yield from _marked(t, node.name, lines)
-        yield from tally(node.name, lines, rules, one.nodes, t=t)
+        yield from tally(node.name, lines, rules, recording.nodes, t=t)
         yield ev.LogCollected(
             t=t,
             node=node.name,

@@ -62,9 +62,9 @@ class Recording:
     @cached_property
     def nodes(self) -> tuple[NodeIdentity, ...]:
         """The recorded nodes. Node number 1 is named n1, and so on."""
-        found = sorted(self.setup["nodes"].items(), key=lambda item: (len(item[0]), item[0]))
+        entries = sorted(self.setup["nodes"].items(), key=lambda item: (len(item[0]), item[0]))
         return tuple(
-            NodeIdentity(f"n{number}", str(number), address, address) for number, address in found
+            NodeIdentity(f"n{number}", str(number), address, address) for number, address in entries
         )
 
     @cached_property
@@ -129,22 +129,22 @@ class Recording:
 def read_recording(folder: Path) -> Recording:
     """Read a recording; raise `SourceError` with file and line when it is not valid."""
     if not folder.is_dir():
-        raise SourceError(f"{folder} is not a folder", None, hint=_HINT)
+        raise SourceError(f"{folder} is not a directory", None, hint=_HINT)
     events = _lines(folder / "events.jsonl", _plain)
     statuses = _lines(folder / "status.jsonl.gz", _unpacked)
     drill = _drill(folder / "drill.json")
-    _checked_events(folder / "events.jsonl", events)
+    _check_events(folder / "events.jsonl", events)
     for number, line in enumerate(statuses, 1):
         if not {"node", "t2", "status"} <= line.keys():
-            text = "a status line wants node, t2, prev_t1 and status"
-            raise _wrong(folder / "status.jsonl.gz", number, text)
-    one = Recording(folder, events, statuses, drill)
-    if drill.from_t > one.end:
-        raise _wrong(folder / "drill.json", 1, "from_t lies after the last event")
-    return one
+            text = "a status line must have the fields node, t2, prev_t1 and status"
+            raise _error(folder / "status.jsonl.gz", number, text)
+    recording = Recording(folder, events, statuses, drill)
+    if drill.from_t > recording.end:
+        raise _error(folder / "drill.json", 1, "from_t is later than the last event")
+    return recording
 
 
-_HINT = "a recording holds events.jsonl, status.jsonl.gz, drill.json and logs/"
+_HINT = "a recording contains events.jsonl, status.jsonl.gz, drill.json and logs/"
 
 
 def _plain(path: Path) -> bytes:
@@ -159,7 +159,7 @@ def _bytes(path: Path, read: Callable[[Path], bytes]) -> bytes:
     try:
         return read(path)
     except FileNotFoundError:
-        text = f"{path.parent} is no recording: {path.name} is missing"
+        text = f"{path.parent} is not a recording: {path.name} is missing"
         raise SourceError(text, None, hint=_HINT) from None
     except (OSError, EOFError, zlib.error) as error:
         raise SourceError(f"{path} cannot be read: {error}", None) from None
@@ -172,7 +172,7 @@ def _number(text: str) -> float:
 
 
 def _lines(path: Path, read: Callable[[Path], bytes]) -> list[dict[str, Any]]:
-    found = []
+    entries = []
     decoder = msgspec.json.Decoder(float_hook=_number)
     for number, line in enumerate(_bytes(path, read).split(b"\n"), 1):
         if not line.strip():
@@ -180,14 +180,14 @@ def _lines(path: Path, read: Callable[[Path], bytes]) -> list[dict[str, Any]]:
         try:
             value = decoder.decode(line)
         except msgspec.DecodeError as error:
-            raise _wrong(path, number, f"this line is not JSON: {error}") from None
+            raise _error(path, number, f"this line is not JSON: {error}") from None
         if not isinstance(value, dict):
-            raise _wrong(path, number, "this line is not an object")
-        found.append(value)
-    return found
+            raise _error(path, number, "this line is not an object")
+        entries.append(value)
+    return entries
 
 
-_WANTED = {
+_REQUIRED_FIELDS = {
     "start": ("node",),
     "signal": ("node", "sig"),
     "exited": ("node", "latency", "rc"),
@@ -201,28 +201,32 @@ _WANTED = {
 """The fields that an event of each kind needs, besides ``t`` and ``kind``."""
 
 
-def _checked_events(path: Path, events: list[dict[str, Any]]) -> None:
+def _check_events(path: Path, events: list[dict[str, Any]]) -> None:
     if not events or events[0].get("kind") != "setup":
-        raise _wrong(path, 1, "the first event must be the set-up with its nodes")
+        raise _error(path, 1, "the first event must be of kind setup")
     if not isinstance(events[0].get("nodes"), dict):
-        raise _wrong(path, 1, "the set-up wants nodes: the address of each by its number")
+        raise _error(
+            path,
+            1,
+            "the setup event must have the field nodes, which maps node numbers to addresses",
+        )
     if not isinstance(events[0].get("wall"), int | float):
-        raise _wrong(path, 1, "the set-up wants wall, its Unix time")
+        raise _error(path, 1, "the setup event must have the field wall, its Unix time")
     for number, event in enumerate(events, 1):
         if not isinstance(event.get("t"), int | float) or not isinstance(event.get("kind"), str):
-            raise _wrong(path, number, "an event wants t and kind")
-        lacking = [key for key in _WANTED.get(event["kind"], ()) if key not in event]
-        if lacking:
-            text = f"an event of kind {event['kind']} wants {', '.join(lacking)}"
-            raise _wrong(path, number, text)
+            raise _error(path, number, "an event must have the fields t and kind")
+        missing = [key for key in _REQUIRED_FIELDS.get(event["kind"], ()) if key not in event]
+        if missing:
+            text = f"an event of kind {event['kind']} is missing {', '.join(missing)}"
+            raise _error(path, number, text)
 
 
 def _drill(path: Path) -> Declared:
     try:
         return msgspec.json.decode(_bytes(path, _plain), type=Declared)
     except msgspec.MsgspecError as error:
-        raise _wrong(path, 1, f"this is no declaration of a drill: {error}") from None
+        raise _error(path, 1, f"invalid drill declaration: {error}") from None
 
 
-def _wrong(path: Path, line: int, message: str) -> SourceError:
+def _error(path: Path, line: int, message: str) -> SourceError:
     return SourceError(message, Mark(str(path), line, 1), hint=_HINT)

@@ -26,28 +26,28 @@ _ROLES = {
 }
 
 
-def statuses_of(one: Recording) -> Iterator[ev.Event]:
+def statuses_of(recording: Recording) -> Iterator[ev.Event]:
     """Yield an event for each change in a node's status, and for each poll without a response."""
-    for number, line in enumerate(one.statuses, 1):
-        node, t = one.name(line["node"]), EPOCH + line["t2"]
+    for number, line in enumerate(recording.statuses, 1):
+        node, t = recording.name(line["node"]), EPOCH + line["t2"]
         since = EPOCH + (line["t2"] if line.get("prev_t1") is None else line["prev_t1"])
         if isinstance(line["status"], dict):
             try:
-                groups = group_statuses(one, line["status"])
+                groups = group_statuses(recording, line["status"])
             except (AttributeError, KeyError, TypeError) as error:
-                mark = Mark(str(one.folder / "status.jsonl.gz"), number, 1)
-                raise SourceError(f"this is no ClusterStatus: {error!r}", mark) from None
+                mark = Mark(str(recording.folder / "status.jsonl.gz"), number, 1)
+                raise SourceError(f"invalid ClusterStatus: {error!r}", mark) from None
             yield ev.StatusSeen(t=t, node=node, since=since, groups=groups)
         else:
             yield ev.StatusMissed(t=t, node=node, since=since, reason=str(line["status"]))
 
 
-def group_statuses(one: Recording, raw: dict[str, Any]) -> dict[str, GroupStatus]:
+def group_statuses(recording: Recording, raw: dict[str, Any]) -> dict[str, GroupStatus]:
     """Convert a raw ClusterStatus response to a `GroupStatus` for each Raft group."""
-    return {group: _status(one, metrics) for group, metrics in sorted(raw.items())}
+    return {group: _status(recording, metrics) for group, metrics in sorted(raw.items())}
 
 
-def _status(one: Recording, raw: dict[str, Any]) -> GroupStatus:
+def _status(recording: Recording, raw: dict[str, Any]) -> GroupStatus:
     applied, leader = raw.get("last_applied"), raw.get("current_leader")
     membership = raw.get("membership_config", {}).get("membership", {})
     configs = membership.get("configs", [])
@@ -56,30 +56,34 @@ def _status(one: Recording, raw: dict[str, Any]) -> GroupStatus:
     return GroupStatus(
         term=raw.get("current_term"),
         role=_ROLES.get(raw.get("state", "")),
-        leader=None if leader is None else one.name(leader),
+        leader=None if leader is None else recording.name(leader),
         last_log=raw.get("last_log_index"),
         last_applied=None if applied is None else applied["index"],
-        voters=tuple(tuple(sorted(one.name(voter) for voter in config)) for config in configs),
-        learners=tuple(sorted(one.name(n) for n in set(membership.get("nodes", {})) - voters)),
+        voters=tuple(
+            tuple(sorted(recording.name(voter) for voter in config)) for config in configs
+        ),
+        learners=tuple(
+            sorted(recording.name(n) for n in set(membership.get("nodes", {})) - voters)
+        ),
         quorum_ack_age=None if ack is None else ack / 1000,
     )
 
 
-def ticks_of(one: Recording) -> Iterator[ev.Event]:
+def ticks_of(recording: Recording) -> Iterator[ev.Event]:
     """Yield one coverage sample per second, with the polls and missed polls of each node.
 
     A recording omits polls that show no change, but has a line at least every two seconds for a
     responsive node. A node whose last line is a response is therefore assumed to have responded
     since then.
     """
-    period, lines = one.gap, one.statuses
+    period, lines = recording.gap, recording.statuses
     per_second = max(1, round(1 / period))
     answering: dict[str, bool] = {}
-    second, index = one.begin, 0
-    while second < one.end:
-        answered_all = {node.name: answering.get(node.name, False) for node in one.nodes}
+    second, index = recording.begin, 0
+    while second < recording.end:
+        answered_all = {node.name: answering.get(node.name, False) for node in recording.nodes}
         while index < len(lines) and lines[index]["t2"] <= second + 1:
-            name = one.name(lines[index]["node"])
+            name = recording.name(lines[index]["node"])
             answering[name] = isinstance(lines[index]["status"], dict)
             answered_all[name] = answered_all.get(name, True) and answering[name]
             index += 1
@@ -89,7 +93,7 @@ def ticks_of(one: Recording) -> Iterator[ev.Event]:
             for name, good in answered_all.items()
         }
         yield ev.CoverageSampled(
-            t=EPOCH + min(second, one.end),
+            t=EPOCH + min(second, recording.end),
             polls=dict.fromkeys(answered_all, per_second),
             misses=misses,
             gap={name: 2 * period if good else 0.0 for name, good in answered_all.items()},

@@ -24,16 +24,16 @@ _NOT_SENT = ("ConnectionRefusedError",)
 """Errors that mean that no connection was made, so the write definitely failed."""
 
 
-def traffic_of(one: Recording) -> list[ev.Event]:
+def traffic_of(recording: Recording) -> list[ev.Event]:
     """Return the writes and reads of a recording."""
-    return [*_writes(one), *_reads(one)]
+    return [*_writes(recording), *_reads(recording)]
 
 
-def _writes(one: Recording) -> Iterator[ev.Event]:
+def _writes(recording: Recording) -> Iterator[ev.Event]:
     writers: dict[str, list[ev.WriteEnded]] = {}
-    for raw in one.events:
+    for raw in recording.events:
         if raw["kind"] == "write":
-            event = _write(one, raw)
+            event = _write(recording, raw)
             writers.setdefault(event.writer, []).append(event)
     for name, events in writers.items():
         via, begun = events[0].via, min(event.sent for event in events)
@@ -42,10 +42,10 @@ def _writes(one: Recording) -> Iterator[ev.Event]:
         yield ev.WriterStopped(t=max(event.t for event in events), writer=name)
 
 
-def _write(one: Recording, raw: dict[str, Any]) -> ev.WriteEnded:
+def _write(recording: Recording, raw: dict[str, Any]) -> ev.WriteEnded:
     """Convert one write. A write without an acknowledgement may still have been applied."""
-    via, name, why = one.name(raw["node"]), str(raw["name"]), str(raw.get("err") or "")
-    outcome = "ok" if raw["ok"] else "refused" if why.startswith(_NOT_SENT) else "unknown"
+    via, name, reason = recording.name(raw["node"]), str(raw["name"]), str(raw.get("err") or "")
+    outcome = "ok" if raw["ok"] else "refused" if reason.startswith(_NOT_SENT) else "unknown"
     return ev.WriteEnded(
         t=EPOCH + raw["t2"],
         writer=f"{_NUMBER.sub('', name)} via {via}",
@@ -54,40 +54,42 @@ def _write(one: Recording, raw: dict[str, Any]) -> ev.WriteEnded:
         value=name,
         sent=EPOCH + raw["t1"],
         outcome=outcome,
-        reason=why[:200],
+        reason=reason[:200],
     )
 
 
-def _reads(one: Recording) -> Iterator[ev.Event]:
+def _reads(recording: Recording) -> Iterator[ev.Event]:
     round_, before = 0, 0.0
-    for raw in one.events:
+    for raw in recording.events:
         t = EPOCH + raw["t"]
         if raw["kind"] == "compare":
             round_ += 1
-            yield from _compare(one, raw, round_, max(before, t - _LONGEST_READ))
+            yield from _compare(recording, raw, round_, max(before, t - _LONGEST_READ))
         elif raw["kind"] == "broker_node_list":
-            yield _peers(one, raw, t)
+            yield _peers(recording, raw, t)
         before = t
 
 
-def _compare(one: Recording, raw: dict[str, Any], number: int, sent: float) -> Iterator[ev.Event]:
+def _compare(
+    recording: Recording, raw: dict[str, Any], number: int, sent: float
+) -> Iterator[ev.Event]:
     t = EPOCH + raw["t"]
-    for node_id, found in sorted(raw["result"].items()):
-        node = one.name(node_id)
-        if not isinstance(found, dict):
+    for node_id, result in sorted(raw["result"].items()):
+        node = recording.name(node_id)
+        if not isinstance(result, dict):
             for what in ("store", "listing"):
-                yield ev.ReadMissed(t=t, node=node, what=what, reason=str(found), round=number)
+                yield ev.ReadMissed(t=t, node=node, what=what, reason=str(result), round=number)
             continue
-        yield from _store(t, node, number, sent, found)
-        yield from _listing(t, node, number, sent, found)
+        yield from _store(t, node, number, sent, result)
+        yield from _listing(t, node, number, sent, result)
 
 
 def _store(
-    t: float, node: str, number: int, sent: float, found: dict[str, Any]
+    t: float, node: str, number: int, sent: float, result: dict[str, Any]
 ) -> Iterator[ev.Event]:
-    count, lacking = found.get("store"), found.get("acked_missing_in_store")
-    if not isinstance(count, int) or not isinstance(lacking, int):
-        reason = str(count or "the recording does not hold it")
+    count, missing = result.get("store"), result.get("acked_missing_in_store")
+    if not isinstance(count, int) or not isinstance(missing, int):
+        reason = str(count or "the recording does not contain this read")
         yield ev.ReadMissed(t=t, node=node, what="store", reason=reason, round=number)
         return
     yield ev.StoreRead(
@@ -96,17 +98,17 @@ def _store(
         round=number,
         sent=sent,
         count=count,
-        asked=int(found.get("acked", 0)),
-        lacks=MissingKeys(lacking, tuple(found.get("acked_missing_sample", ()))),
+        asked=int(result.get("acked", 0)),
+        lacks=MissingKeys(missing, tuple(result.get("acked_missing_sample", ()))),
     )
 
 
 def _listing(
-    t: float, node: str, number: int, sent: float, found: dict[str, Any]
+    t: float, node: str, number: int, sent: float, result: dict[str, Any]
 ) -> Iterator[ev.Event]:
-    store, cache, lacks = (found.get(key) for key in ("store", "cache", "n_cache_missing"))
-    if not isinstance(store, int) or not isinstance(cache, int) or not isinstance(lacks, int):
-        reason = str(cache or "the recording does not hold it")
+    store, cache, missing = (result.get(key) for key in ("store", "cache", "n_cache_missing"))
+    if not isinstance(store, int) or not isinstance(cache, int) or not isinstance(missing, int):
+        reason = str(cache or "the recording does not contain this read")
         yield ev.ReadMissed(t=t, node=node, what="listing", reason=reason, round=number)
         return
     yield ev.ListingRead(
@@ -115,15 +117,17 @@ def _listing(
         round=number,
         sent=sent,
         count=cache,
-        lacks=MissingKeys(lacks, tuple(found.get("store_minus_cache", ()))),
-        extra=MissingKeys(max(0, cache - store + lacks), tuple(found.get("cache_minus_store", ()))),
+        lacks=MissingKeys(missing, tuple(result.get("store_minus_cache", ()))),
+        extra=MissingKeys(
+            max(0, cache - store + missing), tuple(result.get("cache_minus_store", ()))
+        ),
     )
 
 
-def _peers(one: Recording, raw: dict[str, Any], t: float) -> ev.Event:
-    node = one.name(raw["node"])
+def _peers(recording: Recording, raw: dict[str, Any], t: float) -> ev.Event:
+    node = recording.name(raw["node"])
     if not isinstance(raw["list"], list):
         return ev.ReadMissed(t=t, node=node, what="peers", reason=str(raw["list"]))
     since = t - float(raw.get("seconds", 0.0)) - _LIST_PERIOD
-    peers = tuple(sorted(one.name(number) for number in raw["list"]))
+    peers = tuple(sorted(recording.name(number) for number in raw["list"]))
     return ev.PeersRead(t=t, node=node, since=since, peers=peers)
