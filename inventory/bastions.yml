@@ -1,4 +1,4 @@
-# Three machines behind two bastions, their API ports shut to all but themselves: everything goes through SSH.
+# Three machines behind two bastion hosts. Their API ports are firewalled from outside, so all requests go through SSH.
 all:
   vars:
     ansible_user: root

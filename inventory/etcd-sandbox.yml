@@ -1,4 +1,4 @@
-# An etcd cluster on the hosts of a sandbox, which usually have these addresses (`raftfleet sandbox inventory --name etcd`
+# An etcd cluster in a sandbox. Its hosts usually have these addresses (`raftfleet sandbox inventory --name etcd`
 # shows them):
 #
 #   apt-get install --no-install-recommends etcd-server
@@ -13,7 +13,7 @@ all:
   children:
     raft:
       vars:
-        raft_system: etcd           # the hosts run the etcd of this machine; etcd_binary brings them another
+        raft_system: etcd           # sandbox hosts run this machine's etcd; set etcd_binary for another version
       hosts:
         n1: {ansible_host: 10.77.146.11}
         n2: {ansible_host: 10.77.146.12}

@@ -1,4 +1,4 @@
-# MariaDB Galera on the hosts of a sandbox, which usually have these addresses (`raftfleet sandbox inventory --name galera`
+# MariaDB Galera in a sandbox. Its hosts usually have these addresses (`raftfleet sandbox inventory --name galera`
 # shows them):
 #
 #   apt-get install --no-install-recommends mariadb-server galera-4

@@ -1,4 +1,4 @@
-# NATS JetStream on the hosts of a sandbox, which usually have these addresses (`raftfleet sandbox inventory --name nats` shows
+# NATS JetStream in a sandbox. Its hosts usually have these addresses (`raftfleet sandbox inventory --name nats` shows
 # them):
 #
 #   apt-get install --no-install-recommends nats-server

@@ -1,4 +1,4 @@
-# Three nodes on one machine: three names for one address, kept apart by a port offset and a home of their own.
+# Three nodes on one machine. The inventory hosts share an address, and each has its own port offset and home directory.
 all:
   vars:
     ansible_user: root

@@ -1,4 +1,4 @@
-# PostgreSQL under Patroni, and the etcd that it needs, on the hosts of a sandbox, which usually have these addresses
+# PostgreSQL under Patroni, with etcd as the DCS, in a sandbox. Its hosts usually have these addresses
 # (`raftfleet sandbox inventory --name patroni` shows them):
 #
 #   apt-get install --no-install-recommends postgresql-15 patroni python3-etcd etcd-server sudo
@@ -7,8 +7,8 @@
 #   raftfleet up -i inventory/patroni-sandbox.yml
 #   raftfleet drill crash -e victim=leader -i inventory/patroni-sandbox.yml
 #
-# With -e raft_group=store drills strike etcd instead. For etcd on hosts of its own, make five (-n 5): two in the group raft, and
-# three in store. Then a leader that loses its only replica goes on.
+# With -e raft_group=store, drills inject faults into etcd instead. To run etcd on separate hosts, create five hosts (-n 5):
+# two in the inventory group raft and three in store. The leader then stays available when it loses its only replica.
 all:
   vars:
     ansible_user: root
@@ -20,9 +20,9 @@ all:
         raft_system: patroni
         raft_service: patroni
         raft_role: patroni
-        patroni_ttl: 20               # seconds; 30 without this. With less, a leader that is cut off gives up too late
-        patroni_loop_wait: 1          # 10 without this
-        patroni_retry_timeout: 3      # 10 without this
+        patroni_ttl: 20               # seconds; default 30. With less than 20, a partitioned leader demotes itself too late
+        patroni_loop_wait: 1          # default 10
+        patroni_retry_timeout: 3      # default 10
         patroni_mode: asynchronous    # or synchronous, strict
         postgresql_password: sandbox
       hosts:

@@ -1,4 +1,4 @@
-# Redis with three Sentinels on the hosts of a sandbox, which usually have these addresses (`raftfleet sandbox inventory
+# Redis with three Sentinels in a sandbox. Its hosts usually have these addresses (`raftfleet sandbox inventory
 # --name redis` shows them):
 #
 #   apt-get install --no-install-recommends redis-server redis-sentinel
@@ -15,11 +15,11 @@ all:
       vars:
         raft_system: redis
         raft_service: redis-server@raftfleet
-        raft_role: redis              # installs both, and starts the Sentinels
-        redis_down_after: 2           # seconds; with 1, as long as between two pings, healthy leaders are deposed now and then
-        redis_failover_timeout: 5     # seconds; 180 without this
+        raft_role: redis              # installs Redis and Sentinel, and starts the Sentinels
+        redis_down_after: 2           # seconds; 1 equals the ping interval, and causes spurious failovers
+        redis_failover_timeout: 5     # seconds; default 180
         redis_min_replicas: 1         # a leader without a replica refuses writes ...
-        redis_max_lag: 2              # ... this many seconds after it last heard from one
+        redis_max_lag: 2              # ... this many seconds after its last contact with a replica
       hosts:
         n1: {ansible_host: 10.77.200.11}
         n2: {ansible_host: 10.77.200.12}

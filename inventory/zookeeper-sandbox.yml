@@ -1,4 +1,4 @@
-# ZooKeeper on the hosts of a sandbox, which usually have these addresses (`raftfleet sandbox inventory --name zookeeper`
+# ZooKeeper in a sandbox. Its hosts usually have these addresses (`raftfleet sandbox inventory --name zookeeper`
 # shows them):
 #
 #   apt-get install --no-install-recommends zookeeper zookeeper-bin
@@ -16,7 +16,7 @@ all:
         raft_system: zookeeper
         raft_service: zookeeper
         raft_role: zookeeper          # sets up ZooKeeper on each host
-        zookeeper_tick_time: 500      # milliseconds; 2000 without this
+        zookeeper_tick_time: 500      # milliseconds; default 2000
       hosts:
         n1: {ansible_host: 10.77.190.11}
         n2: {ansible_host: 10.77.190.12}

@@ -1,30 +1,30 @@
-# What the lines of an etcd node's log mean; config/logs/robustmq.yml explains the keys. The texts
-# are those of 3.4 (also with `logger: zap`) and of 3.6. No rule has a target: what 3.4 writes to
-# systemd's journal has none.
+# Rules that classify the lines of an etcd log. The keys are documented in config/logs/robustmq.yml. The patterns match
+# etcd 3.4 (also with `logger: zap`) and 3.6. No rule uses `target`, because the lines that 3.4 writes to the systemd
+# journal do not have a target.
 
 - name: removed-member-asked
   judge: note
   message: 'failed to find local ID'
-  why: a member that was just removed panics when a client asks it for its status, and it ends either way
+  why: a member that was just removed panics if a client requests its status; it would have exited anyway
 
-# --- defects ------------------------------------------------------------------------------------
+# --- problems -----------------------------------------------------------------------------------
 
 - name: data-corrupt
   judge: problem
   levels: [WARN, ERROR]
   message: 'CORRUPT|corrupt cluster|data inconsistency|hash mismatch|snap file is corrupt|crc mismatch|different hash values|hashes must match'
-  why: data are damaged, or differ between members
+  why: the data is corrupt, or differs between members
 - name: store-full
   judge: problem
   levels: [WARN, ERROR]
   message: 'NOSPACE|database space exceeded|exceeded backend quota'
-  why: the store has reached quota-backend-bytes, so etcd takes no more writes
+  why: the database has reached quota-backend-bytes, so etcd rejects writes
 - name: crashed
   judge: problem
   message: '^(panic|fatal error): '
-  why: the process ended itself
+  why: the process crashed with a panic or fatal error
 
-# --- ordinary life ------------------------------------------------------------------------------
+# --- normal operation ---------------------------------------------------------------------------
 
 - name: settings
   judge: benign
@@ -34,69 +34,69 @@
   judge: benign
   levels: [WARN]
   message: '^established TCP streaming connection'
-  why: 3.4 warns of the connections that it makes
+  why: etcd 3.4 logs new peer connections as warnings
 - name: clients
   judge: benign
   levels: [WARN]
   message: 'Auth/Authenticate|authenticate:<|invalid auth token|failed to write status'
-  why: logins take long on purpose, and are repeated when they have expired; some clients do not wait
+  why: logins are slow by design and are repeated when a token expires; some clients disconnect early
 - name: member-added
   judge: benign
   levels: [WARN, ERROR]
   message: 'rejecting (member )?(add|remove|promote)|detect (storage )?schema version|ID mismatch got'
-  why: a change waits for the last one, and a new member reads the log from its beginning
+  why: a membership change has to wait for the previous change, and a new member replays the log from the start
 
-# --- what may explain something -----------------------------------------------------------------
+# --- harmless, but may explain a violation ------------------------------------------------------
 
 - name: member-removed
   judge: note
   levels: [WARN, ERROR]
   message: 'permanently removed|because it was removed|since it was removed|removed member|must be removed'
-  why: it is no member of the cluster any more
+  why: the node has been removed from the cluster
 - name: slow-disk
   judge: note
   levels: [WARN]
   message: 'slow fdatasync|sync duration of'
-  why: the disk is slow; a node that was paused counts the pause
+  why: the disk is slow, or the node was paused during a sync
 - name: clock-differs
   judge: note
   levels: [WARN]
   message: 'high clock drift|clock difference against peer'
-  why: the clocks of two hosts are a second apart, or one node was paused
+  why: the clocks of two hosts differ by a second or more, or a node was paused
 - name: heartbeat-late
   judge: note
   levels: [WARN]
   message: 'failed to send out heartbeat on time|server is likely overloaded'
-  why: the leader had too little processor time, or a slow disk
+  why: the leader was short of CPU time or has a slow disk
 - name: slow-request
   judge: note
   levels: [WARN]
   message: 'took too long|^request stats'
-  why: an answer took long
+  why: a request was slow
 - name: majority-lost
   judge: note
   levels: [WARN]
   message: 'stepped down to follower since quorum is not active'
-  why: the leader reached no majority
+  why: the leader lost contact with the majority
 - name: not-handed-over
   judge: note
   levels: [WARN]
   message: 'leadership transfer failed|failed to transfer leadership'
-  why: the leader stopped without handing over, as no other node was there to lead
+  why: the leader stopped without transferring leadership, because no other node was available
 - name: connection-rejected
   judge: note
   levels: [WARN]
   message: 'rejected connection on \w+ endpoint'
-  why: a TLS handshake broke off, or a certificate was not accepted
+  why: a TLS handshake was aborted, or a certificate was rejected
 
-# --- lines that belong to a fault ---------------------------------------------------------------
+# --- expected during a fault ----- ---------------------------------------------------------------
 
 - name: stopping
   judge: benign
   levels: [WARN, ERROR]
   message: 'setting up serving from embedded etcd failed|grpc server due to error|^grpc: addrConn'
   during: away
-  why: the JSON gateway is a client of its own node
+  why: the JSON gateway loses its connection to its own member during shutdown
 - name: peer-without-version
   judge: benign
   levels: [WARN]

@@ -1,59 +1,60 @@
-# What the lines of a RobustMQ node's log mean. The first rule that fits a line decides.
+# Rules that classify the lines of a RobustMQ log. The first matching rule applies.
 #
-#   judge    problem: it names a defect, and fails every drill that expects logs-clean
-#            note: harmless, but shown beside a violation, which it may explain
-#            benign: not worth a word
-#   levels, target, message   what a line must be to fit: its level, the beginning of its target,
-#            a regular expression searched in its text; a group named peer holds the id or address
-#            of the node that the line is about
-#   during   for benign lines that mean something at other times. They may come while a node is
-#            down, starting, paused, cut off or slowed down, and for a minute after that:
-#            away (the node that wrote them), peer-away (or the one that they name), fault (any)
-#   why      for people
+#   judge    problem: the line indicates a product defect, and fails every drill that expects logs-clean.
+#            note: the line is harmless, but is shown next to a violation because it may explain it.
+#            benign: the line is harmless and is not reported.
+#   levels   The log levels that the rule matches.
+#   target   A prefix of the line's target (the module that logged it).
+#   message  A regular expression that is searched in the line's text. A capture group named `peer`
+#            extracts the id or address of the node that the line is about.
+#   during   Makes a line benign only while a node is down, starting, paused, partitioned or slowed down,
+#            and for a minute afterwards. The value selects which node has to be affected:
+#            away (the node that logged the line), peer-away (that node or the peer in the line), fault (any node).
+#   why      An explanation that is shown with the line.
 #
-# Warnings and errors that no rule names are shown where they may explain a violation.
+# Warnings and errors that match no rule are shown if they may explain a violation.
 
-# --- defects ------------------------------------------------------------------------------------
+# --- problems -----------------------------------------------------------------------------------
 
 - name: snapshot-empty
   judge: problem
   target: meta_service::raft::snapshot
   message: recovered 0 entries from snapshot
-  why: a snapshot was installed without its content, so this node's store is nearly empty
+  why: a snapshot was installed without its content, so this node has lost nearly all of its data
 - name: forced-exit
   judge: problem
   target: broker_server
   message: forcing exit
-  why: the watchdog ended the process because its shutdown did not
+  why: the graceful shutdown did not finish, so the watchdog ended the process
 - name: log-read-back-empty
   judge: problem
   message: 'get_initial_state .*last_applied=(?!None).*last_log_id=None'
-  why: entries were applied, yet the log reads back empty after a restart
+  why: the Raft log is empty after a restart, although entries had been applied
 - name: log-hole
   judge: problem
   message: 'Clean the hole between|invalid state: expect|purge_upto > snapshot_last_log_id'
-  why: Raft's log and its state machine do not fit together
+  why: the Raft log and the state machine are inconsistent
 - name: raft-core-ended-last
   judge: benign
   message: 'quit RaftCore::main on error error=when Write Apply\(.*channel closed'
   during: [away]
-  why: what applies entries had ended already, as the node was shutting down
+  why: the state machine worker had already stopped because the node was shutting down
 - name: raft-core-quit
   judge: problem
   message: 'quit RaftCore::main on error|RaftCore exited.*Panic|Failed to apply log|panicked at'
-  why: Raft has stopped in this node
+  why: the Raft core of this node has stopped
 - name: start-failed
   judge: problem
   levels: [ERROR]
   target: broker_server
   message: 'failed to start|Failed to initialize|Failed to start'
-  why: the process ends with status 1, also after it said that it was ready
+  why: the process exits with status 1, even if it has already reported that it is ready
 - name: snapshot-not-found
   judge: problem
   levels: [WARN, ERROR]
   message: snapshot not found
 
-# --- what may explain something -----------------------------------------------------------------
+# --- harmless, but may explain a violation ------------------------------------------------------
 
 - name: join-refused
   judge: note
@@ -66,32 +67,32 @@
   levels: [ERROR]
   target: delay_
   message: 'Reading (topic|shard) .* failed|Failed to recover delay'
-  why: nodes that are started at once may die of it with status 1
+  why: nodes that start simultaneously may exit with status 1 because of this error
 - name: cache-update-dropped
   judge: note
   levels: [ERROR]
   target: node_call::handler
   message: 'Failed to update cache on broker (?P<peer>[\w.:-]+) after'
-  why: that node's list lacks what was written, until it starts again
+  why: the named node's cache is missing the write until that node restarts
 - name: follower-log-reverted
   judge: note
   levels: [WARN]
   target: openraft::progress
   message: follower log is reverted
-  why: a node came back with a shorter log than it had, as a wiped one does
+  why: a node rejoined with a shorter log than before, which is expected after a wipe
 - name: heartbeat-timeout
   judge: note
   levels: [ERROR]
   message: 'Heartbeat timeout|Failed to re-register'
-  why: a node that cannot report to all others drops out of their lists
+  why: a node that cannot send heartbeats to all of its peers is dropped from their broker lists
 - name: slow
   judge: note
   levels: [WARN]
   target: meta_service::raft
   message: 'Raft (server handler is slow|write (timed out|failed))'
-  why: the node had too little processor time or a slow disk, or no majority
+  why: the node was short of CPU time, has a slow disk, or could not reach a majority
 
-# --- ordinary life ------------------------------------------------------------------------------
+# --- normal operation ---------------------------------------------------------------------------
 
 - name: elections-and-joins
   judge: benign
@@ -106,15 +107,15 @@
   judge: benign
   levels: [WARN]
   message: 'Failed to write system topic|ISR maintain|Skipping segment|UpdateSegmentIsr|marked Unavailable|AMQP recovery|reconcile batch|recv_reset'
-  why: topics wait for the nodes that hold them
+  why: a topic is unavailable until the nodes that host it are up
 - name: call-rejected
   judge: benign
   levels: [WARN]
   target: grpc_clients::utils
   message: 'rejected the request|forward error|not the current leader'
-  why: another node leads, none does yet, or the call was wrong
+  why: the node is not the leader, no leader has been elected yet, or the request was invalid
 
-# --- lines that belong to a fault ---------------------------------------------------------------
+# --- expected during a fault ----- ---------------------------------------------------------------
 
 - name: peer-not-reachable
   judge: benign

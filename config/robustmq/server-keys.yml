@@ -1,28 +1,31 @@
-# Every key of RobustMQ's server.toml, by its dotted name (build 0.4.11 of August 2026).
+# All keys of RobustMQ's server.toml, by dotted name (version 0.4.11, August 2026).
 #
-# The broker ignores a key it does not know and starts with the default instead, so raftfleet checks names and
-# types itself. `default` is the broker's own; `write` is what raftfleet puts into the file unless
-# `robustmq_config` says otherwise (left out: the key is not written). `fixed` keys are made by raftfleet and name
-# the place to change instead. A port belongs to `role` and is known to drills by the name in `port`; its number
-# gets `raft_port_offset` added. Values of `secret` keys are taken out of whatever is kept or shown. Where `choices`
-# stand, the broker takes these words and no others, spelled exactly so. A number may be 0 unless `least` says
-# otherwise: with less the broker ends, or a part of it never works.
+# The broker silently ignores unknown keys, so raftfleet validates names and types against this file.
 #
-# kind: text texts bool u16 u32 u64 float port directory directories file
+#   kind     text, texts, bool, u16, u32, u64, float, port, directory, directories or file.
+#   default  The broker's own default.
+#   write    The value that raftfleet writes unless `robustmq_config` overrides it. Without it, the key is omitted.
+#   fixed    The key cannot be set directly. The value names the setting that it is derived from.
+#   port     The name of the port in drills. `raft_port_offset` is added to its number.
+#   role     The node role that listens on the port.
+#   secret   The value is masked in everything that raftfleet stores or shows.
+#   agree    All nodes of a cluster must have the same value.
+#   choices  The only values that the broker accepts. They are case-sensitive.
+#   least    The minimum value (default 0). With a lower value the broker exits, or a part of it does not work.
 
 cluster_name: {kind: text, default: robust_mq_cluster_default, fixed: robustmq_cluster_name}
 broker_id: {kind: u64, default: 1, fixed: raft_node_id}
 broker_ip: {kind: text, fixed: the address of the inventory host}
 roles: {kind: texts, default: [broker, meta], write: [meta, broker, engine], choices: [meta, broker, engine]}
 grpc_port: {kind: port, default: 1228, write: 1228, port: grpc, role: meta}
-# 58080 lies inside Linux's default range of ephemeral ports (32768-60999): an outgoing connection can hold it,
-# and the broker then exits with status 1.
+# 58080 is in Linux's default ephemeral port range (32768-60999). If an outgoing connection occupies it, the broker
+# exits with status 1.
 http_port: {kind: port, default: 58080, write: 18080, port: http, role: meta}
 meta_addrs: {kind: text, fixed: the inventory group of the cluster}
 data_path: {kind: directory, default: ./data, write: ./data/meta}
 
-# The broker_network, runtime, io_thread_num and offline_message figures are those of the shipped cluster files; a
-# section that is there but leaves them out gets other defaults.
+# The values for broker_network, runtime, io_thread_num and offline_message come from RobustMQ's sample cluster
+# configuration. The broker uses different defaults if a section is present but omits these keys.
 broker_network.accept_thread_num: {kind: u64, default: 1, write: 1, least: 1}
 broker_network.handler_thread_num: {kind: u64, default: 64, write: 64}
 broker_network.queue_size: {kind: u64, default: 2000, write: 5000, least: 1}
@@ -60,7 +63,7 @@ delay_task.delay_task_handler_concurrency: {kind: u64, default: 2, least: 1}
 delay_message.max_retries: {kind: u32, default: 3}
 delay_message.initial_retry_delay_sec: {kind: u64, default: 2}
 
-# Liveness of brokers, not Raft: the election timing is compiled in.
+# These heartbeats track broker liveness. They are unrelated to Raft, whose election timing is compiled in.
 meta_runtime.heartbeat_timeout_ms: {kind: u64, default: 30000}
 meta_runtime.heartbeat_check_time_ms: {kind: u64, default: 1000, least: 1}
 meta_runtime.raft_write_timeout_sec: {kind: u64, default: 30}
@@ -74,7 +77,7 @@ meta_runtime.meta_worker_threads: {kind: u64, default: 0}
 storage_runtime.tcp_port: {kind: port, default: 1779, write: 1779, port: engine, role: engine}
 storage_runtime.max_segment_size: {kind: u32, default: 1073741824}
 storage_runtime.io_thread_num: {kind: u32, default: 8, write: 4, least: 1}
-# Empty is the broker's default, and with it a node exits with status 1.
+# The broker's default is an empty list, which makes a node exit with status 1.
 storage_runtime.data_path: {kind: directories, default: [], write: [./data/engine]}
 storage_runtime.offset_enable_cache: {kind: bool, default: true}
 storage_runtime.expire_scan_task_num: {kind: u64, default: 16, least: 1}

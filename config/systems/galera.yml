@@ -1,4 +1,4 @@
-# MariaDB Galera. Every node takes writes, so there is no leader. docs/any-system.md explains the keys.
+# MariaDB Galera. Every node accepts writes, so there is no leader. The keys are documented in docs/any-system.md.
 about: MariaDB Galera
 
 variables:
@@ -6,19 +6,19 @@ variables:
   galera_cluster_port: 4567
   galera_ist_port: 4568
   galera_sst_port: 4444
-  # The system user that MariaDB lets in through its local socket.
+  # The system user that can log in to MariaDB through the local socket.
   galera_user: mysql
-  galera_data_dir: ""               # what the server itself says
+  galera_data_dir: ""               # empty: read from the server
   galera_flush_log: 1               # innodb_flush_log_at_trx_commit
   galera_suspect_timeout: 5         # evs.suspect_timeout of wsrep_provider_options, in seconds
 
 ports: {client: "{{ galera_port }}", cluster: "{{ galera_cluster_port }}"}
-beside: {ist: "{{ galera_ist_port }}", sst: "{{ galera_sst_port }}"}      # only while a node gets what it missed
+beside: {ist: "{{ galera_ist_port }}", sst: "{{ galera_sst_port }}"}      # open only during a state transfer
 programs: [mariadbd, mysqld]
 data: "{{ galera_data_dir }}"
 
 ways:
-  sql:                              # dirty reads: also from a node that is cut off
+  sql:                              # dirty reads keep a partitioned node readable
     program:
       - mariadb
       - --no-defaults
@@ -33,12 +33,12 @@ ways:
     mark: SELECT '{{ mark }}';
     quotes: sql
     denied:
-      Access denied: "MariaDB has to let the system user {{ galera_user }} in through its local socket; galera_user names another"
+      Access denied: "MariaDB must allow the system user {{ galera_user }} to log in through the local socket; set galera_user to use another user"
   files: {program: [sh], mark: "echo {{ mark }}", user: "{{ galera_user }}"}
 
 version: {ask: {sql: SELECT VERSION();}, value: answer}
 
-# What the inventory does not say is read from the cluster.
+# Variables that the inventory does not set are read from the cluster.
 settings:
   ask: {sql: SELECT @@wsrep_provider_options;}
   also:
@@ -48,7 +48,7 @@ settings:
   galera_data_dir: folder.answer if folder.answer is match('/') else none
   galera_suspect_timeout: answer | regex_search('evs.suspect_timeout = PT([\d.]+)S', '\1') | first | float
 
-# A node that is back is Synced once it has got what it missed (IST), or a copy of everything (SST).
+# A rejoining node becomes Synced after an incremental (IST) or full (SST) state transfer.
 status:
   ask:
     sql: >-
@@ -62,8 +62,8 @@ status:
 
 votes: {stopped_leave: true}
 
-# After a full stop the last node that went down has the latest data, and is marked so. After a crash of all none is marked: they
-# begin together, once all are there again.
+# After a full shutdown, the node that stopped last has the latest data and is marked safe_to_bootstrap. If all nodes
+# crashed, no node is marked, and they restore the primary component together once all of them are back.
 first_start:
   ask:
     files: |-
@@ -107,7 +107,7 @@ writes:
       'innodb_flush_log_at_trx_commit is ' ~ galera_flush_log ~ ', so InnoDB syncs once a second; with 1 nothing is lost'
       if galera_flush_log != 1 else ''
     seconds: 2
-  clean_up:                         # unless another run keeps something in it
+  clean_up:                         # keeps the database if another run still has keys in it
     ask:
       sql: |-
         DELIMITER //
@@ -133,7 +133,7 @@ logs:
 
 stop: {signal: TERM, within: 30}
 
-# Nobody can commit until the others have agreed that a node is gone. One that is asked to stop says so before.
+# Commits stall until the remaining nodes agree that a node has failed. A node that stops gracefully announces its exit.
 failover: {from: 0, to: galera_suspect_timeout + 5}
 
-lacks: {membership: nodes join and leave by themselves}
+lacks: {membership: nodes join and leave automatically}

@@ -1,11 +1,12 @@
-# NATS JetStream, 2.9 or newer. Drills write to a stream of their own, and its leader counts as that of the cluster. To make it:
+# NATS JetStream 2.9 or later. Drills write to a dedicated stream, and treat its leader as the cluster's leader. Create
+# the stream with:
 #
 #   nats stream add raftfleet --subjects 'raftfleet.>' --replicas 3 --max-msgs-per-subject 1 --allow-direct --defaults
 #
-# (In memory, with --storage memory, it is lost when all its servers stop.)
+# With --storage memory, the stream is lost when all of its servers stop.
 #
-# Any replica may answer a client's reads. Drills compare what each one holds, so every server needs this in its configuration;
-# and `debug: true`, as otherwise it hardly says anything that could be judged:
+# Each server needs two settings. Without `debug: true` it logs too little for the log checks. By default any replica
+# can serve a read, so the following permission is needed to read and compare each replica's local data:
 #
 #   cluster {permissions: {export: {deny: "$JS.API.DIRECT.GET.raftfleet.>"}}}
 about: NATS JetStream
@@ -18,10 +19,10 @@ variables:
   nats_password: ""
   nats_connections: 0
   nats_lame_duck_grace_period: 10
-  nats_store_dir: ""                # what the server itself says
+  nats_store_dir: ""                # empty: read from the server
   nats_sync_interval: 120
   nats_sync_always: false
-  # What a client says first; it may be said again.
+  # The client's CONNECT message. It is safe to repeat on an open connection.
   nats_hello: "CONNECT {{ {'user': nats_user, 'pass': nats_password, 'verbose': false, 'headers': true, 'no_responders': true}
     | to_json }}\n"
 
@@ -39,7 +40,7 @@ ways:
     denied:
       Authorization Violation: "{{ 'nats_user or nats_password is wrong' if nats_user else 'set nats_user and nats_password' }}"
       Secure Connection: "set api_scheme: {client: https}, and api_ca_file for the CA that signed its certificate"
-      Permissions Violation: "the user has to publish to raftfleet.> and $JS.API.>, and to subscribe to _INBOX.>"
+      Permissions Violation: "the user needs permission to publish to raftfleet.> and $JS.API.>, and to subscribe to _INBOX.>"
 
 version: {ask: {monitoring: /varz}, value: json.version}
 
@@ -50,8 +51,9 @@ settings:
   nats_sync_always: json.jetstream.config.sync_always | default(false)
   nats_store_dir: json.jetstream.config.store_dir if json.jetstream.config.store_dir is match('/') else none
 
-# A server that has just started names itself as leader, but no replicas. These are all but the one that is asked, so the leader is
-# not among its own, whatever its `server_name`. Terms are not shown.
+# A server that has just started reports itself as leader, with no replicas. The replica list always omits the queried
+# server, so a server is the leader if the leader's name is not in its list, whatever its `server_name` is. NATS does
+# not report terms.
 status:
   ask: {monitoring: "/jsz?accounts=1&streams=1"}
   values:
@@ -64,9 +66,10 @@ status:
   follows: stream.cluster.leader if stream.cluster.replicas else none
   position: stream.state.last_seq
 
-# Every question has a subject of its own for its answer, also when a key is written again: a late answer to an earlier question must
-# not count for this one. A subscription outlives an answer with 503, hence UNSUB. 503: nobody listens, so nothing was stored. With
-# an "error" it is not known: the leader may have failed to store what the others have.
+# Each request uses a new reply subject, so that a late response to an earlier request cannot be mistaken for its own.
+# UNSUB is needed because a subscription survives a 503 response. 503 means that there were no responders, so nothing
+# was stored. A response with "error" is indeterminate, because the followers may have stored a write that the leader
+# failed to store.
 writes:
   write:
     ask:
@@ -125,10 +128,12 @@ logs:
     terminating: Server Exiting
   harmless: [Waiting for routing to be established]
 
-# Up to 2.10 SIGTERM ends it with status 1. The unit of later packages sends SIGUSR2: then a server waits for its clients to go, and
-# closes what is left of their connections, about one a second.
+# Up to version 2.10, SIGTERM makes the server exit with status 1. The systemd unit of later packages sends SIGUSR2
+# (lame duck mode). The server then waits for its clients to leave, and closes the remaining connections at about one
+# per second.
 stop: {signal: INT, within: nats_lame_duck_grace_period + nats_connections + 5, status: 1}
 
-# From raft.go, where these are constants: a follower stands for election 4 to 9 s after it last heard from the leader, which
-# says something every 2 s at least. If its log is behind, another one has to try, as much later.
+# These are constants in raft.go. A follower starts an election 4 to 9 s after its last contact with the leader, which
+# sends a message at least every 2 s. If the candidate's log is behind, another follower has to try after a further
+# timeout.
 failover: {from: 2, to: 9, again: 9, hands_over: true}

@@ -1,4 +1,4 @@
-# PostgreSQL under Patroni: each host runs both, and the lock of the leader is in a store beside them (etcd, Consul, ...).
+# PostgreSQL managed by Patroni. Each host runs both, and the leader lock is kept in a DCS such as etcd or Consul.
 about: PostgreSQL under Patroni
 
 variables:
@@ -6,7 +6,7 @@ variables:
   patroni_postgresql_port: 5432
   patroni_store_port: 2379
   patroni_store_peer_port: 2380
-  # The system user that PostgreSQL lets in through its local socket, and the database in which drills make their table.
+  # The system user that can log in to PostgreSQL through the local socket, and the database for the drills' table.
   patroni_user: postgres
   patroni_database: postgres
   # As in Patroni's dynamic configuration (`patronictl show-config`), in seconds.
@@ -17,19 +17,19 @@ variables:
   patroni_mode: asynchronous
   # With failsafe_mode, the primary stays writable during a DCS outage as long as it reaches all other members.
   patroni_failsafe_mode: false
-  patroni_data_dir: ""             # what PostgreSQL itself says
+  patroni_data_dir: ""             # empty: read from PostgreSQL
   patroni_postgresql_logs: output    # or PostgreSQL's own files, with logging_collector: on
-  # In bytes: a replica that is further behind does not take over.
+  # In bytes. A replica that lags by more is not promoted.
   patroni_maximum_lag_on_failover: 1048576
 
 ports: {api: "{{ patroni_port }}"}
 beside:
   postgresql: "{{ patroni_postgresql_port }}"
-  # Whoever is cut off is cut off from the store too, if that runs on the same hosts.
+  # If the DCS runs on the same hosts, a partition also separates the node from the DCS.
   store: "{{ patroni_store_port }}"
   store_peers: "{{ patroni_store_peer_port }}"
 programs: [patroni]
-processes: [patroni, postgres]     # PostgreSQL lives on without Patroni
+processes: [patroni, postgres]     # PostgreSQL keeps running if Patroni dies
 data: "{{ patroni_data_dir }}"
 # Unless `watchdog.mode` is off, the leader opens the device if it is permitted to.
 watchdog: >-
@@ -45,17 +45,17 @@ ways:
     quotes: sql
     denied:
       authentication failed|no pg_hba.conf entry|role .* does not exist: >-
-        PostgreSQL has to let the system user {{ patroni_user }} in through its local socket; patroni_user names another
-      permission denied: the role {{ patroni_user }} has to be allowed to create a table in the database {{ patroni_database }}
+        PostgreSQL must allow the system user {{ patroni_user }} to log in through the local socket; set patroni_user to use another user
+      permission denied: the role {{ patroni_user }} needs permission to create a table in the database {{ patroni_database }}
 
   shell: {program: [sh], user: "{{ patroni_user }}", mark: "echo {{ mark }}"}
 
-# Both are upgraded: 4.1.5 with PostgreSQL 15.20. PostgreSQL says 150020.
+# The version covers both components, as in "4.1.5 with PostgreSQL 15.20". PostgreSQL reports 15.20 as 150020.
 version:
   ask: {api: /patroni}
   value: json.patroni.version ~ ' with PostgreSQL ' ~ json.server_version // 10000 ~ '.' ~ json.server_version % 10000
 
-# What the inventory does not say is read from the cluster.
+# Variables that the inventory does not set are read from the cluster.
 settings:
   ask: {api: /config}
   also:
@@ -78,7 +78,7 @@ settings:
     else 'strict' if json.synchronous_mode_strict | default(false) else 'synchronous'
 
 status:
-  ask: {api: /primary}             # 200 only from who holds the lock; all answer with their own state
+  ask: {api: /primary}             # every node returns its own state; only the lock holder returns 200
   leader: status == 200 and json.role in ['master', 'primary'] and json.state == 'running'
   term: json.timeline
   position: json.xlog.location | default(json.xlog.replayed_location)
@@ -88,12 +88,14 @@ status:
     else 'tagged failover_priority 0' if (json.tags | default({})).nofailover is undefined
     and (json.tags | default({})).failover_priority | default(1) | int <= 0
     else 'its watchdog does not work' if json.watchdog_failed | default(false) else none
-  # In synchronous mode only a replica that Patroni has confirmed may take over, about 7 s after a failover: it has PostgreSQL wait
-  # for one, and 2 s later writes that to the store. So the leader sees nobody until it has spoken with the store again. After that it says nothing, as
-  # it knows no replicas of replicas. The mode is read from Patroni's own copy, which is there without the store too; a user who may
-  # not read files sees nothing (query_to_xml asks for that right only when it comes to it).
+  # In synchronous mode, only a replica that Patroni has confirmed as synchronous can be promoted. That takes about 7 s
+  # after a failover: Patroni configures a synchronous standby in PostgreSQL, and records it in the DCS 2 s later. So
+  # `sees` is empty until the leader has contacted the DCS again. After that it is none, because the leader does not
+  # know about cascading replicas. The mode is read from Patroni's local copy of the configuration, which is available
+  # without the DCS. The check is skipped if the user cannot read files (query_to_xml defers the privilege check until
+  # the query runs).
   also:
-    standby:                       # since when PostgreSQL waits for one
+    standby:                       # when PostgreSQL got a synchronous standby
       sql: >-
         SELECT CASE
         WHEN pg_is_in_recovery() OR NOT has_function_privilege('pg_read_file(text,bigint,bigint,boolean)', 'execute') THEN 0
@@ -106,13 +108,14 @@ status:
         ELSE 99999999999 END;
   sees: "[] if status == 200 and json.dcs_last_seen <= standby.answer | int else none"
 
-# A node leads as long as it can renew its lock in the store: whether it reaches the others does not matter.
+# A node stays leader as long as it can renew its lock in the DCS, whether or not it reaches the other nodes.
 votes:
   chosen_by: store
   replicas: 1 if patroni_mode == 'strict' else 0
   max_lag: patroni_maximum_lag_on_failover
   failsafe: patroni_failsafe_mode | bool
-  # `raftfleet init` reads which store that is from Patroni's configuration file and environment: SYSTEM ADDRESS:PORT lines.
+  # `raftfleet init` finds the DCS in Patroni's configuration file and environment. The script prints SYSTEM
+  # ADDRESS:PORT lines.
   store:
     ask:
       shell: |
@@ -135,7 +138,7 @@ writes:
       sql: >-
         INSERT INTO raftfleet VALUES ({{ key }}, {{ value }})
         ON CONFLICT (key) DO UPDATE SET value = excluded.value;
-    acknowledged: answer == 'INSERT 0 1'    # with a warning it was not replicated
+    acknowledged: answer == 'INSERT 0 1'    # an additional warning means that the write was not replicated
     refused: answer is search('read-only transaction')
   read:
     ask: {sql: "SELECT value FROM raftfleet WHERE key = {{ key }};"}
@@ -160,7 +163,7 @@ writes:
     sql: >-
       DO $$ BEGIN IF NOT has_schema_privilege(current_schema, 'CREATE') THEN
       RAISE EXCEPTION 'permission denied to create a table'; END IF; END $$;
-  clean_up:                        # unless another run keeps something in it
+  clean_up:                        # keeps the table if another run still has keys in it
     ask:
       sql: >-
         DO $$ BEGIN
@@ -170,20 +173,20 @@ writes:
     refused: answer is search('read-only transaction|during recovery')
   may_lose:
     why: "'replication is asynchronous' if patroni_mode == 'asynchronous' else ''"
-    seconds: "{{ patroni_ttl }}"   # a leader that cannot renew its lock has given up by then
+    seconds: "{{ patroni_ttl }}"   # a leader that cannot renew its lock has demoted itself by then
 
-# The lock ends ttl after it was last renewed, which happens every loop_wait. When the store loses its own leader with the same
-# host, its next one counts ttl anew: up to 5 s more, with etcd, 2 of them without a leader. The others ask a silent leader for
-# 2 s more.
+# The lock expires ttl after its last renewal, and is renewed every loop_wait. If the failed host also ran the DCS
+# leader, the new DCS leader restarts the ttl. With etcd that adds up to 5 s, of which 2 s are the DCS election. If the
+# leader is unresponsive, the replicas spend another 2 s trying to contact it.
 failover:
   from: "{{ patroni_ttl - patroni_loop_wait }}"
   to: "{{ patroni_ttl + 5 }}"
   silent: {from: "{{ patroni_ttl - patroni_loop_wait }}", to: "{{ patroni_ttl + 7 }}"}
   store: 2
-  hands_over: true                 # a leader that is asked to stop gives the lock back
+  hands_over: true                 # a leader that stops gracefully releases the lock
 stop: {signal: TERM, within: 30}
 
-# Patroni prints its own lines and PostgreSQL's, which may also have files of their own.
+# Patroni's output includes PostgreSQL's log lines, unless PostgreSQL writes its own log files.
 logs:
   files: [output, "{{ patroni_postgresql_logs }}"]
   line: '^(?P<time>\S+ [\d:.,]+)(?: \w+ \[\d+\])? (?P<level>[A-Z]+): +(?P<message>.*)'
@@ -199,7 +202,7 @@ logs:
     - the database system is (starting up|shutting down|not yet accepting connections)
     - terminating connection due to administrator command
     - canceling authentication due to timeout
-    - connection to client lost|could not (send|receive) data (to|from) client    # it went away
+    - connection to client lost|could not (send|receive) data (to|from) client    # a client disconnected
     - lock file "postmaster.pid" already exists
     - specified neither primary_conninfo nor restore_command
     - (Postgresql|postgres) is not running
@@ -208,10 +211,10 @@ logs:
     - Retry got exception
     - AsyncExecutor is busy
     - Request failed to
-    # The store is out of reach, as it is for a leader that is cut off.
+    # The DCS is unreachable, which is expected for a partitioned leader.
     - Error communicating with DCS|No more machines in the cluster|Failed to get list of machines
     - Request to server \S+ failed|^(GET|POST) \S+ request failed|watchprefix failed
-    - ^Exception happened during processing of request|^Traceback    # a client of its REST API went away
+    - ^Exception happened during processing of request|^Traceback    # a client of its REST API disconnected
     - wait_for_startup\(\) called when not in starting state
     - Loop time exceeded                                  # a busy host
     - Watchdog not supported

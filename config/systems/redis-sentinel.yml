@@ -1,10 +1,10 @@
-# The Sentinels of Redis as a cluster of their own: so they can be stopped while its servers are drilled.
+# Redis Sentinels as a separate cluster, so that a drill of the Redis servers can stop them.
 about: the Sentinels that choose the leader of Redis
 
 variables:
   redis_sentinel_port: 26379
   redis_sentinel_password: ""
-  redis_sentinel_name: mymaster     # what they call the cluster that they watch
+  redis_sentinel_name: mymaster     # the name of the monitored master
 
 ports: {sentinel: "{{ redis_sentinel_port }}"}
 programs: [redis-sentinel, valkey-sentinel]
@@ -17,8 +17,8 @@ ways:
     denied:
       ^-NOAUTH|^-WRONGPASS: "{{ 'redis_sentinel_password is wrong' if redis_sentinel_password else 'set redis_sentinel_password' }}"
 
-# They elect a leader only for a failover. In between, the first of those that are up stands for it, so that they agree once
-# all know each other.
+# Sentinels elect a leader only during a failover. This description treats the running Sentinel with the lowest address
+# as the leader, so all Sentinels agree on the leader once they have discovered each other.
 status:
   ask: {sentinel: "SENTINEL SENTINELS {{ redis_sentinel_name }}\r\nPING"}
   leader: (answer | regex_findall('\sip\s+\S+\s+(\S+)[^*]+flags\s+\S+\s+sentinel(?:,master_down)?\s') + [address]) | min == address
@@ -28,5 +28,5 @@ status:
 stop: {signal: TERM, within: 10}
 
 lacks:
-  writes: Sentinels hold no data of users
-  logs: they say nothing that a drill of Redis needs
+  writes: Sentinels store no user data
+  logs: Redis drills do not need the Sentinels' logs

@@ -1,25 +1,26 @@
-# Redis, or Valkey, with Sentinels, beside its servers or on hosts of their own. docs/any-system.md explains the keys.
+# Redis or Valkey with Sentinels, which run on the servers' hosts or on separate hosts. The keys are documented in
+# docs/any-system.md.
 about: Redis or Valkey with Sentinel
 
-# The defaults are those of Redis, in seconds where its own files say milliseconds.
+# The defaults are those of Redis. All times are in seconds, even if Redis configures them in milliseconds.
 variables:
   redis_port: 6379
-  redis_password: ""                # empty where none is needed
+  redis_password: ""                # empty if no password is required
   redis_user: ""                    # empty for the default user
   redis_sentinel_port: 26379
   redis_sentinel_password: ""
-  redis_sentinel_name: mymaster     # what the Sentinels call the cluster
-  redis_sentinels: []               # the addresses of their hosts, where they do not run beside the servers
+  redis_sentinel_name: mymaster     # the master's name in the Sentinel configuration
+  redis_sentinels: []               # the Sentinels' addresses, if they run on separate hosts
   redis_down_after: 30
   redis_failover_timeout: 180
   redis_min_replicas: 0
   redis_max_lag: 10
-  redis_shutdown_timeout: 10        # how long a server that is asked to stop waits for its replicas
-  redis_save_time: 0                # and how long its last snapshot took: it writes another one
-  redis_masters: 1                  # how many clusters the Sentinels watch
+  redis_shutdown_timeout: 10        # how long a stopping server waits for its replicas
+  redis_save_time: 0                # how long the last snapshot took; a stopping server saves again
+  redis_masters: 1                  # how many masters the Sentinels monitor
   redis_logs: /var/log/redis/redis-server*.log
-  redis_data_dir: ""                # what the server itself says
-  redis_appendfsync: never          # when it syncs its append-only file; never without one
+  redis_data_dir: ""                # empty: read from the server
+  redis_appendfsync: never          # the fsync policy of the append-only file; never if there is no such file
 
 ports: {redis: "{{ redis_port }}"}
 beside: {sentinel: "{{ redis_sentinel_port }}"}
@@ -32,20 +33,20 @@ ways:
     until: '\r\n$'
     quotes: backslash
     login: "{% if redis_password %}AUTH {{ redis_user }} {{ redis_password | to_json(ensure_ascii=false) }}{% endif %}"
-    denied:                         # answers to those who may not ask, and what helps
+    denied:                         # responses that deny access, each with a hint
       ^-NOAUTH|^-WRONGPASS: "{{ 'redis_password (or redis_user) is wrong' if redis_password else 'set redis_password' }}"
       ^-NOPERM: "the user needs +info +config|get +get +set +del and ~raftfleet-*: ACL SETUSER"
   sentinel:
     tcp: sentinel
     hosts: redis_sentinels
-    until: '(?m)^[-+].*\r\n$'       # so a question that lists something ends with PING
+    until: '(?m)^[-+].*\r\n$'       # a query with a multi-line response must end with PING
     login: "{% if redis_sentinel_password %}AUTH {{ redis_sentinel_password | to_json(ensure_ascii=false) }}{% endif %}"
     denied:
       ^-NOAUTH|^-WRONGPASS: "{{ 'redis_sentinel_password is wrong' if redis_sentinel_password else 'set redis_sentinel_password' }}"
 
 version: {ask: {redis: INFO server}, value: fields.valkey_version | default(fields.redis_version)}
 
-# What the inventory does not say is read from the servers and their Sentinels.
+# Variables that the inventory does not set are read from the servers and Sentinels.
 settings:
   ask: {redis: CONFIG GET min-replicas-*}
   also:
@@ -68,8 +69,8 @@ settings:
   redis_down_after: (sentinel.answer.partition('down-after-milliseconds')[2].split()[1] | int) / 1000
   redis_failover_timeout: (sentinel.answer.partition('failover-timeout')[2].split()[1] | int) / 1000
 
-# A server that was promoted leads once its Sentinel sends clients there, with the epoch of that decision. While no Sentinel
-# answers, its own word counts: nobody can depose it.
+# A promoted server counts as leader once its Sentinel directs clients to it, and the term is the epoch of that
+# decision. While no Sentinel responds, the server's own role counts, because it cannot be demoted.
 status:
   ask: {redis: INFO replication}
   also:
@@ -79,19 +80,19 @@ status:
     quorum: {sentinel: "SENTINEL CKQUORUM {{ redis_sentinel_name }}"}
   leader: fields.role == 'master' and (sentinel.answer is undefined or sentinel.answer.split()[2] in addresses)
   term: sentinel.answer.partition('config-epoch')[2].split()[1]
-  # Between its return and its demotion a replaced leader goes on counting by itself.
+  # A replaced master that has come back advances its own offset until it is demoted, so that offset is ignored.
   position: >-
     fields.master_repl_offset if fields.role == 'slave' or sentinel.answer is undefined
     or sentinel.answer.split()[2] in addresses else none
-  history: fields.master_replid   # a leader that restarts begins a new one, at 0
+  history: fields.master_replid   # a restarted master gets a new id, and its offset restarts at 0
   follows: fields.master_host
-  # Sentinels ask for replicas every 10 s, and promote only those that they know. One that is down has more flags.
+  # Sentinels discover replicas every 10 s and promote only known replicas. A replica that is down has additional flags.
   sees: sentinel.answer | regex_findall('name\s+\S+\s+(\S+)[^*]+flags\s+\S+\s+slave\s')
   no_failover: >-
     'no Sentinel answers: start them' if sentinel.answer is undefined
     else 'too few Sentinels are up (' ~ quorum.answer.split()[1] ~ '): start the others' if quorum.answer is match('-NOQUORUM')
     else none
-  # Sentinels pass over a replica that had lost its leader long before they did.
+  # Sentinels do not promote a replica that was disconnected from the master long before the failover.
   cannot_lead: >-
     'its replica-priority is 0: give it another' if fields.slave_priority | default('') == '0'
     else 'it lost its leader ' ~ fields.master_link_down_since_seconds ~ ' s ago: see its log'
@@ -103,7 +104,7 @@ votes:
   chosen_by: watchers               # the Sentinels
   hosts: redis_sentinels
   replicas: redis_min_replicas
-  store:                            # `raftfleet init` asks a server who watches it
+  store:                            # `raftfleet init` finds the Sentinels among a server's clients
     ask: {redis: CLIENT LIST}
     redis-sentinel: answer | regex_findall('\saddr=(\S+):\d+ .* name=sentinel-\w+-cmd ') | unique
 
@@ -120,7 +121,7 @@ writes:
     ask: {redis: "DEL {{ key }}"}
     acknowledged: answer is match(':')
     refused: answer is match('-')
-  harmless: {redis: "SET {{ key }} 0 XX"}    # only a key that exists; whoever may not write is told so all the same
+  harmless: {redis: "SET {{ key }} 0 XX"}    # XX sets only an existing key, but permissions are still checked
   may_lose:
     why: >-
       'Redis acknowledges a write before its replicas have it' if redis_min_replicas
@@ -138,7 +139,8 @@ logs:
   line: '^\d+:[A-Z] (?P<time>\d+ \w+ \d+ \S+) (?P<level>[-.*#]) (?P<message>.*)'
   time: "%d %b %Y %H:%M:%S.%f"
   zone: host
-  # Redis marks with # what matters, good or bad. With `loglevel warning` there is nothing else: such a log is silent.
+  # Redis marks all important lines with #, not only errors. With `loglevel warning` it logs nothing else, so such a log
+  # counts as silent.
   levels: {".": DEBUG, "-": DEBUG, "*": INFO, "#": DEBUG}
   markers:
     shutdown_requested: User requested shutdown
@@ -151,10 +153,11 @@ logs:
 
 stop: {signal: TERM, within: redis_shutdown_timeout + 2 * redis_save_time + 5}
 
-# From sentinel.c: a server is down for a Sentinel once a PING, sent every second, has had no answer for
-# down-after-milliseconds. The vote and the promotion take a few of its timer's turns (up to 0.1 s each), and the Sentinels
-# look once a second whether the promotion has happened. The elected one tells the others at once, but the promotion cuts the
-# connections through which they hear it: then they know when it repeats that, 2 s later.
+# From sentinel.c: a Sentinel sends a PING every second, and considers a server down after down-after-milliseconds
+# without a response. The vote and the promotion take a few timer ticks of up to 0.1 s each. The Sentinels check once
+# per second whether the promotion has happened. The elected Sentinel announces the result immediately, but the
+# promotion closes the connections that carry the announcement. The other Sentinels then receive it when it is repeated
+# 2 s later.
 failover:
   from: redis_down_after
   to: redis_down_after + 4

@@ -1,5 +1,5 @@
-# ZooKeeper 3.5 or newer. Its servers write a line to their log each time that they answer `srvr`; to keep these out, set the
-# logger org.apache.zookeeper.server.NIOServerCnxn to WARN.
+# ZooKeeper 3.5 or later. A server logs a line for every `srvr` command. To suppress these lines, set the logger
+# org.apache.zookeeper.server.NIOServerCnxn to WARN.
 about: ZooKeeper
 
 variables:
@@ -7,10 +7,10 @@ variables:
   zookeeper_quorum_port: 2888
   zookeeper_election_port: 3888
   zookeeper_data_dir: /var/lib/zookeeper
-  zookeeper_client: /usr/lib/zookeeper/bin/cli_mt    # writes and reads: apt-get install zookeeper-bin
+  zookeeper_client: /usr/lib/zookeeper/bin/cli_mt    # used for writes and reads; apt-get install zookeeper-bin
   zookeeper_user: ""                # for digest authentication
   zookeeper_password: ""
-  # Those of zoo.cfg: milliseconds, and numbers of ticks.
+  # As in zoo.cfg: the tick time is in milliseconds, and the limits are in ticks.
   zookeeper_tick_time: 2000
   zookeeper_init_limit: 10
   zookeeper_sync_limit: 5
@@ -32,8 +32,8 @@ ways:
 
 version: {ask: {words: srvr}, value: "answer | regex_search('version: ([\\d.]+)', '\\1') | first"}
 
-# The epoch is the upper half of a transaction's number. Followers show the one before until the first write of a new epoch,
-# so it is read from their data folder.
+# The epoch is the upper 32 bits of the zxid. A follower's zxid shows the previous epoch until the first write of the
+# new epoch, so the epoch is read from the data directory instead.
 status:
   ask: {words: srvr}
   also:
@@ -50,8 +50,8 @@ writes:
   read:
     ask: {client: "get /{{ key }}"}
     value: answer | regex_search('value_len = .*\n(.*)', '\1') | first | urldecode
-    missing: answer is search('rc = -101|value_len = 3\nnew\n')    # `create` makes it so, and `set` did not happen
-  create:                           # its client cannot say which version it expects, so nothing is swapped
+    missing: answer is search('rc = -101|value_len = 3\nnew\n')    # "new": `create` succeeded, but `set` did not
+  create:                           # there is no `swap`, because this client cannot pass an expected version
     ask: {client: "create /{{ key }}"}
     acknowledged: answer is search('rc = 0')
     refused: answer is search('rc = -110')
@@ -59,12 +59,14 @@ writes:
     ask: {client: "delete /{{ key }}"}
     acknowledged: answer is search('rc = (0|-101)')
 
-# Servers compare their digests every 128 transactions. They show them if zoo.cfg has 4lw.commands.whitelist=srvr,hash.
+# Servers compare their digests every 128 transactions. Reading the digests requires 4lw.commands.whitelist=srvr,hash in
+# zoo.cfg.
 digest:
   reached: {ask: {words: hash}, value: "'0x' ~ (answer | regex_findall('(?m)^(\\w+): ') | last)"}
   read: {ask: {words: hash}, value: "answer | regex_search('(?m)^%x: (\\w+)' % until, '\\1') | first"}
 
-# A server that starts may have transactions twice in its log (3.8.0): their digests differ while it reads them, and not after.
+# In 3.8.0, a starting server can have duplicate transactions in its log. Its digests mismatch only while it replays
+# them, so `line` excludes those messages.
 logs:
   line: '^(?P<time>\S+ \S+)( \[myid:\d*\])? - (?P<level>[A-Z]+) +\[(?!main:RateLogger)(.*?:)?(?P<target>[\w$.]+)@\d+\] - (?P<message>.*)'
   zone: host
@@ -72,14 +74,15 @@ logs:
   harmless:
     - ^(Close of session|Unexpected exception|Ignoring unexpected exception|Closing connection to peer due to|Got zxid|maxCnxns is not configured)
     - ^(Cannot open channel|Cannot send TRUNC|Connection broken|Interrupt|Send worker leaving|PeerState set to LOOKING)
-    - ^Severe unrecoverable error    # of a thread that a follower starts anew with its next leader; a server in distress ends
+    - ^Severe unrecoverable error    # a follower restarts this thread for its next leader; a real failure ends the process
     - ^(Exception (when (following the leader|using channel)|while shutting down acceptor)|.*GOODBYE)
   problems: ['^(\[\d+ times\] )?Message: ?Digests are not matching']
 
-stop: {signal: TERM, within: 10, status: 143}        # as every JVM ends
+stop: {signal: TERM, within: 10, status: 143}        # the JVM's exit status after SIGTERM
 
-# Elections take 0.2 s at least (`finalizeWait`), and then the new leader waits for a majority to connect and catch up. Followers
-# notice at once that the connection to a dead leader is closed; of one that falls silent they wait for syncLimit.
+# An election takes at least 0.2 s (`finalizeWait`). The new leader then waits for a majority to connect and catch up.
+# Followers notice a crashed leader immediately, because the connection closes. They notice an unresponsive leader after
+# syncLimit.
 failover:
   from: 0.2
   to: 0.2 + zookeeper_init_limit * zookeeper_tick_time / 1000
@@ -87,4 +90,4 @@ failover:
     from: 0.2 + (zookeeper_sync_limit - 1) * zookeeper_tick_time / 1000
     to: 0.2 + (zookeeper_sync_limit + zookeeper_init_limit) * zookeeper_tick_time / 1000
 
-lacks: {membership: its members are changed with reconfig}
+lacks: {membership: membership changes through reconfig are not supported}

@@ -1,35 +1,35 @@
-# The variables of an etcd node in the inventory, and their defaults.
+# The inventory variables of an etcd node, and their defaults.
 #
-# raftfleet reads these variables from the inventory and from `-e`, not from a play, so that `status`, `up` and `down`
-# see what `play` saw. An unknown etcd_ variable is refused. Beside them it reads, of every system:
+# raftfleet reads these variables from the inventory and from `-e`, not from a play, so that `status`, `up`, `down`
+# and `play` all use the same values. An unknown etcd_ variable is an error. These general variables also apply:
 #
-#   raft_system        `etcd`
-#   raft_node_id       the member's name (default: the name of the inventory host)
-#   raft_address       where clients and the other members reach it (default: ansible_host)
-#   raft_port_offset   added to both ports of the node, for several nodes on one machine (default 0)
-#   raft_service_manager   `systemd` makes each node a unit of its host's systemd (default none: raftfleet's own waiter)
+#   raft_system            `etcd`
+#   raft_node_id           the member's name (default: the name of the inventory host)
+#   raft_address           the address that clients and other members connect to (default: ansible_host)
+#   raft_port_offset       added to both ports, to run several nodes on one machine (default: 0)
+#   raft_service_manager   `systemd` runs each node as a systemd unit (default: none, raftfleet supervises the process)
 
-# --- what to run -------------------------------------------------------------------------------------------------------
-# An etcd on the controller, which is brought to the hosts. Empty: the one that is installed there, for example by
-# `apt-get install etcd-server`.
+# --- binary ------------------------------------------------------------------------------------------------------------
+# The path of an etcd binary on the controller, which is copied to the hosts. If empty, the hosts use their installed
+# etcd, for example from `apt-get install etcd-server`.
 etcd_binary: ""
-# The SHA-256 that file must have; empty: any. What lies on a host is compared with the controller's in any case.
+# The required SHA-256 of the binary, or empty to accept any. The copy on each host is always checked against the original.
 etcd_digest: ""
 
-# --- where it runs -----------------------------------------------------------------------------------------------------
-# The install root. Co-located nodes each need their own:
+# --- paths and ports ---------------------------------------------------------------------------------------------------
+# The install root. Nodes on the same machine each need their own:
 #   etcd_home: "/opt/etcd/{{ inventory_hostname }}"
 etcd_home: /opt/etcd
-# Where the data lies; a relative path begins at the install root.
+# The data directory. A relative path is resolved against the install root.
 etcd_data_dir: data
 etcd_client_port: 2379
 etcd_peer_port: 2380
 
-# --- its options -------------------------------------------------------------------------------------------------------
-# Milliseconds, as etcd counts them. A follower waits one to two election timeouts before it stands for election.
+# --- etcd options ------------------------------------------------------------------------------------------------------
+# In milliseconds. A follower waits one to two election timeouts before it starts an election.
 etcd_heartbeat_interval: 100
 etcd_election_timeout: 1000
-# Further options by the names that `etcd --help` shows:
+# Additional options, named as in `etcd --help`:
 #   etcd_config:
 #     pre-vote: true
 #     snapshot-count: 10000
@@ -37,8 +37,8 @@ etcd_config: {}
 # Added to the environment of the process.
 etcd_environment: {}
 
-# --- a cluster with authentication -------------------------------------------------------------------------------------
-# The user that raftfleet calls etcd as; docs/products.md says which rights it needs. Empty: none. To keep the password out of
-# the inventory: etcd_password: "{{ lookup('env', 'ETCD_PASSWORD') }}"
+# --- authentication ----------------------------------------------------------------------------------------------------
+# The etcd user for raftfleet's requests, or empty if authentication is disabled. docs/products.md lists the permissions
+# that it needs. To keep the password out of the inventory: etcd_password: "{{ lookup('env', 'ETCD_PASSWORD') }}"
 etcd_user: ""
 etcd_password: ""

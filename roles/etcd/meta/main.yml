@@ -1,2 +1,2 @@
-# etcd's nodes need nothing beside what every system's do.
+# etcd needs no tasks other than those of the generic role `node`.
 dependencies: [node]

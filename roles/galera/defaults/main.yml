@@ -1,6 +1,6 @@
-# Those that drills read too are explained in config/systems/galera.yml.
+# Drills also read the galera_ variables. They are documented in config/systems/galera.yml.
 galera_port: 3306
 galera_cluster_port: 4567
 galera_ist_port: 4568
 galera_sst_port: 4444
-mariadb_data_dir: /var/lib/mysql-galera    # not the package's own: a node that joins throws away what it had
+mariadb_data_dir: /var/lib/mysql-galera    # not the package's directory, because a joining node discards its data

@@ -1,4 +1,4 @@
-# A node of a Galera cluster on each host, with its data in a folder of its own. `raftfleet up` starts them after this.
+# Sets up a Galera node with a dedicated data directory on each host. `raftfleet up` starts the nodes afterwards.
 - name: Install MariaDB and Galera
   apt:
     name: [mariadb-server, galera-4]
@@ -10,13 +10,13 @@
     dest: /etc/mysql/mariadb.conf.d/99-raftfleet.cnf
     mode: "0644"
 
-- name: Make its data folder
+- name: Initialise the data directory
   command: mariadb-install-db --user=mysql --datadir={{ mariadb_data_dir }} --skip-test-db --wsrep-on=OFF
   args:
     creates: "{{ mariadb_data_dir }}/mysql"
   register: made
 
-- name: Let the first node begin the cluster
+- name: Mark the first node as safe to bootstrap
   copy:
     content: |
       # GALERA saved state

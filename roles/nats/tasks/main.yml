@@ -1,8 +1,8 @@
-- name: Install it
+- name: Install nats-server
   apt:
     name: nats-server
 
-- name: Make the folder of the streams
+- name: Create the JetStream storage directory
   file:
     path: /var/lib/nats
     state: directory
@@ -10,14 +10,14 @@
     group: nats
     mode: "0750"
 
-- name: Bring another release
+- name: Copy the binary of another release
   copy:
     src: "{{ server_program }}"
     dest: /usr/sbin/nats-server
     mode: "0755"
   when: server_program != ''
 
-- name: Configure it
+- name: Configure nats-server
   template:
     src: nats-server.conf
     dest: /etc/nats-server.conf
@@ -26,14 +26,14 @@
     mode: "0640"
   register: nats_configuration
 
-- name: Start it
+- name: Start nats-server
   systemd:
     name: nats-server
     enabled: true
     state: "{{ 'restarted' if nats_configuration is changed else 'started' }}"
 
-# Once most servers run, they elect who can make it.
-- name: Make the stream that drills write to
+# This succeeds only after a majority of the servers is running and has elected a meta leader.
+- name: Create the stream that drills write to
   shell: |
     exec 3<>/dev/tcp/127.0.0.1/{{ nats_port }}
     printf '%s\r\n' 'CONNECT {{ login | to_json }}' 'SUB made 1' \

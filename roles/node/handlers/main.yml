@@ -1,3 +1,3 @@
 - name: say when it takes effect
   debug:
-    msg: "{{ inventory_hostname }} has new files; a node that is running uses them from its next start on"
+    msg: "{{ inventory_hostname }} has new files; a running node uses them after its next restart"

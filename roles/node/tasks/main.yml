@@ -1,5 +1,5 @@
-# Brings one node's files to its host, for every system whose adapter has the part `deploy`. Nothing is started or
-# stopped: a node that runs keeps what it has until it is started again.
+# Installs a node's files on its host, for any system whose adapter has the `deploy` part. Nothing is started or
+# stopped, so a running node picks up the changes at its next restart.
 - name: Check all nodes and hosts before anything is touched
   raft_check:
 

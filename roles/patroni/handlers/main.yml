@@ -1,3 +1,3 @@
 - name: say when it takes effect
   debug:
-    msg: "{{ inventory_hostname }} has a new configuration; a Patroni that is running uses it from its next start on"
+    msg: "{{ inventory_hostname }} has a new configuration; a running Patroni uses it after its next restart"

@@ -1,16 +1,16 @@
-# PostgreSQL under Patroni on each host, from Debian's packages, to try drills with.
-- name: Ask for a password
+# Installs PostgreSQL and Patroni from Debian's packages, as a test cluster for drills.
+- name: Check that a password is set
   assert:
     that: postgresql_password | length > 0
-    fail_msg: set postgresql_password, which the nodes use among themselves
+    fail_msg: set postgresql_password, which the nodes use to connect to each other
 
-- name: Make the folder for settings of new clusters
+- name: Create the createcluster.d directory
   file:
     path: /etc/postgresql-common/createcluster.d
     state: directory
     mode: "0755"
 
-- name: Keep the package from making a cluster of its own
+- name: Prevent the package from creating a default cluster
   copy:
     content: "create_main_cluster = false\n"
     dest: /etc/postgresql-common/createcluster.d/patroni.conf

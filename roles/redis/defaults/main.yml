@@ -1,15 +1,15 @@
-# Where Debian's unit redis-server@NAME looks for its files; the package's own instance has others and is left alone.
+# The instance name for Debian's unit redis-server@NAME. The package's default instance is not touched.
 redis_instance: raftfleet
-# Left out, Redis and its Sentinels use their own defaults: config/systems/redis.yml lists all variables with them.
+# config/systems/redis.yml lists all variables. For those that are not set, Redis and Sentinel use their own defaults.
 redis_port: 6379
 redis_sentinel_port: 26379
 redis_sentinel_name: mymaster
-# The addresses of the Sentinels' hosts, where these are a group of their own with `raft_system: redis-sentinel`, which is
-# started first. Then two servers are enough. Otherwise a Sentinel runs beside each server.
+# The Sentinels' addresses, if they are a separate inventory group with `raft_system: redis-sentinel`. Start that group
+# first. Two servers are then enough. If the list is empty, a Sentinel runs on each server's host.
 redis_sentinels: []
-# The group with the servers.
+# The inventory group of the Redis servers.
 redis_group: "{{ 'raft' if raft_system == 'redis-sentinel' else raft_group | default('raft') }}"
-# More of redis.conf: {appendfsync: always}.
+# Additional redis.conf settings, for example {appendfsync: always}.
 server_settings: {}
 redis_programs:
   - {program: redis-server, file: redis, port: "{{ redis_port }}", here: "{{ raft_system != 'redis-sentinel' }}"}

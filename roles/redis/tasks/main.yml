@@ -1,18 +1,18 @@
-# A Redis server and a Sentinel on each host, or one of them, to try drills with: no passwords, open to everybody who reaches
-# the hosts.
+# Sets up a Redis server, a Sentinel or both on each host, as a test cluster for drills. There are no passwords, so
+# anyone who can reach the hosts has access.
 #
-# Redis and Sentinel keep in their configuration files what failovers have changed, so a file that is there is left as it
-# is. For other settings remove /etc/redis/*-raftfleet.conf on all hosts while nothing runs.
-- name: Install Redis and its Sentinel
+# Redis and Sentinel record failovers in their configuration files, so existing files are never overwritten. To change
+# settings, stop everything and remove /etc/redis/*-raftfleet.conf on all hosts.
+- name: Install Redis and Sentinel
   apt:
     name: [redis-server, redis-sentinel]
 
-- name: Look for systemd
+- name: Check whether the host runs systemd
   stat:
     path: /run/systemd/system
   register: systemd
 
-- name: Make the folders that the units would make, and that of the data
+- name: Create the data and runtime directories
   file:
     path: "{{ item }}"
     state: directory
@@ -23,7 +23,7 @@
   vars:
     data: /var/lib/redis/{{ redis_instance }}
 
-- name: Configure both
+- name: Configure Redis and Sentinel
   template:
     src: "{{ item.file }}.conf.j2"
     dest: /etc/redis/{{ item.file }}-{{ redis_instance }}.conf
@@ -34,8 +34,8 @@
   loop: "{{ redis_programs }}"
   when: item.here | bool
 
-# A disk can only lose its power if nobody but the node has it mounted, also in a view of its own.
-- name: Keep the Sentinel off the disk with the data
+# Simulating a power failure requires that no other process has the data disk mounted, even in its own mount namespace.
+- name: Remove the Sentinel's mount of the data directory
   block:
     - file:
         path: "{{ changes }}"
@@ -49,7 +49,7 @@
     changes: /etc/systemd/system/redis-sentinel@{{ redis_instance }}.service.d
   when: systemd.stat.exists
 
-# A Sentinel that finds no server would begin a failover, and then wait before the next one. So the servers come first.
+# Start the servers first. A Sentinel that finds no server starts a failover, and then delays the next failover.
 - name: Start all servers, then all Sentinels
   systemd:
     name: "{{ item.program }}@{{ redis_instance }}"
@@ -59,7 +59,7 @@
   loop: "{{ redis_programs }}"
   when: systemd.stat.exists and item.here | bool
 
-- name: The same without systemd
+- name: Start all servers, then all Sentinels, without systemd
   shell: >-
     redis-cli -p {{ item.port }} PING ||
     {{ item.program }} /etc/redis/{{ item.file }}-{{ redis_instance }}.conf --daemonize yes

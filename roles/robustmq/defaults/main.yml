@@ -1,56 +1,59 @@
-# The variables of a RobustMQ node in the inventory, and their defaults.
+# The inventory variables of a RobustMQ node, and their defaults.
 #
-# raftfleet reads these variables from the inventory and from `-e`, not from a play, so that `status`, `up` and `down`
-# see what `play` saw. An unknown robustmq_ variable is refused. Beside them it reads, of every system:
+# raftfleet reads these variables from the inventory and from `-e`, not from a play, so that `status`, `up`, `down`
+# and `play` all use the same values. An unknown robustmq_ variable is an error. These general variables also apply:
 #
-#   raft_node_id       the node's Raft id, a whole number from 1, never reused
-#   raft_address       where the other nodes reach it (default: ansible_host)
-#   raft_port_offset   added to every port of the node, for several nodes on one machine (default 0)
-#   raft_service_manager   `systemd` makes each node a unit of its host's systemd (default none: raftfleet's own waiter)
+#   raft_node_id           the node's Raft id, a positive integer that is never reused
+#   raft_address           the address that other nodes connect to (default: ansible_host)
+#   raft_port_offset       added to every port, to run several nodes on one machine (default: 0)
+#   raft_service_manager   `systemd` runs each node as a systemd unit (default: none, raftfleet supervises the process)
 
-# --- what to install: exactly one of the two, both paths on the controller ----------------------------------------
-# A bare broker-server, or `simulator` for the node that comes with raftfleet.
+# --- binary: set either robustmq_binary or robustmq_release to a path on the controller ------------------------------
+# A broker-server binary, or `simulator` for raftfleet's bundled simulator.
 robustmq_binary: ""
-# A release such as robustmq-0.4.11-linux-amd64.tar.gz: libs/broker-server is taken out of it.
+# A release tarball such as robustmq-0.4.11-linux-amd64.tar.gz, from which libs/broker-server is extracted.
 robustmq_release: ""
-# Defects that a simulated node is to have. The real broker has snapshot-imports-nothing (nothing of an installed snapshot reaches
-# the store: acknowledged writes are missing) and cache-gap (a node's lists of tenants and nodes lack entries until it restarts; a
-# leader that is just back refuses creates that it has carried out). Others: early-acks (a leader acknowledges writes before a
-# majority has them), late-syncs (a power failure takes up to 5 s of acknowledged writes) and stale-reads (a replaced leader returns
-# old values for 2 s after it is back).
+# The defects that a simulated node reproduces. The real broker has the first two.
+#   snapshot-imports-nothing   Installing a snapshot imports no data, so acknowledged writes are missing.
+#   cache-gap                  A node's tenant and broker lists miss entries until it restarts. A leader that has just
+#                              come back refuses creates that it has applied.
+#   early-acks                 The leader acknowledges writes before a majority has them.
+#   late-syncs                 A power failure loses up to 5 s of acknowledged writes.
+#   stale-reads                A deposed leader returns old values for 2 s after it comes back.
 robustmq_simulator_defects: []
-# The SHA-256 that file must have; empty: any. What lies on a host is compared with the controller's in any case.
+# The required SHA-256 of the binary or tarball, or empty to accept any. The copy on each host is always checked against
+# the original.
 robustmq_digest: ""
-# Written to config/version.ini, which the broker shows in /api/info; empty: the release's, else "unknown".
+# The version to write to config/version.ini, which /api/info shows. Defaults to the release's version, or "unknown".
 robustmq_version: ""
 
-# --- where and how it runs -------------------------------------------------------------------------------------------
-# The install root; every relative path lies below it. Co-located nodes each need their own:
+# --- paths and environment -------------------------------------------------------------------------------------------
+# The install root, against which relative paths are resolved. Nodes on the same machine each need their own:
 #   robustmq_home: "/opt/robustmq/{{ inventory_hostname }}"
 robustmq_home: /opt/robustmq
-# Added to the environment of the process. ROBUST_MQ_SERVER_* is refused: it would change server.toml unseen.
+# Added to the environment of the process. ROBUST_MQ_SERVER_* is rejected, because it would override server.toml.
 robustmq_environment: {}
-# PEM files on the controller; empty: the host makes a self-signed pair with openssl (the simulator needs none).
+# PEM files on the controller. If empty, openssl creates a self-signed pair on the host (the simulator needs none).
 robustmq_tls_cert: ""
 robustmq_tls_key: ""
 
 # --- server.toml -----------------------------------------------------------------------------------------------------
 robustmq_cluster_name: robustmq-cluster
-# Laid over the file, with its own sections and keys (config/robustmq/server-keys.yml lists them all):
+# Overrides for server.toml, with its sections and keys (config/robustmq/server-keys.yml lists them all):
 #   robustmq_config:
 #     http_port: 8080
 #     mqtt_runtime: {server: {tcp_port: 2883}}
-# raftfleet's default for http_port is 18080: the broker's own, 58080, lies inside Linux's range of ephemeral ports.
+# raftfleet sets http_port to 18080, because the broker's default of 58080 is in Linux's ephemeral port range.
 robustmq_config: {}
 
-# --- its timing --------------------------------------------------------------------------------------------------------
-# The broker's election timing is compiled in. `head`: 10-20 s, versions 0.4.7 to 0.4.11; `seed`: 1.5-3 s, 0.4.1 to 0.4.6;
-# `fast`: the simulator only. Empty: a real broker of these versions is asked for its own, of others nothing is promised;
-# the simulator is `head`.
+# --- timing ----------------------------------------------------------------------------------------------------------
+# The preset for the broker's compiled-in election timeout: `head` (10-20 s, versions 0.4.7 to 0.4.11), `seed` (1.5-3 s,
+# 0.4.1 to 0.4.6) or `fast` (simulator only). If empty, the preset is derived from the running broker's version. Other
+# versions then have no expected failover range. The simulator defaults to `head`.
 robustmq_era: ""
-# The figures themselves, in seconds, laid over the era's: heartbeat, election_min, election_max, leader_lease, tick.
+# Overrides for the preset, in seconds: heartbeat, election_min, election_max, leader_lease, tick.
 robustmq_timing: {}
-# Seconds a graceful exit may take, and seconds after which the broker ends itself; null: the era's (head 2 and 20,
-# seed 8 and 20, fast 1.5 and 2, unknown 8 and 20).
+# The time limit for a graceful exit, and the time after which the broker forces its exit, in seconds. null selects the
+# preset's values (head: 3 and 20, seed: 8 and 20, fast: 1.5 and 2, no preset: 8 and 20).
 robustmq_exit_bound: null
 robustmq_watchdog: null

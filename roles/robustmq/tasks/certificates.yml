@@ -1,11 +1,12 @@
-# The broker serves MQTT, WebSocket, QUIC and NATS over TLS and ends with status 1 when the two files are missing.
-- name: Make the folder for the certificate
+# The broker serves MQTT, WebSocket, QUIC and NATS over TLS, and exits with status 1 if the certificate or key is
+# missing.
+- name: Create the certificate directory
   file:
     path: "{{ robustmq_home }}/config/certs"
     state: directory
     mode: "0700"
 
-- name: Bring the certificate and key that the inventory names
+- name: Copy the configured certificate and key
   copy:
     src: "{{ item.from }}"
     dest: "{{ robustmq_home }}/config/certs/{{ item.to }}"
@@ -16,7 +17,7 @@
   when: robustmq_tls_cert | length > 0
   notify: say when it takes effect
 
-- name: Write placeholders where the simulator looks for them
+- name: Write placeholder certificate files for the simulator
   copy:
     content: "The simulator speaks no TLS; it only looks whether this file is here.\n"
     dest: "{{ robustmq_home }}/config/certs/{{ item }}"

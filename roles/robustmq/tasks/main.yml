@@ -1,5 +1,5 @@
-# Brings one node's files to its host. Nothing is started or stopped: a node that runs keeps what it has until it is
-# started again.
+# Installs a node's files on its host. Nothing is started or stopped, so a running node picks up the changes at its next
+# restart.
 - import_role:
     name: node
 

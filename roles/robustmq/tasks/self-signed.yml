@@ -1,12 +1,12 @@
-# The simulator's placeholder may be here: only a real certificate counts.
-- name: Look for a certificate
+# Check the content, because the file may be the simulator's placeholder.
+- name: Check for an existing certificate
   command: grep -q "BEGIN CERTIFICATE" {{ robustmq_home }}/config/certs/cert.pem
   register: certificate
   changed_when: false
   failed_when: certificate.rc > 2
   check_mode: false
 
-- name: Make a self-signed certificate
+- name: Create a self-signed certificate
   shell:
     cmd: >-
       openssl req -x509 -newkey rsa:2048 -nodes -days 3650 -subj "/CN={{ inventory_hostname }}"

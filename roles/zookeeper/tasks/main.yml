@@ -1,14 +1,14 @@
-- name: Look for ZooKeeper
+- name: Check whether ZooKeeper is installed
   stat:
     path: /usr/share/java/zookeeper.jar
   register: zookeeper_program
 
-- name: Say how to install it
+- name: Fail if ZooKeeper is missing
   fail:
     msg: "{{ inventory_hostname }} has no ZooKeeper: apt-get install --no-install-recommends zookeeper"
   when: not zookeeper_program.stat.exists
 
-- name: Make the folders
+- name: Create the configuration and data directories
   file:
     path: "{{ item }}"
     state: directory
@@ -18,13 +18,13 @@
     - /etc/zookeeper/raftfleet
     - "{{ zookeeper_data_dir }}"
 
-- name: Say which server this is
+- name: Write the server id
   copy:
     content: "{{ groups[raft_group | default('raft')].index(inventory_hostname) + 1 }}\n"
     dest: "{{ zookeeper_data_dir }}/myid"
     mode: "0644"
 
-- name: Bring another release
+- name: Copy the jars of another release
   copy:
     src: "{{ zoo_jars }}/"
     dest: /opt/zookeeper
@@ -37,13 +37,13 @@
     mode: "0644"
   loop: [zoo.cfg, log4j.properties]
 
-- name: Write the unit
+- name: Write the systemd unit
   template:
     src: zookeeper.service
     dest: /etc/systemd/system/zookeeper.service
     mode: "0644"
 
-- name: Start it
+- name: Start ZooKeeper
   systemd:
     name: zookeeper
     daemon_reload: true
