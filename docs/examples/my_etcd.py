@@ -1,11 +1,11 @@
-"""Watches etcd clusters: an adapter with only the parts that every adapter needs.
+"""A minimal adapter that observes etcd clusters. It implements only the required methods.
 
-To install it, name it in the pyproject.toml of your package:
+To install it, register it in your package's pyproject.toml:
 
     [project.entry-points."raftfleet.systems"]
     my_etcd = "my_etcd:MyEtcd"
 
-Then write `raft_system: my_etcd` into the inventory, and try `raftfleet status -i hosts.yml`.
+Then set `raft_system: my_etcd` in the inventory and run `raftfleet status -i hosts.yml`.
 """
 
 import json
@@ -23,16 +23,16 @@ class MyEtcd(System):
         return name  # members have the names of their inventory hosts
 
     def ports(self, node):
-        # Inventory variables that begin with the system's name are the adapter's.
+        # The adapter receives the inventory variables that start with the system's name.
         return [Port("client", int(node.variables.get("my_etcd_port", 2379)))]
 
     def status(self, at, *, timeout):
-        # What this node believes: followers answer these calls themselves, even when cut off.
-        until = time.monotonic() + timeout  # for both together
+        # Return the node's local view. Even a partitioned follower serves these calls.
+        until = time.monotonic() + timeout  # one deadline for both calls
         try:
             node = ask(at, "maintenance/status", {}, until)
             members = ask(at, "cluster/member/list", {"linearizable": False}, until)["members"]
-            names = {one["ID"]: one["name"] for one in members}
+            names = {member["ID"]: member["name"] for member in members}
             leads = node["header"]["member_id"] == node.get("leader")
             view = GroupStatus(
                 term=int(node["raftTerm"]),
@@ -43,8 +43,8 @@ class MyEtcd(System):
                 voters=(tuple(sorted(names.values())),),
             )
         except (ValueError, KeyError, TypeError, RecursionError) as error:
-            # Any other exception would end a drill as a defect of this adapter.
-            raise AccessError(f"this is no answer of etcd: {error!r}") from None
+            # Any other exception would abort the drill as an internal error in this adapter.
+            raise AccessError(f"unexpected response from etcd: {error!r}") from None
         return {"raft": view}
 
 

@@ -1,4 +1,4 @@
-"""Tests of playbooks with pytest: on this machine, and with a host that is replaced."""
+"""Example pytest tests for playbooks, run on the local machine and against a fake host."""
 
 from raftfleet.transport.protocol import Exited
 
@@ -40,7 +40,7 @@ def test_many_lines_are_refused(fleet_project):
         """,
         }
     )
-    far = project.fake("far")  # its commands succeed without output, unless `on` says otherwise
+    far = project.fake("far")  # its commands succeed without output, unless `on` overrides that
     far.on("*wc -l*", Exited(status=0, stdout=b"1001\n"))
     ran = project.run("play", "play.yml").check(2)
     assert ran.results("Count", "far")[0].result["stdout"] == "1001"

@@ -1,6 +1,6 @@
-"""python3 kv.py OWN_ADDRESS OTHER_ADDRESS...: a replicated store that speaks JSON, line by line.
+"""python3 kv.py OWN_ADDRESS OTHER_ADDRESS...: a replicated key-value store with a JSON lines protocol.
 
-Its replication is PySyncObj (https://github.com/bakwc/PySyncObj).
+It replicates with PySyncObj (https://github.com/bakwc/PySyncObj).
 """
 
 import json, os, signal, socketserver, sys, time
@@ -30,7 +30,7 @@ def answer(message):
             return data.get(key)
         case {"set": key, "value": value} if raft._isLeader():
             log(f"sets {key}")
-            data.set(key, value, sync=True, timeout=2)  # until most nodes have it
+            data.set(key, value, sync=True, timeout=2)  # waits for a majority
             return "ok"
     status = raft.getStatus()
     seen = {"term": status["raft_term"], "position": status["last_applied"]}
@@ -39,7 +39,7 @@ def answer(message):
 
 class Connection(socketserver.StreamRequestHandler):
     def handle(self):
-        with suppress(ConnectionError):  # who asks may have gone
+        with suppress(ConnectionError):  # the client may have disconnected
             for line in self.rfile:
                 self.wfile.write(json.dumps(answer(json.loads(line))).encode() + b"\n")
 

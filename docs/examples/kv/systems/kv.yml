@@ -1,12 +1,12 @@
-about: the store of docs/any-system.md
+about: the example key-value store of docs/any-system.md
 
-variables: {kv_port: 7001}        # what an inventory may set
+variables: {kv_port: 7001}        # inventory variables, with defaults
 ports: {client: "{{ kv_port }}", peers: 7000}
 
-ways:                             # how a node is spoken to
+ways:                             # connection methods
   lines: {tcp: client, until: "\n$", quotes: json}
 
-status:                           # what a node says of itself
+status:                           # how to read a node's local view
   ask: {lines: "{}"}
   leader: json.leader == json.me
   term: json.term
