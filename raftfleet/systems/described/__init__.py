@@ -1,4 +1,4 @@
-"""Systems that a YAML file describes: read, checked, and made an adapter."""
+"""Support for systems that are defined by a YAML description instead of a Python adapter."""
 
 from __future__ import annotations
 

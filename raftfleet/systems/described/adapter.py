@@ -1,4 +1,4 @@
-"""The adapter of a system that a YAML file describes."""
+"""The generic adapter that is driven by a YAML system description."""
 
 from __future__ import annotations
 
@@ -39,7 +39,11 @@ __all__ = ["Described"]
 
 
 class Described(System):
-    """One group, which has the name of the system; nodes are called as the inventory calls them."""
+    """An adapter built from a `Description`.
+
+    The cluster has a single replication group, named after the system. Node ids default to the
+    inventory names.
+    """
 
     answers_alone = False
     logs_when_idle = False
@@ -85,11 +89,11 @@ class Described(System):
         return super().node_id(name, variables) or name
 
     def ports(self, node: Node) -> Sequence[Port]:
-        """The ports that the description names."""
+        """Return the ports in the description's `ports` and `beside`."""
         return ports_of(self.description, node)
 
     def check(self, nodes: Sequence[Node]) -> None:
-        """Raise `UsageError` for variables that the description does not know, and for wrong ports."""
+        """Raise `UsageError` for unknown variables and for invalid ports, times or quorum settings."""
         for node in nodes:
             self._members.add(node, ports_of(self.description, node))
             self.may_lose(node)
@@ -103,12 +107,12 @@ class Described(System):
         self._secrets = tuple({one for scope in settings for one in secret_values(scope)})
 
     def may_lose(self, node: Node) -> MayLose | None:
-        """What `writes.may_lose` says for the settings of a node."""
+        """Evaluate `writes.may_lose` with the node's settings."""
         writes = self.description.writes
         return self._allowed(node, writes.may_lose if writes else None)
 
     def may_forget(self, node: Node) -> MayLose | None:
-        """What `writes.may_forget` says for the settings of a node."""
+        """Evaluate `writes.may_forget` with the node's settings."""
         writes = self.description.writes
         return self._allowed(node, writes.may_forget if writes else None)
 
@@ -130,7 +134,7 @@ class Described(System):
         return MayLose(str(why), seconds_of(self.description, node, within))
 
     def votes(self, node: Node) -> Votes:
-        """What `votes` says for the settings of a node."""
+        """Evaluate `votes` with the node's settings."""
         part = self.description.votes
         return Votes(
             part.chosen_by,
@@ -147,7 +151,7 @@ class Described(System):
         return str(scope.evaluate(self.description.watchdog, of_file=True) or "")
 
     def data_folder(self, node: Node) -> str:
-        """Return what `data` says for the settings of a node."""
+        """Render the description's `data` template with the node's settings."""
         template = self.description.data
         folder = str(Scope((settings_of(self.description, node),)).template(template) or "")
         if folder and not folder.startswith("/"):
@@ -156,7 +160,7 @@ class Described(System):
         return folder.rstrip("/") or folder
 
     def _number(self, node: Node, key: str, expression: str) -> int | None:
-        """Return what an expression gives for the settings of a node, None where there is none."""
+        """Evaluate an integer expression with a node's settings. Return None if it is empty."""
         if not expression:
             return None
         value = Scope((settings_of(self.description, node),)).evaluate(expression, of_file=True)
@@ -176,7 +180,7 @@ class Described(System):
         return value
 
     def may_begin(self, at: Access, *, timeout: float) -> int | None:
-        """Ask for what the description has in `first_start`."""
+        """Query a stopped node's position, as defined in `first_start`."""
         part = self.description.first_start
         if part is None:
             return None
@@ -191,18 +195,18 @@ class Described(System):
         return str(scope.template(part.command))
 
     def check_allowed(self, at: Access, *, writes: bool, timeout: float) -> None:
-        """Ask for the status, and read and write a key that is not there."""
+        """Test permissions with the status queries, a read and a write that has no effect."""
         until, talk, status = time.monotonic() + timeout, self._talk_to(at), self.description.status
         asks = [status.ask, *status.also.values()]
         if writes and (part := self.description.writes):
             asks += [part.read.ask, *([part.harmless] if part.harmless else [])]
         for ask in asks:
-            with suppress(AccessError):  # not there, or not now
+            with suppress(AccessError):  # only a denial matters here
                 left = max(0.001, until - time.monotonic())
                 talk.check_allowed(ask, {"key": UNUSED_KEY}, timeout=left)
 
     def version(self, at: Access, *, timeout: float) -> str:
-        """Ask for what the description has in `version`."""
+        """Query the node's version, or return "" if the description has no `version`."""
         part = self.description.version
         return self._talk_to(at).asked(part.ask, timeout=timeout).text(part.value) if part else ""
 
@@ -214,9 +218,10 @@ class Described(System):
         return self._talk_to(at).asked(part.reached.ask, timeout=timeout).number(part.size)
 
     def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
-        """Ask for what the description has in `settings`.
+        """Query the node's settings, as defined in `settings`.
 
-        Only the first question has to be answered; what another one would tell is left out.
+        Only the main query has to succeed. Variables that depend on a failed `also` query are
+        omitted.
         """
         part = self.description.settings
         if part is None:
@@ -235,7 +240,7 @@ class Described(System):
         return {name: value for name, value in told.items() if value is not None}
 
     def chosen_on(self, at: Access, *, timeout: float) -> Mapping[str, Sequence[str]]:
-        """Ask for what the description has in `votes.store`."""
+        """Query the addresses of the node's coordinators, as defined in `votes.store`."""
         part = self.description.votes.store
         if part is None:
             return {}
@@ -244,24 +249,24 @@ class Described(System):
         return {name: tuple(map(str, hosts)) for name, hosts in told.items() if hosts}
 
     def clean_up(self, at: Access, *, timeout: float) -> WriteOutcome:
-        """Do what `writes.clean_up` says."""
+        """Run `writes.clean_up`, if the description defines it."""
         if isinstance(self.writes, DescribedWrites):
             return self.writes.clean_up(at, timeout=timeout)
         return Ack()
 
     def logs_in(self, zone: tzinfo) -> DescribedLogs | None:
-        """Read lines without a zone in the one that the description names, or in this one."""
+        """Return a log parser for a host in ``zone``, which applies if the description has `zone: host`."""
         part = self.description.logs
         return DescribedLogs(self.description, part, zone) if part else None
 
     def redact(self, text: bytes) -> bytes:
-        """Mask the values of variables whose names say that they are secret."""
+        """Mask the values of variables whose names mark them as secrets."""
         for secret in self._secrets:
             text = text.replace(secret.encode(), HIDDEN.encode())
         return text
 
     def status(self, at: Access, *, timeout: float) -> Mapping[str, GroupStatus]:
-        """Ask the node now."""
+        """Send the status queries once and return the node's local view."""
         until, view = time.monotonic() + timeout, self._view(at)
         first, *others = view.questions
         said = [at.ask(first, timeout=timeout)]
@@ -273,7 +278,7 @@ class Described(System):
         return {self.name: view.understand(said)}
 
     def latest_status(self, at: Access, *, timeout: float) -> SeenStatus | None:
-        """Return what the node said last to its host, which goes on asking."""
+        """Return the next status from the continuous polling on the node's host."""
         view = self._view(at)
         said = at.latest(view.questions, timeout=timeout)
         asked, answered = min(one.asked for one in said), max(one.answered for one in said)
@@ -281,7 +286,7 @@ class Described(System):
 
     @property
     def latest_leader(self) -> str:
-        """The id of the node that was last seen to lead, empty for none."""
+        """The id of the most recently observed leader, or "" if there has been none."""
         return self._latest.leader
 
     def _talk_to(self, at: Access) -> Conversation:
@@ -303,7 +308,7 @@ class Described(System):
 
 
 def _unsaid(status: StatusPart) -> Iterator[str]:
-    """Name what nodes do not say, as `checks.evidence.NEEDS` calls it."""
+    """Yield the status fields that the description omits, named as in `checks.evidence.NEEDS`."""
     if status.takes_writes:
         yield "leaders"
     if not status.term:

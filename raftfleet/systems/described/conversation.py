@@ -1,4 +1,4 @@
-"""Asks one node the questions of a description, with its variables and with values in them."""
+"""Renders a description's queries for one node, and evaluates expressions over the responses."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from .description import Ask, Description
 
 Values: TypeAlias = "Mapping[str, str | int | list[str]]"
-"""What a question holds beside its text, by name."""
+"""The values to insert into a query template, such as ``key`` and ``value``, by name."""
 
 __all__ = ["Conversation", "Expressions", "SenselessAnswerError", "heard", "number_of"]
 
@@ -40,7 +40,7 @@ _ONLY_VALUE: Final = ("{{ value }}", "{{value}}")
 
 
 class SenselessAnswerError(AccessError):
-    """An answer that does not fit an expression; ``why`` names its place in the file."""
+    """An expression could not be evaluated on a response. ``why`` has its location in the file."""
 
     def __init__(self, why: TemplatingError) -> None:
         place = f" ({why.mark.file}:{why.mark.line})" if why.mark else ""
@@ -49,9 +49,10 @@ class SenselessAnswerError(AccessError):
 
 
 class Expressions:
-    """Evaluates expressions over answers and a node's variables.
+    """Evaluates expressions over responses and a node's variables.
 
-    What cannot be evaluated is a `SenselessAnswerError`.
+    An expression that fails for any reason other than an undefined value raises
+    `SenselessAnswerError`.
     """
 
     def __init__(self, layers: Sequence[Mapping[str, Any]]) -> None:
@@ -59,11 +60,11 @@ class Expressions:
         self._scope = Scope(layers)
 
     def knowing(self, name: str, expression: str) -> Expressions:
-        """Return the same with the value of an expression as a variable."""
+        """Return a copy in which the value of an expression is available as the variable ``name``."""
         return Expressions(({name: self.value(expression)}, *self._layers))
 
     def value(self, expression: str) -> Any:
-        """Return the value of an expression; None when it is undefined, or not there."""
+        """Return the value of an expression, or None if the expression is empty or undefined."""
         try:
             return self._scope.evaluate(expression, of_file=True) if expression else None
         except TemplatingError as error:
@@ -72,7 +73,7 @@ class Expressions:
             raise SenselessAnswerError(error) from None
 
     def why_none(self, expression: str) -> str:
-        """Return what is undefined in an expression, nothing if all of it is there."""
+        """Return the error message from evaluating an expression, or "" if it succeeds."""
         try:
             self._scope.evaluate(expression, of_file=True)
         except TemplatingError as error:
@@ -80,19 +81,19 @@ class Expressions:
         return ""
 
     def text(self, expression: str) -> str:
-        """Return the value as a text, empty for none."""
+        """Return the value of an expression as a string, or "" if it is None."""
         value = self.value(expression)
         return "" if value is None else str(value)
 
     def number(self, expression: str) -> int | None:
-        """Return the value as a number; None when it is undefined, or not there."""
+        """Return the value of an expression as an integer, or None if it is empty or undefined."""
         try:
             return number_of(self.value(expression))
         except ValueError as error:
             raise SenselessAnswerError(TemplatingError(str(error), mark_of(expression))) from None
 
     def holds(self, expression: str) -> bool | None:
-        """Return whether a condition holds; None when it is undefined, or not there."""
+        """Return the value of a condition, or None if it is empty or undefined."""
         value = self.value(expression)
         if value is None or isinstance(value, bool):
             return value
@@ -101,9 +102,9 @@ class Expressions:
 
 
 def number_of(value: Any) -> int | None:
-    """Return a term, or a position in a log, as a number; None for none.
+    """Convert a term or a log position to an integer. None and "" become None.
 
-    Texts may be decimal, hexadecimal (0x1f), or two hexadecimal halves of 32 bits (0/3000148).
+    A string can be decimal, hexadecimal (0x1f), or two 32-bit hexadecimal halves (0/3000148).
     """
     if value is None or value == "":
         return None
@@ -119,7 +120,7 @@ def number_of(value: Any) -> int | None:
 
 
 class Conversation:
-    """One node's variables, and the questions made with them."""
+    """Builds and sends a description's queries for one node, using that node's variables."""
 
     def __init__(self, description: Description, at: Access) -> None:
         self.at = at
@@ -127,7 +128,7 @@ class Conversation:
         self._ports = {port.name: port.number for port in ports_of(description, at.node)}
 
     def question(self, ask: Ask, values: Values | None = None) -> Query:
-        """Return a question that holds these values, quoted."""
+        """Render a query, with ``values`` quoted as its connection method requires."""
         values, way = values or {}, ask.way
         if way.kind == "http":
             return self._request(ask, values)
@@ -138,7 +139,7 @@ class Conversation:
             if not way.until:
                 return TcpQuery(self._ports[way.port], text, hosts=hosts)
             login = self._filled(way.login)
-            # Who goes on talking waits for the end of a line.
+            # A server that keeps the connection open waits for a line ending.
             text, login = (f"{one}\n" if one and one[-1] != "\n" else one for one in (text, login))
             greeting = way.greeting
             return TcpQuery(self._ports[way.port], text, way.until, login, hosts, greeting)
@@ -176,7 +177,7 @@ class Conversation:
                 {**(values or {}), _RETURN: "\r"},
             )
         text = self._scope(values or {}).template(template)
-        return "" if text is None else str(text)  # as of `{% if ... %}` without an else
+        return "" if text is None else str(text)  # None results from `{% if ... %}` without an else
 
     def _scope(self, values: Values) -> Scope:
         return Scope((values, self._variables))
@@ -187,11 +188,11 @@ class Conversation:
         said: Response,
         more: Mapping[str, Any] | None = None,
     ) -> Expressions:
-        """Return what expressions see of an answer; ``more`` are further variables."""
+        """Return an evaluator for expressions over a response. ``more`` holds additional variables."""
         return Expressions((heard(ask, said), more or {}, self._variables))
 
     def check_allowed(self, ask: Ask, values: Values | None = None, *, timeout: float) -> None:
-        """Ask, and raise `AuthenticationError` if the node answers that we may not."""
+        """Send a query, and raise `AuthenticationError` if the response denies access."""
         try:
             said = self.at.ask(self.question(ask, values), timeout=timeout)
         except AccessError as error:
@@ -215,13 +216,13 @@ class Conversation:
         return AuthenticationError(f"{self.at.node.name}: access denied: {said}", hint=hint)
 
     def asked(self, ask: Ask, values: Values | None = None, *, timeout: float) -> Expressions:
-        """Ask, and return what expressions see of the answer; raise `AccessError`."""
+        """Send a query and return an evaluator for its response. Raises `AccessError`."""
         said = self.at.ask(self.question(ask, values), timeout=timeout)
         return self.understood(ask, said, values)
 
 
 def _written(values: Values, write: Callable[[str], str]) -> Values:
-    """Return values as they stand in a question; numbers need no quotes."""
+    """Quote the strings in ``values`` for use in a query. Numbers are left unchanged."""
 
     def written(value: str | int | list[str]) -> str | int | list[str]:
         if isinstance(value, list):
@@ -232,5 +233,5 @@ def _written(values: Values, write: Callable[[str], str]) -> Values:
 
 
 def heard(ask: Ask, said: Response) -> Heard:
-    """Return an answer as variables."""
+    """Return the variables through which expressions access a response."""
     return Heard(said, exact=ask.way.kind == "http")

@@ -1,4 +1,7 @@
-"""What a description says. Texts are templates and expressions that know their places."""
+"""The data model of a system description.
+
+Most strings are templates or expressions, and carry their location in the YAML file.
+"""
 
 from __future__ import annotations
 
@@ -39,24 +42,24 @@ __all__ = [
 ]
 
 ANSWER: Final = ("answer", "json", "status", "fields")
-"""What expressions see of an answer."""
+"""The variables through which expressions access a response."""
 
 OUTPUT_WORD: Final = "output"
-"""In `logs.files`: what the node's process prints."""
+"""The value in `logs.files` that stands for the process's stdout and stderr."""
 
 
 def prefix_of(name: str) -> str:
-    """Return what the names of a system's variables begin with."""
+    """Return the prefix of a system's inventory variables, such as ``redis_sentinel_``."""
     return f"{name.replace('-', '_')}_"
 
 
 class Way(Record, frozen=True):
-    """How a node is spoken to: ``kind`` is program, http or tcp.
+    """A connection method from a description's `ways`. ``kind`` is program, http or tcp.
 
-    ``port`` is the name of one. ``quotes`` is how values are written into questions. ``login`` is sent
-    first on every new connection and to every new program. ``greeting`` ends what the node says before
-    TLS. ``denied`` are regular expressions for answers to those who may not ask, each with what helps.
-    ``hosts`` names the variable with those that are asked instead of the node.
+    ``port`` is the name of a port. ``quotes`` selects how values are quoted in queries. ``login``
+    is sent first to every new connection or client program. ``greeting`` matches the end of the
+    banner that precedes the TLS handshake. ``denied`` maps patterns for responses that deny access
+    to hints. ``hosts`` names a variable with the addresses to query instead of the node.
     """
 
     name: str
@@ -74,9 +77,9 @@ class Way(Record, frozen=True):
 
 
 class Ask(Record, frozen=True):
-    """A question: ``text`` is what is sent, or the path of an HTTP request.
+    """A query template. ``text`` is the text to send, or the path of an HTTP request.
 
-    A ``body`` that is a mapping is sent as JSON.
+    If ``body`` is a mapping, it is sent as JSON.
     """
 
     way: Way
@@ -87,7 +90,7 @@ class Ask(Record, frozen=True):
 
 
 class SettingsPart(Record, frozen=True):
-    """How a node tells its settings: ``variables`` are expressions by the variable's name."""
+    """The `settings` section: queries, and an expression for each variable that they provide."""
 
     ask: Ask
     also: Mapping[str, Ask]
@@ -95,49 +98,49 @@ class SettingsPart(Record, frozen=True):
 
 
 class StatusPart(Record, frozen=True):
-    """How a node tells its role; expressions that are not there are empty."""
+    """The `status` section: queries, and expressions for a node's state. Omitted ones are ""."""
 
     ask: Ask
     also: Mapping[str, Ask]
     leader: str = ""
     takes_writes: str = ""
-    """Instead of ``leader``, where there is none."""
+    """Whether the node accepts writes. It replaces ``leader`` in multi-primary systems."""
     values: Mapping[str, str] = field(default_factory=dict)
-    """Expressions for the others to use."""
+    """Named expressions that the other expressions can use."""
     called: str = ""
-    """What the node calls itself among the others."""
+    """The name that the cluster uses for the node."""
     term: str = ""
     position: str = ""
-    """What it has applied."""
+    """The node's applied log position."""
     log_end: str = ""
-    """The last entry in its log."""
+    """The index of the node's last log entry."""
     history: str = ""
-    """What positions count in, where they begin afresh with a new one."""
+    """An id that changes whenever positions restart."""
     follows: str = ""
     voters: str = ""
     learner: str = ""
-    """Whether this node gets everything and has no vote."""
+    """Whether the node replicates the data without voting."""
     sees: str = ""
-    """The nodes that could take over, as far as this one knows."""
+    """The nodes that this node considers failover candidates."""
     no_failover: str = ""
-    """Why nobody would take over."""
+    """The reason why no failover would happen."""
     cannot_lead: str = ""
-    """Why this node would not."""
+    """The reason why this node cannot become leader."""
 
 
 class WritePart(Record, frozen=True):
-    """A question that changes something, and how its answers are told apart."""
+    """A write query, with the expressions that classify its response."""
 
     ask: Ask
     acknowledged: str
     refused: str = ""
     leader: str = ""
     revision: str = ""
-    """The product's own number for what was written, by which a swap names it."""
+    """The product's revision number for the written value, which a later swap refers to."""
 
 
 class ReadPart(Record, frozen=True):
-    """How one value is read from one node's own store."""
+    """A read query, with the expression that extracts a value from its response."""
 
     ask: Ask
     value: str
@@ -145,11 +148,11 @@ class ReadPart(Record, frozen=True):
 
 
 class DigestPart(Record, frozen=True):
-    """How far a node's own store has come, and what it holds up to a point.
+    """The `digest` section: how to read a node's latest revision and a digest of its data.
 
-    ``reached`` and ``digest`` read one value each. ``since`` is an expression over the answer with the
-    digest: where the history begins that the node still holds. ``size`` is an expression over the
-    response to ``reached``: the number of bytes that a digest has to hash.
+    ``reached`` reads the revision and ``digest`` reads the digest. ``since`` is an expression over
+    the digest response, for the start of the node's retained history. ``size`` is an expression
+    over the response to ``reached``, for the number of bytes that a digest has to hash.
     """
 
     reached: ReadPart
@@ -159,11 +162,11 @@ class DigestPart(Record, frozen=True):
 
 
 class WritesPart(Record, frozen=True):
-    """How values are written, read and removed.
+    """The `writes` section: how to write, read and remove keys.
 
-    ``prepare`` is asked before the first write, ``clean_up`` takes that back after the last removal.
-    ``harmless`` is a write that changes nothing, and is refused to those who may not write. ``create``
-    makes a key only if it is not there, ``swap`` replaces a value only if it is as expected.
+    ``prepare`` runs before the first write, and ``clean_up`` undoes it after the last removal.
+    ``harmless`` is a write without effect that tests permissions. ``create`` writes a key only if
+    it does not exist, and ``swap`` only if it has the expected value.
     """
 
     write: WritePart
@@ -181,10 +184,10 @@ class WritesPart(Record, frozen=True):
 
 
 class MayLosePart(Record, frozen=True):
-    """When the settings may lose acknowledged writes, in a failover or a power failure.
+    """The acknowledged writes that the configuration allows a failover or power failure to lose.
 
-    ``why`` is an expression, whose value is empty or none where they may not. ``within``: only those
-    that were acknowledged so long before or after the leader, or the power, was lost.
+    ``why`` is an expression for the reason, and evaluates to empty or none if no loss is allowed.
+    ``within`` restricts the loss to writes that were acknowledged within that time of the failure.
     """
 
     why: str
@@ -192,9 +195,10 @@ class MayLosePart(Record, frozen=True):
 
 
 class LogsPart(Record, frozen=True):
-    """What a description says of logs; ``time`` is a format of strptime, empty for ISO 8601.
+    """The `logs` section: where the logs are, and how to parse and classify their lines.
 
-    ``zone`` is None where lines have the local time of their host.
+    ``time`` is a strptime format, or "" for ISO 8601. ``zone`` is None if timestamps are in the
+    host's local time.
     """
 
     files: tuple[str, ...]
@@ -208,7 +212,7 @@ class LogsPart(Record, frozen=True):
 
 
 class Seconds(Record, frozen=True):
-    """A template that gives seconds; ``name`` is its key."""
+    """A template that evaluates to a duration in seconds. ``name`` is its key in the description."""
 
     name: str
     template: str
@@ -216,14 +220,14 @@ class Seconds(Record, frozen=True):
 
 
 class TimingPart(Record, frozen=True):
-    """What a description promises.
+    """The `failover` and `stop` sections: the expected times for failovers and shutdowns.
 
-    ``failover`` is from when to when a leader that is gone has a successor, ``silent`` the same for
-    one that only falls silent, and ``again`` how much later for each further attempt. ``store`` is
-    the part of both that the store may need for a leader of its own.
-    ``hands_over``: a leader that is asked to stop makes another one first. ``shares_terms`` is an
-    expression: whether terms count the elections of other clusters too. ``exit_status`` is the one
-    that a graceful exit ends with.
+    ``failover`` is the expected range after the leader exits, and ``silent`` the range after it
+    becomes unresponsive. ``again`` is the time that each additional election attempt adds.
+    ``store`` is the part of both ranges that allows for an election in the DCS. ``hands_over`` is
+    true if a stopping leader transfers leadership first. ``shares_terms`` is an expression for
+    whether terms also count other clusters' elections. ``exit_status`` is the status of a graceful
+    exit.
     """
 
     failover: tuple[Seconds, Seconds] | None = None
@@ -237,16 +241,16 @@ class TimingPart(Record, frozen=True):
 
 
 class StorePart(Record, frozen=True):
-    """How a node tells who chooses its leader: expressions for their addresses, by their system."""
+    """The `votes.store` section: a query, and expressions for coordinator addresses by system name."""
 
     ask: Ask
     systems: Mapping[str, str]
 
 
 class VotesPart(Record, frozen=True):
-    """Who chooses a leader, and expressions for what `Votes` holds; empty ones are not said.
+    """The `votes` section: how the leader is elected, with expressions for the fields of `Votes`.
 
-    ``hosts`` is the name of a variable.
+    Omitted expressions are "". ``hosts`` is the name of a variable.
     """
 
     chosen_by: Chooser = Chooser.NODES
@@ -259,9 +263,9 @@ class VotesPart(Record, frozen=True):
 
 
 class FirstStartPart(Record, frozen=True):
-    """How a cluster is started of which no node runs.
+    """The `first_start` section: how to bootstrap a fully stopped cluster.
 
-    The node whose answer has the highest ``position`` is started first, by ``command``.
+    The node with the highest ``position`` is started first, with ``command``.
     """
 
     ask: Ask
@@ -270,12 +274,12 @@ class FirstStartPart(Record, frozen=True):
 
 
 class Description(Record, frozen=True):
-    """A description, checked. ``variables`` are those that an inventory may set, with defaults.
+    """A validated system description. docs/any-system.md documents its keys.
 
-    ``beside`` are ports of other processes that belong to the node. ``processes`` are the programs of
-    a node that live on without each other. ``stop_signal`` is what makes a node exit gracefully.
-    ``data`` is a template for the folder with a node's data, empty where that is not said.
-    ``lacks`` says why there are no such parts. ``version`` is how a node tells that of its program.
+    ``variables`` holds the inventory variables with their defaults. ``beside`` holds the ports of
+    companion processes. ``processes`` lists the node's processes that can outlive each other.
+    ``stop_signal`` requests a graceful exit. ``data`` is a template for the data directory, or "".
+    ``lacks`` gives the reason for each missing part. ``version`` reads the product's version.
     """
 
     name: str

@@ -1,4 +1,4 @@
-"""Reads digests of whole stores, as a description says."""
+"""Reads digests of a replica's entire data, as defined in a description's `digest` section."""
 
 from __future__ import annotations
 
@@ -18,19 +18,19 @@ __all__ = ["DescribedDigests"]
 
 
 class DescribedDigests:
-    """The part `digests`. A node that does not say how far it has come is not compared."""
+    """The `digests` part of a described system. A node that reports no revision is not compared."""
 
     def __init__(self, part: DigestPart, talk_to: Callable[[Access], Conversation]) -> None:
         self._part = part
         self._talk_to = talk_to
 
     def reached(self, at: Access, *, timeout: float) -> int:
-        """Return the latest point that the node has, 0 when it does not say."""
+        """Return the node's latest revision, or 0 if it does not report one."""
         see = self._talk_to(at).asked(self._part.reached.ask, timeout=timeout)
         return see.number(self._part.reached.value) or 0
 
     def read(self, at: Access, until: int, *, timeout: float) -> StoreDigest:
-        """Return the digest up to a point."""
+        """Return the digest of the node's data up to the revision ``until``."""
         part, values = self._part.digest, {"until": until}
         see = self._talk_to(at).asked(part.ask, values, timeout=timeout)
         digest, since = see.text(part.value), see.number(self._part.since)

@@ -13,17 +13,17 @@ __all__ = ["DescribedDiscovery"]
 
 
 class DescribedDiscovery:
-    """The part `discovery`: what a process shows of its settings is not read."""
+    """The `discovery` part of a described system. It identifies processes but reads no settings."""
 
     def __init__(self, programs: tuple[str, ...]) -> None:
         self.programs = programs
 
     def config_files(self, process: RunningProcess) -> Sequence[str]:
-        """None."""
+        """Return no files, because descriptions do not parse configuration files."""
         del process
         return ()
 
     def variables(self, process: RunningProcess) -> Mapping[str, object]:
-        """None: the description has defaults."""
+        """Return no variables, because the description provides defaults."""
         del process
         return {}

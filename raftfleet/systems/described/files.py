@@ -1,4 +1,4 @@
-"""Finds descriptions: `systems/NAME.yml` in the folders of a user, then those that ship."""
+"""Loads descriptions from `systems/NAME.yml` in a user's directories or in raftfleet itself."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ _FOLDER = "systems"
 
 
 def described_file(name: str, folders: Iterable[Path]) -> Described | None:
-    """Return the system that a user's file describes; None when there is no such file.
+    """Load a system from a user's description file, or return None if there is no such file.
 
-    Raises `SourceError` for a wrong one.
+    Raises `SourceError` if the file is invalid.
     """
     return _read(name, (folder / _FOLDER for folder in folders))
 
 
 def shipped_file(name: str) -> Described | None:
-    """Return the system that a file of raftfleet's own describes; None when there is none."""
+    """Load a system from a built-in description file, or return None if there is no such file."""
     return _read(name, _shipped())
 
 
@@ -47,5 +47,5 @@ def _read(name: str, places: Iterable[Path]) -> Described | None:
 def _shipped() -> Iterator[Path]:
     try:
         yield shipped("config", _FOLDER)
-    except UsageError:  # none ship
+    except UsageError:  # there are no built-in descriptions
         return

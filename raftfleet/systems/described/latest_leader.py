@@ -1,4 +1,4 @@
-"""Who led last, and in which term: for systems whose nodes do not say it all themselves."""
+"""Tracks the latest leader and term, for systems whose nodes do not report them."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ __all__ = ["LatestLeader"]
 
 
 class LatestLeader:
-    """Remembers the leader of the latest term; for any number of threads.
+    """A thread-safe record of the leader with the highest term.
 
-    Without terms leaders are numbered in the order in which they were seen to lead. A node that
-    leads keeps its number until it is seen not to lead: one that was cut off, and still leads, is not
-    taken for the newest leader.
+    If the system has no terms, leaders are numbered in the order in which they are observed. A
+    leader keeps its number until it is observed as a non-leader. A partitioned node that still
+    claims leadership is therefore not mistaken for the newest leader.
     """
 
     def __init__(self) -> None:
@@ -22,7 +22,7 @@ class LatestLeader:
         self._terms: dict[str, int] = {}
 
     def leads(self, node: str, term: int | None) -> int:
-        """Note that a node leads, in this term if it has one; return the term."""
+        """Record that a node is leader, and return its term. If ``term`` is None, assign a number."""
         with self._lock:
             if term is None:
                 term = self._terms.get(node, self._term + 1)
@@ -32,10 +32,10 @@ class LatestLeader:
             return term
 
     def follows(self, node: str, leader: str) -> int | None:
-        """Note that a node does not lead; return the term of its leader, None if that is not known."""
+        """Record that a node is not leader, and return the term of ``leader``, or None if unknown."""
         with self._lock:
             if self._terms.pop(node, None) is not None and node == self.leader and self._terms:
-                # Another may have taken the lead back, in an earlier term.
+                # A node with an earlier term may have regained leadership.
                 self.leader = max(self._terms, key=self._terms.__getitem__)
                 self._term = self._terms[self.leader]
             return self._terms.get(leader)

@@ -1,4 +1,4 @@
-"""Reads the logs of a described system: where they are, how a line is parsed, what lines mean."""
+"""Locates, parses and classifies logs, as defined in a description's `logs` section."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ _USUAL: Final[Mapping[str, str]] = MappingProxyType(
 
 
 class DescribedLogs:
-    """The part `logs`. ``local`` is the time of lines that have their host's."""
+    """The `logs` part of a described system. ``local`` is the host's time zone."""
 
     def __init__(self, description: Description, part: LogsPart, local: tzinfo = UTC) -> None:
         self._zone = part.zone or local
@@ -46,20 +46,20 @@ class DescribedLogs:
         self.markers: Mapping[str, str] = part.markers
 
     def files(self, node: Node) -> Sequence[str]:
-        """The files that the description names; `output` is what the process prints."""
+        """Return the paths in `logs.files`, where `output` stands for the process's output."""
         scope = Scope((settings_of(self._description, node),))
         named = (str(scope.template(one)) for one in self._part.files)
         return tuple(dict.fromkeys(OUTPUT if name == OUTPUT_WORD else name for name in named))
 
     def rules(self) -> Sequence[LogRule]:
-        """The patterns of the description."""
+        """Return rules for the patterns in `logs.problems` and `logs.harmless`."""
         return (
             *_named("problem", LogVerdict.PROBLEM, self._part.problems),
             *_named("harmless", LogVerdict.BENIGN, self._part.harmless),
         )
 
     def parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:
-        """Return what the expression `line` finds; other lines are left out."""
+        """Return a record for each line that matches `logs.line`, and skip all other lines."""
         return list(self._records(text.decode("utf-8", "replace")))
 
     def _records(self, text: str) -> Iterator[tuple[float, str, str, str]]:
@@ -71,7 +71,7 @@ class DescribedLogs:
             try:
                 at = self._time(parts["time"])
             except ValueError:
-                continue  # it is still being written
+                continue  # the line is still being written
             yield at, self._level(parts["level"]), parts["target"], parts["message"]
 
     def _level(self, word: str) -> str:

@@ -1,4 +1,4 @@
-"""The nodes of a cluster by all that an answer may call them."""
+"""Resolves the names and addresses in a node's responses to node ids."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ __all__ = ["Members"]
 
 
 class Members:
-    """Finds a node's id by its id, name, address, or address and port; for any number of threads.
+    """A thread-safe lookup of node ids by id, name, address, or address and port.
 
-    An address that several nodes share does not name one. ``everybody`` are the ids of all nodes,
-    empty until they are known; ``learners`` those that said last that they have no vote.
+    An address that several nodes share resolves to none of them. ``everybody`` lists the ids of all
+    nodes, and is empty until the inventory has been validated.
     """
 
     everybody: tuple[str, ...] = ()
@@ -32,30 +32,30 @@ class Members:
         self._learners: frozenset[str] = frozenset()
 
     def add(self, node: Node, ports: Collection[Port]) -> None:
-        """Learn what a node may be called."""
+        """Register a node under its id, name, addresses and address:port pairs."""
         one = node.identity
         addresses = {one.name, *addresses_of(node)}
         names = {one.id, *addresses, *(f"{a}:{port.number}" for a in addresses for port in ports)}
         self.learn(one.id, *names)
 
     def learn(self, node: str, *names: str) -> None:
-        """Learn that a node is called so."""
+        """Register additional names for a node."""
         with self._lock:
             for name in names:
                 self._called.setdefault(name, set()).add(node)
 
     @property
     def learners(self) -> tuple[str, ...]:
-        """The ids of the nodes that have no vote."""
+        """The ids of the nodes that last reported themselves as learners."""
         return tuple(sorted(self._learners))
 
     def has_vote(self, node: str, *, votes: bool) -> None:
-        """Learn whether a node votes."""
+        """Record whether a node is a voter."""
         with self._lock:
             self._learners = self._learners - {node} if votes else self._learners | {node}
 
     def find(self, called: str) -> str:
-        """Return the id of the node that is called so; the text itself when there is none."""
+        """Return the id of the node that a name, address or URL refers to, or else the input itself."""
         place = urlsplit(called).netloc if "://" in called else called
         with self._lock:
             for name in (called, place, place.rpartition(":")[0]):

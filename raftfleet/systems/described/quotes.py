@@ -1,4 +1,4 @@
-"""How a value is written into a question, so that it stays a value whatever it holds."""
+"""Quoting styles that embed an arbitrary string safely in a query."""
 
 from __future__ import annotations
 
@@ -50,4 +50,4 @@ QUOTES: Final[Mapping[str, Callable[[str], str]]] = MappingProxyType(
         "json": _json,
     }
 )
-"""The words of `quotes:`. In standard SQL a backslash is an ordinary character."""
+"""The quoting function for each value of `quotes:`. Standard SQL does not escape backslashes."""

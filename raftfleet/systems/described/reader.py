@@ -1,4 +1,4 @@
-"""Reads a description and checks it, before any host is asked."""
+"""Parses and validates a system description, without contacting any host."""
 
 from __future__ import annotations
 
@@ -90,9 +90,9 @@ _NAME: Final = re.compile(r"[a-z][a-z0-9_-]*")
 
 
 def read_description(given: Any, name: str = "") -> Description:
-    """Check a description as YAML gave it; ``name`` is that of its file.
+    """Validate a description that was loaded from YAML. ``name`` is the stem of its file, if any.
 
-    Raises `SourceError` with the place of the first mistake.
+    Raises `SourceError` with the location of the first mistake.
     """
     return _Reader(Section(given, "", _KEYS, mark_of(given)), name).description()
 
@@ -187,7 +187,8 @@ class _Reader:
             if key in one:
                 raise one.error(key, f"means nothing beside {kind}")
         quotes, denied = one.word("quotes", QUOTES), self._denied(one)
-        # The end of the answer is added to it, and flags count only at the beginning.
+        # `until` is later combined with another pattern, and global flags are valid only at the
+        # start of a pattern. Convert them to scoped flags.
         until = _FLAGS.sub(r"(?\1:\2)", one.pattern("until"))
         if kind != "program":
             port = one.word(kind, (*self._ports, *self._beside))
@@ -212,14 +213,14 @@ class _Reader:
         return replace(way, login=one.template("login", self._known))
 
     def _denied(self, way: Section) -> dict[str, str]:
-        """Read what a node answers to those who may not ask, and what helps."""
+        """Read `denied`, which maps patterns for responses that deny access to hints."""
         denied = way.names("denied")
         for pattern in denied:
             check_pattern(pattern, denied.where, denied.given.key_mark(pattern))
         return {pattern: denied.template(pattern, self._known) for pattern in denied}
 
     def _ask(self, section: Section, key: str = "ask", values: Collection[str] = ()) -> Ask:
-        """Read a question; ``values`` are the names of those that it may hold."""
+        """Read a query. ``values`` names the placeholders that it is allowed to use."""
         section.need(key)
         if not self._ways:
             raise section.error(key, "cannot be asked: there are no ways")
@@ -386,7 +387,7 @@ class _Reader:
     def _change(
         self, writes: Section, key: str, values: Collection[str], more: Collection[str] = ()
     ) -> WritePart:
-        """Read a change; its question has to hold ``values``, and may hold ``more``."""
+        """Read a write operation. Its query must use the placeholders ``values`` and may use ``more``."""
         one = writes.section(key, ("ask", *_CHANGE))
         one.need("acknowledged")
         names = (*self._known, *ANSWER, *values, *more)
@@ -425,7 +426,7 @@ def _check_inside(value: Any, names: Collection[str]) -> None:
 
 
 def _uses(value: Any, names: Collection[str]) -> bool:
-    """Whether a question, or a part of one, uses one of these names."""
+    """Return whether a query, or a part of a query, uses any of the given variables."""
     if isinstance(value, Ask):
         return any(_uses(part, names) for part in (value.text, value.body, value.headers))
     if isinstance(value, dict | list):
@@ -436,7 +437,7 @@ def _uses(value: Any, names: Collection[str]) -> bool:
 
 
 def _logs(top: Section, names: Collection[str]) -> LogsPart | None:
-    """Read the part `logs`; raise `SourceError` for a mistake."""
+    """Read the `logs` section, if present. Raises `SourceError` if it is invalid."""
     if "logs" not in top:
         return None
     one = top.section("logs", _LOGS)
@@ -471,7 +472,7 @@ def _zone(one: Section) -> tzinfo | None:
 
 
 def _timing(top: Section, names: Collection[str]) -> TimingPart | None:
-    """Read `failover` and `stop`; raise `SourceError` for a mistake."""
+    """Read the `failover` and `stop` sections, if present. Raises `SourceError` if they are invalid."""
     if "failover" not in top and "stop" not in top:
         return None
     failover = top.section("failover", _FAILOVER)
@@ -499,7 +500,7 @@ def _span(section: Section, names: Collection[str]) -> tuple[Seconds, Seconds] |
 
 
 def _seconds(section: Section, key: str, names: Collection[str]) -> Seconds | None:
-    """Read seconds: a number, a template or an expression."""
+    """Read a duration in seconds, given as a number, a template or an expression."""
     if key not in section:
         return None
     text = section.text(key)

@@ -1,4 +1,4 @@
-"""What expressions see of an answer: its text, and the same as JSON or as fields."""
+"""Exposes a response to expressions as text, as parsed JSON and as key-value fields."""
 
 from __future__ import annotations
 
@@ -23,9 +23,10 @@ _SHOWN: Final = 60
 
 
 class Heard(Mapping[str, Any]):
-    """An answer as variables: ``answer``, ``json``, ``status`` and ``fields``.
+    """A response as the variables ``answer``, ``json``, ``status`` and ``fields``.
 
-    Programs and text protocols end what they say with a line end, which is no part of the answer.
+    Unless ``exact`` is set, the final line ending is removed, because client programs and text
+    protocols use it only as a terminator.
     """
 
     def __init__(self, said: Response, *, exact: bool) -> None:

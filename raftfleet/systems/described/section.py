@@ -1,4 +1,4 @@
-"""Reads the mappings of a description: each key by what it holds, and none that nobody knows."""
+"""Typed access to the YAML mappings of a description, with errors that point to the line."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _ESCAPES: Final = frozenset("\\rnt'\"")
 
 
 class Section:
-    """A mapping of the file. ``where`` is its name in messages, ``known`` its keys."""
+    """A validated YAML mapping. ``where`` is its dotted path, and ``known`` lists its valid keys."""
 
     def __init__(self, given: Any, where: str, known: Iterable[str], mark: Mark | None) -> None:
         self.where = where
@@ -51,35 +51,35 @@ class Section:
         return iter(map(str, self.given))
 
     def at(self, key: str) -> Mark | None:
-        """Return the place of a key's value."""
+        """Return the source location of a key's value."""
         return self.given.value_mark(key)
 
     def error(self, key: str, problem: str, hint: str | None = None) -> SourceError:
-        """Return the error for a key's value."""
+        """Return an error that points to a key's value."""
         return SourceError(f"{self.name_of(key)} {problem}", self.at(key), hint=hint)
 
     def name_of(self, key: str) -> str:
-        """Return a key with the names of the mappings that it is in."""
+        """Return the dotted path of a key, such as ``writes.read``."""
         return f"{self.where}.{key}" if self.where else key
 
     def need(self, *keys: str) -> None:
-        """Refuse a mapping without one of these keys."""
+        """Raise `SourceError` if any of the given keys is missing."""
         for key in keys:
             if key not in self:
                 raise SourceError(f"{self} lacks {key}", self.mark)
 
     def section(self, key: str, known: Iterable[str]) -> Section:
-        """Return the mapping below a key; an empty one when it is not there."""
+        """Return the nested mapping under a key, or an empty section if the key is absent."""
         given = self.given[key] if key in self else {}
         return Section(given, self.name_of(key), known, self.at(key))
 
     def names(self, key: str) -> Section:
-        """Return the mapping below a key, whose own keys are names that the author chose."""
+        """Return the nested mapping under a key, and allow it to have arbitrary keys."""
         given = self.given.get(key)
         return self.section(key, map(str, given) if isinstance(given, dict) else ())
 
     def text(self, key: str, default: str = "") -> str:
-        """Return a text; a number counts as one."""
+        """Return a key's value as a string. Numbers are converted."""
         value = self.given.get(key)
         if value is None:
             return default
@@ -88,14 +88,14 @@ class Section:
         return value if isinstance(value, str) else MarkedStr(str(value), self.at(key))
 
     def switch(self, key: str) -> bool:
-        """Return true or false, false when it is not there."""
+        """Return a key's boolean value, or False if the key is absent."""
         value = self.given.get(key, False)
         if not isinstance(value, bool):
             raise self.error(key, f"wants true or false, not {_kind(value)}")
         return value
 
     def word(self, key: str, known: Collection[str], default: str = "") -> str:
-        """Return one of the known words."""
+        """Return a key's value, which must be in ``known``."""
         value = self.text(key, default)
         if value not in known and value != default:
             close = nearest(value, known)
@@ -104,9 +104,9 @@ class Section:
         return str(value)
 
     def texts(self, key: str, names: Collection[str] | None = None) -> tuple[str, ...]:
-        """Return a list of texts; a lone text is a list of one.
+        """Return a key's value as a tuple of strings. A single string counts as a list of one.
 
-        They are templates if there are ``names`` that these may use.
+        If ``names`` is given, the strings are validated as templates that can use those variables.
         """
         value = self.given.get(key)
         if value is None:
@@ -125,7 +125,7 @@ class Section:
         return texts if names is None else tuple(checked_template(one, names) for one in texts)
 
     def pattern(self, key: str, groups: Collection[str] = ()) -> str:
-        """Return a regular expression that has these named groups."""
+        """Return a key's regular expression, which must define the named ``groups``."""
         text = self.text(key)
         check_pattern(text, self.name_of(key), self.at(key))
         for group in groups:
@@ -134,14 +134,15 @@ class Section:
         return text
 
     def template(self, key: str, names: Collection[str]) -> str:
-        """Return a text whose templates use only these names."""
+        """Return a key's template, after checking that it uses only the variables in ``names``."""
         return checked_template(self.text(key), names)
 
     def expression(self, key: str, names: Collection[str]) -> str:
-        r"""Return an expression as a template; it uses only these names. Empty when it is not there.
+        r"""Return a key's expression wrapped as a template, or "" if the key is absent.
 
-        In its text literals `\r`, `\n`, `\t` and `\\` are what they are in conditions. Every other backslash
-        stands for itself, as in templates: `regex_replace('(\d+)', '\1')`.
+        The expression can use only the variables in ``names``. In its string literals, `\r`, `\n`,
+        `\t` and `\\` are escapes, as in Ansible conditions. Any other backslash is literal, as in
+        templates: `regex_replace('(\d+)', '\1')`.
         """
         text = self.given.get(key)
         if text is None:
@@ -152,7 +153,9 @@ class Section:
             text = MarkedStr(str(text), self.at(key))
         check_expression(text)
         check_names(text, names, expression=True)
-        with_escapes = _BACKSLASH.sub(_escaped, text).replace("\r", r"\r")  # Jinja drops a real one
+        with_escapes = _BACKSLASH.sub(_escaped, text).replace(
+            "\r", r"\r"
+        )  # Jinja would drop a raw CR
         return MarkedStr(f"{{{{ {with_escapes} }}}}", text.mark)
 
 
@@ -161,7 +164,7 @@ def _escaped(found: re.Match[str]) -> str:
 
 
 def checked_template(text: str, names: Collection[str]) -> str:
-    """Return a text; refuse one whose templates are wrong, or use other names."""
+    """Return a template unchanged. Raises `SourceError` for bad syntax or an unknown variable."""
     if isinstance(text, MarkedStr):
         check_template(text)
         check_names(text, names)
@@ -169,7 +172,7 @@ def checked_template(text: str, names: Collection[str]) -> str:
 
 
 def check_pattern(text: str, where: str, mark: Mark | None) -> None:
-    """Refuse what is no regular expression."""
+    """Raise `SourceError` if a string is not a valid regular expression."""
     try:
         re.compile(text)
     except re.error as error:

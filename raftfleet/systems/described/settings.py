@@ -1,4 +1,4 @@
-"""The variables of one node: what the inventory sets, and the description's defaults for the rest."""
+"""Computes a node's variables from the inventory and the description's defaults."""
 
 from __future__ import annotations
 
@@ -24,9 +24,10 @@ _HIGHEST_PORT: Final = 0xFFFF
 
 
 def settings_of(description: Description, node: Node) -> dict[str, Any]:
-    """Return the values of the description's variables, and those that say which node it is.
+    """Return a node's values for the description's variables, plus its name and addresses.
 
-    Raises `UsageError` for a name that the description does not have.
+    Raises `UsageError` if the inventory sets a variable with the system's prefix that the
+    description does not define.
     """
     defaults, given = description.variables, node.variables
     prefix = prefix_of(description.name)
@@ -44,14 +45,14 @@ def settings_of(description: Description, node: Node) -> dict[str, Any]:
 
 
 def addresses_of(node: Node) -> list[str]:
-    """Return all addresses by which others may know a node, that of its inventory first."""
+    """Return all addresses under which peers may refer to a node, primary address first."""
     listed = str(node.variables.get("ansible_host") or node.identity.address)
     own = str(node.variables.get("raft_addresses") or "").split()
     return list(dict.fromkeys((node.identity.address, listed, *own)))
 
 
 def _like(default: object, value: object) -> object:
-    """Return a text from the command line as the number that the default is."""
+    """Convert a string from the command line to a number if the variable's default is a number."""
     if (
         isinstance(default, int | float)
         and not isinstance(default, bool)
@@ -65,7 +66,7 @@ def _like(default: object, value: object) -> object:
 
 
 def hosts_in(variable: str, settings: Mapping[str, Any]) -> tuple[str, ...]:
-    """Return the addresses that a variable lists; raise `UsageError` for what is no list of them."""
+    """Return the addresses in a variable. Raises `UsageError` unless it is a list of strings."""
     value = settings[variable] if variable else []
     if not isinstance(value, list) or not all(isinstance(one, str) and one for one in value):
         text = f"{settings['node']}: {variable} wants a list of addresses, not {value!r}"
@@ -74,7 +75,7 @@ def hosts_in(variable: str, settings: Mapping[str, Any]) -> tuple[str, ...]:
 
 
 def ports_of(description: Description, node: Node) -> tuple[Port, ...]:
-    """Return the ports of a node; raise `UsageError` for what is no port."""
+    """Return a node's ports. Raises `UsageError` for an invalid port number."""
     scope = Scope((settings_of(description, node),))
     ports = []
     for key, given in (("ports", description.ports), ("beside", description.beside)):

@@ -1,4 +1,4 @@
-"""A node's own view of its cluster, understood from its answers."""
+"""Converts the responses to a description's status queries into a node's local view."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ __all__ = ["StatusView"]
 
 
 class StatusView:
-    """Understands one node's answers. ``questions`` are what to ask it, always the same."""
+    """Parses one node's status responses. ``queries`` are the fixed queries to send to the node."""
 
     def __init__(
         self, description: Description, talk: Conversation, members: Members, latest: LatestLeader
@@ -36,7 +36,7 @@ class StatusView:
         self.questions: Sequence[Query] = tuple(talk.question(ask) for ask in self._asks)
 
     def understand(self, said: Sequence[Response]) -> GroupStatus:
-        """Return what the answers to the questions mean; raise `AccessError` if they make no sense."""
+        """Return the status in the responses to ``queries``. Raises `AccessError` if they are invalid."""
         part, node = self._part, self._talk.at.node.identity
         if said[0].error:
             raise AccessError(said[0].error)
@@ -81,7 +81,7 @@ class StatusView:
         )
 
     def _voters(self, see: Expressions) -> tuple[tuple[str, ...]] | None:
-        """Return the voters that the node names, or else all nodes of the inventory but the learners."""
+        """Return the voters that the node reports, or else all inventory nodes except learners."""
         if not self._part.voters:
             learners = self._members.learners
             voters = tuple(one for one in self._members.everybody if one not in learners)
@@ -89,7 +89,7 @@ class StatusView:
         return (self._ids("voters", see.value(self._part.voters)),)
 
     def _ids(self, key: str, named: object) -> tuple[str, ...]:
-        """Return the ids of the nodes that an expression lists."""
+        """Resolve the list of nodes that the expression `status.<key>` returned to node ids."""
         if not isinstance(named, list):
             raise AccessError(f"status.{key} gives {named!r}, not a list of nodes")
         return tuple(sorted({self._members.find(str(one)) for one in named}))

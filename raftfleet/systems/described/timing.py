@@ -1,4 +1,4 @@
-"""How long failovers and exits take, as the settings of a described system promise."""
+"""Evaluates the expected failover and shutdown times in a description."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ _EXIT: Final = 30.0
 
 
 class DescribedTimings:
-    """The part `timing`."""
+    """The `timing` part of a described system."""
 
     def __init__(self, description: Description, part: TimingPart) -> None:
         self._description = description
         self._part = part
 
     def elections(self, node: Node) -> Timing | None:
-        """What `failover` promises."""
+        """Evaluate the `failover` section with the node's settings, or return None if it is absent."""
         part = self._part
         if part.failover is None:
             return None
@@ -55,7 +55,7 @@ class DescribedTimings:
         return bool(expression and scope.evaluate(expression, of_file=True))
 
     def exits(self, node: Node) -> ExitTimes:
-        """What `stop` promises."""
+        """Evaluate the `stop` section with the node's settings."""
         within = self._part.exits_within
         bound = self._seconds(node, within) if within else _EXIT
         return ExitTimes(bound, watchdog=None, status=self._part.exit_status)
@@ -72,7 +72,7 @@ class DescribedTimings:
 
 
 def seconds_of(description: Description, node: Node, given: Seconds) -> float:
-    """Return what seconds are on this node; raise `UsageError` for what is no time."""
+    """Evaluate a duration with a node's settings. Raises `UsageError` unless it is a number >= 0."""
     value = Scope((settings_of(description, node),)).template(given.template)
     try:
         found = float(value)

@@ -1,4 +1,4 @@
-"""Tries each part of a description on a running cluster, and names the line that does not work."""
+"""Tests each section of a description against a running cluster, for `raftfleet check-system`."""
 
 from __future__ import annotations
 
@@ -30,17 +30,17 @@ if TYPE_CHECKING:
 __all__ = ["VALUE", "Tried", "try_logs", "try_settings", "try_status", "try_timing", "try_writes"]
 
 VALUE: Final = 'it\'s "one" value\nwith $(echo two) lines \\ {{ 7 * 7 }} %s'
-"""What is written: whoever does not quote it reads something else."""
+"""The test value. It is read back differently unless it is quoted correctly."""
 
 _TIMEOUT: Final = 5.0
 _SPREADS: Final = 10.0
-"""Seconds that a write may need to reach every node."""
+"""The number of seconds that a write is allowed to take to reach every node."""
 _PAUSE: Final = 0.05
 _SHOWN: Final = 200
 
 
 class Tried(Record, frozen=True):
-    """What came of one part: ``understood`` in words, or the ``problem`` with the line of the file."""
+    """The result of testing a section: a summary (``understood``) or a ``problem`` with its line."""
 
     part: str
     understood: str = ""
@@ -48,7 +48,7 @@ class Tried(Record, frozen=True):
 
 
 def try_status(system: Described, accesses: Mapping[str, Access]) -> Iterator[Tried]:
-    """Ask every node for its role; then compare what they say."""
+    """Read every node's status, and check that there is exactly one leader or a writable node."""
     part, names = system.description.status, _names(accesses)
     expression = part.takes_writes or part.leader
     leaders, silent = [], []
@@ -88,7 +88,7 @@ def _names(accesses: Mapping[str, Access]) -> dict[str, str]:
 
 
 def _in_words(system: Described, at: Access, status: GroupStatus, names: Mapping[str, str]) -> str:
-    """Say what was understood, positions as the node writes them."""
+    """Summarise a parsed status, with the position in the node's own notation."""
     if status.role is None:
         return "no role"
     leader = names.get(status.leader or "", status.leader)
@@ -117,7 +117,7 @@ def _in_words(system: Described, at: Access, status: GroupStatus, names: Mapping
 
 
 def _heard(system: Described, at: Access, expression: str = "") -> str:
-    """Say what a node answers to the question for its status, and what an expression misses in it."""
+    """Return a hint with the node's raw status response and any error in ``expression``."""
     ask = system.description.status.ask
     try:
         see = Conversation(system.description, at).asked(ask, timeout=_TIMEOUT)
@@ -132,13 +132,13 @@ def _problem(part: str, where: object, text: str, hint: str = "") -> Tried:
 
 
 def _failed(part: str, where: object, text: str, error: AccessError, hint: str = "", /) -> Tried:
-    """Return a problem with the line that an error names, or else with the one that was tried."""
+    """Return a problem at the location in ``error``, or at ``where`` if the error has none."""
     named = error.why.mark if isinstance(error, SenselessAnswerError) else None
     return Tried(part, problem=SourceError(text, named or mark_of(where), hint=hint or None))
 
 
 def try_settings(system: Described, accesses: Mapping[str, Access]) -> Iterator[Tried]:
-    """Ask every node for its settings."""
+    """Read every node's settings, as defined in the description's `settings` section."""
     part = system.description.settings
     if part is None:
         return
@@ -188,7 +188,7 @@ def try_writes(system: Described, accesses: Mapping[str, Access], key: str) -> I
 
 
 def _sent(system: Described, at: Access, key: str) -> str:
-    """Say what a node was sent to write a value."""
+    """Return a hint with the rendered write query."""
     part = system.description.writes
     assert part is not None  # noqa: S101 - the caller wrote with it
     asked = Conversation(system.description, at).question(
@@ -229,7 +229,7 @@ def _try_reading_many(writes: DescribedWrites, at: Access, expression: str, key:
         return _failed("writes", expression, f"{at.node.name}: read_many failed: {error}", error)
     if values == {key: VALUE}:
         return Tried("writes", "read_many reads several keys with one query")
-    if not values:  # older versions of a product may lack the query, and drills work without it
+    if not values:  # older product versions may not support the query, and drills work without it
         return Tried("writes", "read_many returns nothing, so keys are read one by one")
     text = f"{at.node.name}: read_many returns {values!r} instead of { ({key: VALUE})!r}"
     return _problem("writes", expression, text)
@@ -252,7 +252,7 @@ def _try_removing(
             return
     for name, at in accesses.items():
         found = _await(system, at, written[0], lambda value: value is None)
-        if found is not None and not isinstance(found, AccessError):  # that is said already
+        if found is not None and not isinstance(found, AccessError):  # errors were reported above
             text = f"{name} still shows {found!r} for a key that was removed"
             hint = "`missing` says what an answer looks like when there is no such key"
             yield _problem("writes", part.read.missing or part.read.value, text, hint)
@@ -269,7 +269,7 @@ def _try_removing(
 
 
 def _await(system: Described, at: Access, key: str, wanted: Callable[[Any], bool]) -> Any:
-    """Read a key until it is as wanted; return what was read last, or the error."""
+    """Poll a key until ``wanted`` accepts it or time runs out. Return the last value or error."""
     assert system.writes is not None  # noqa: S101 - the caller wrote with them
     until = time.monotonic() + _SPREADS
     while True:
@@ -285,7 +285,7 @@ def _await(system: Described, at: Access, key: str, wanted: Callable[[Any], bool
 
 
 def try_logs(system: Described, name: str, text: bytes) -> Tried:
-    """Read the latest lines of a node's log."""
+    """Parse the latest lines of a node's log, and report how many of them match."""
     part = system.description.logs
     assert part is not None  # noqa: S101 - there is no text without it
     lines = [line for line in text.splitlines() if line.strip()]
@@ -310,7 +310,7 @@ def try_logs(system: Described, name: str, text: bytes) -> Tried:
 
 
 def try_timing(system: Described, node: Node) -> Iterator[Tried]:
-    """Work out what the settings promise."""
+    """Evaluate the expected failover and shutdown times with a node's settings."""
     if system.timing is None:
         return
     timing = system.timing.elections(node)

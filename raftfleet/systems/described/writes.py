@@ -1,4 +1,4 @@
-"""Writes values through a node, and reads them from its own store, as a description says."""
+"""Writes keys and reads a node's local data, as defined in a description's `writes` section."""
 
 from __future__ import annotations
 
@@ -21,16 +21,17 @@ if TYPE_CHECKING:
 __all__ = ["UNPREPARED", "DescribedWrites"]
 
 UNPREPARED = "writes.prepare: "
-"""What the reason of a refusal begins with if the store could not be prepared."""
+"""The prefix of a refusal's reason if the `prepare` query failed."""
 
 _SHOWN = 200
 _ANSWER = "{{ answer }}"
 
 
 class DescribedWrites:
-    """The parts `writes` and `swaps`.
+    """The `writes` and `swaps` parts of a described system.
 
-    ``leader_for`` finds the node that a refusal names as leader; for an empty name the one last seen.
+    ``leader_for`` resolves the leader named in a refusal to a node id. For "", it returns the most
+    recently observed leader.
     """
 
     kinds: tuple[str, ...] = ("register", "create")
@@ -50,19 +51,19 @@ class DescribedWrites:
         self._revisions: dict[tuple[str, str], str] = {}
 
     def write(self, at: Access, kind: str, key: str, value: str, *, timeout: float) -> WriteOutcome:
-        """Write a value; what is neither acknowledged nor refused is unknown."""
+        """Write a value. The outcome is unknown unless the response is `acknowledged` or `refused`."""
         del kind
         return self._write(at, self._part.write, {"key": key, "value": value}, timeout)
 
     @property
     def replaces(self) -> bool:
-        """Whether a value can be swapped, and not only a key be created."""
+        """Whether the description defines `swap`. If not, keys can only be created."""
         return self._part.swap is not None
 
     def swap(
         self, at: Access, key: str, expected: str | None, value: str, *, timeout: float
     ) -> WriteOutcome:
-        """Create a key, or replace the value that is expected; the part `swaps`."""
+        """Create a key if ``expected`` is None, and otherwise replace the expected value."""
         if expected is None and self._part.create:
             return self._write(at, self._part.create, {"key": key, "value": value}, timeout)
         if expected is not None and self._part.swap:
@@ -85,7 +86,7 @@ class DescribedWrites:
         return self._change(at, self._part.remove, {"key": key}, timeout)
 
     def clean_up(self, at: Access, *, timeout: float) -> WriteOutcome:
-        """Take back what was prepared, through the leader; the next write prepares anew."""
+        """Run `clean_up` on the leader. The next write runs `prepare` again."""
         part = self._part.clean_up
         if part is None:
             return Ack()
@@ -123,7 +124,7 @@ class DescribedWrites:
     def read_many(
         self, at: Access, keys: Sequence[str], *, timeout: float
     ) -> dict[str, str | None]:
-        """Return the keys that the description's `read_many` finds; none if it is missing or fails."""
+        """Return the values that the `read_many` query finds, or nothing if it is undefined or fails."""
         part, talk = self._part.read_many, self._talk_to(at)
         if part is None or len(keys) < 2:
             return {}
@@ -136,7 +137,7 @@ class DescribedWrites:
         return {key: values[key] for key in keys if isinstance(values.get(key), str)}
 
     def _prepare(self, at: Access, timeout: float) -> Refused | None:
-        """Prepare the store once, through the leader; until then nothing is written."""
+        """Run `prepare` once on the leader. Return a refusal until it has succeeded."""
         leader = self._leader_for("")
         if leader not in {"", at.node.identity.id}:
             return Refused("the leader has to prepare the store first", leader)
