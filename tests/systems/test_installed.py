@@ -78,8 +78,8 @@ def test_the_adapter_of_a_package_is_found_by_its_name(install: Install) -> None
     [
         ("gone", "not_there_at_all:X", "cannot be imported: ModuleNotFoundError"),
         ("gone", "somebodys_adapters:Gone", "cannot be imported: AttributeError"),
-        ("stranger", "somebodys_adapters:Stranger", "Stranger is no adapter"),
-        ("good", "somebodys_adapters:made", "made is no adapter"),
+        ("stranger", "somebodys_adapters:Stranger", "Stranger is not an adapter"),
+        ("good", "somebodys_adapters:made", "made is not an adapter"),
         ("blind", "somebodys_adapters:Blind", "Blind has no method status"),
         ("fussy", "somebodys_adapters:Fussy", "Fussy() raises TypeError"),
         ("nameless", "somebodys_adapters:Nameless", "Nameless.name is None"),

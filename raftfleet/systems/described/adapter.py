@@ -15,7 +15,7 @@ from raftfleet.systems.protocol import UNUSED_KEY, AccessError, Ack, SeenStatus,
 from raftfleet.systems.queries import Response
 from raftfleet.systems.setting_errors import setting_error
 
-from .conversation import Conversation, heard
+from .client import NodeClient, response_variables
 from .digests import DescribedDigests
 from .discovery import DescribedDiscovery
 from .latest_leader import LatestLeader
@@ -47,7 +47,7 @@ class Described(System):
 
     answers_alone = False
     logs_when_idle = False
-    log_rules_in = "`logs: harmless:` of its description"
+    log_rules_in = "`logs: harmless:` in the system's description"
     reads_environment = False
     asked_by_host = True
     discards = True
@@ -56,7 +56,7 @@ class Described(System):
         self.name = description.name
         self.groups = (description.name,)
         self.description = description
-        self.inapplicable = ("listing", "peers", *_unsaid(description.status))
+        self.inapplicable = ("listing", "peers", *_unreported(description.status))
         self.processes = description.processes
         self.uses_watchdog = bool(description.watchdog)
         part = description.status
@@ -70,13 +70,13 @@ class Described(System):
         self._members = Members()
         self._latest = LatestLeader()
         self._lock = threading.Lock()
-        self._talks: dict[Access, Conversation] = {}
+        self._clients: dict[Access, NodeClient] = {}
         self._views: dict[Access, StatusView] = {}
         if description.writes:
-            self.writes = DescribedWrites(description.writes, self._talk_to, self._leader_for)
+            self.writes = DescribedWrites(description.writes, self._client, self._leader_for)
             self.swaps = self.writes if description.writes.create else None
         if description.digest:
-            self.digests = DescribedDigests(description.digest, self._talk_to)
+            self.digests = DescribedDigests(description.digest, self._client)
         if description.logs:
             self.logs = DescribedLogs(description, description.logs)
         if description.timing:
@@ -102,21 +102,21 @@ class Described(System):
             if self.timing:
                 self.timing.elections(node)
                 self.timing.exits(node)
-        self._members.everybody = tuple(sorted(node.identity.id for node in nodes))
+        self._members.all_ids = tuple(sorted(node.identity.id for node in nodes))
         settings = [Scope((settings_of(self.description, node),)) for node in nodes]
-        self._secrets = tuple({one for scope in settings for one in secret_values(scope)})
+        self._secrets = tuple({secret for scope in settings for secret in secret_values(scope)})
 
     def may_lose(self, node: Node) -> MayLose | None:
         """Evaluate `writes.may_lose` with the node's settings."""
         writes = self.description.writes
-        return self._allowed(node, writes.may_lose if writes else None)
+        return self._allowed_loss(node, writes.may_lose if writes else None)
 
     def may_forget(self, node: Node) -> MayLose | None:
         """Evaluate `writes.may_forget` with the node's settings."""
         writes = self.description.writes
-        return self._allowed(node, writes.may_forget if writes else None)
+        return self._allowed_loss(node, writes.may_forget if writes else None)
 
-    def _allowed(self, node: Node, part: MayLosePart | None) -> MayLose | None:
+    def _allowed_loss(self, node: Node, part: MayLosePart | None) -> MayLose | None:
         if part is None:
             return None
         scope = Scope((settings_of(self.description, node),))
@@ -137,12 +137,12 @@ class Described(System):
         """Evaluate `votes` with the node's settings."""
         part = self.description.votes
         return Votes(
-            part.chosen_by,
-            self._number(node, "votes.replicas", part.replicas),
-            self._number(node, "votes.max_lag", part.max_lag),
-            hosts_in(part.hosts, settings_of(self.description, node)),
-            part.stopped_leave,
-            self._flag(node, "votes.failsafe", part.failsafe),
+            chosen_by=part.chosen_by,
+            replicas=self._number(node, "votes.replicas", part.replicas),
+            max_lag=self._number(node, "votes.max_lag", part.max_lag),
+            hosts=hosts_in(part.hosts, settings_of(self.description, node)),
+            stopped_leave=part.stopped_leave,
+            failsafe=self._flag(node, "votes.failsafe", part.failsafe),
         )
 
     def watchdog_device(self, config: Mapping[str, object]) -> str:
@@ -153,11 +153,11 @@ class Described(System):
     def data_folder(self, node: Node) -> str:
         """Render the description's `data` template with the node's settings."""
         template = self.description.data
-        folder = str(Scope((settings_of(self.description, node),)).template(template) or "")
-        if folder and not folder.startswith("/"):
-            text = f"{node.name}: data wants an absolute path, not {folder!r}"
+        directory = str(Scope((settings_of(self.description, node),)).template(template) or "")
+        if directory and not directory.startswith("/"):
+            text = f"{node.name}: data must be an absolute path, not {directory!r}"
             raise setting_error(text, mark_of(template))
-        return folder.rstrip("/") or folder
+        return directory.rstrip("/") or directory
 
     def _number(self, node: Node, key: str, expression: str) -> int | None:
         """Evaluate an integer expression with a node's settings. Return None if it is empty."""
@@ -165,7 +165,7 @@ class Described(System):
             return None
         value = Scope((settings_of(self.description, node),)).evaluate(expression, of_file=True)
         if isinstance(value, bool) or not isinstance(value, int) or value < 0:
-            text = f"{node.name}: {key} wants a number, not {value!r}"
+            text = f"{node.name}: {key} must be a non-negative integer, not {value!r}"
             raise setting_error(text, mark_of(expression))
         return value
 
@@ -184,7 +184,7 @@ class Described(System):
         part = self.description.first_start
         if part is None:
             return None
-        return self._talk_to(at).asked(part.ask, timeout=timeout).number(part.position)
+        return self._client(at).send(part.ask, timeout=timeout).number(part.position)
 
     def begin_command(self, node: Node, service: str) -> str:
         """Return the command of `first_start`."""
@@ -196,26 +196,30 @@ class Described(System):
 
     def check_allowed(self, at: Access, *, writes: bool, timeout: float) -> None:
         """Test permissions with the status queries, a read and a write that has no effect."""
-        until, talk, status = time.monotonic() + timeout, self._talk_to(at), self.description.status
+        until, client, status = (
+            time.monotonic() + timeout,
+            self._client(at),
+            self.description.status,
+        )
         asks = [status.ask, *status.also.values()]
         if writes and (part := self.description.writes):
             asks += [part.read.ask, *([part.harmless] if part.harmless else [])]
         for ask in asks:
             with suppress(AccessError):  # only a denial matters here
                 left = max(0.001, until - time.monotonic())
-                talk.check_allowed(ask, {"key": UNUSED_KEY}, timeout=left)
+                client.check_allowed(ask, {"key": UNUSED_KEY}, timeout=left)
 
     def version(self, at: Access, *, timeout: float) -> str:
         """Query the node's version, or return "" if the description has no `version`."""
         part = self.description.version
-        return self._talk_to(at).asked(part.ask, timeout=timeout).text(part.value) if part else ""
+        return self._client(at).send(part.ask, timeout=timeout).text(part.value) if part else ""
 
     def data_size(self, at: Access, *, timeout: float) -> int | None:
         """Return the size that `digest.reached.size` reads, or None if the description has none."""
         part = self.description.digest
         if part is None or not part.size:
             return None
-        return self._talk_to(at).asked(part.reached.ask, timeout=timeout).number(part.size)
+        return self._client(at).send(part.reached.ask, timeout=timeout).number(part.size)
 
     def own_settings(self, at: Access, *, timeout: float) -> Mapping[str, object]:
         """Query the node's settings, as defined in `settings`.
@@ -226,27 +230,27 @@ class Described(System):
         part = self.description.settings
         if part is None:
             return {}
-        until, talk = time.monotonic() + timeout, self._talk_to(at)
+        until, client = time.monotonic() + timeout, self._client(at)
 
-        def said(ask: Ask) -> Response:
-            return at.ask(talk.question(ask), timeout=max(0.001, until - time.monotonic()))
+        def send(ask: Ask) -> Response:
+            return at.ask(client.query(ask), timeout=max(0.001, until - time.monotonic()))
 
-        first, also = said(part.ask), {}
+        first, also = send(part.ask), {}
         for name, ask in part.also.items():
             with suppress(AccessError):
-                also[name] = heard(ask, said(ask))
-        see = talk.understood(part.ask, first, also)
-        told = {name: see.value(expression) for name, expression in part.variables.items()}
-        return {name: value for name, value in told.items() if value is not None}
+                also[name] = response_variables(ask, send(ask))
+        result = client.evaluator(part.ask, first, also)
+        values = {name: result.value(expression) for name, expression in part.variables.items()}
+        return {name: value for name, value in values.items() if value is not None}
 
     def chosen_on(self, at: Access, *, timeout: float) -> Mapping[str, Sequence[str]]:
         """Query the addresses of the node's coordinators, as defined in `votes.store`."""
         part = self.description.votes.store
         if part is None:
             return {}
-        see = self._talk_to(at).asked(part.ask, timeout=timeout)
-        told = {name: see.value(expression) for name, expression in part.systems.items()}
-        return {name: tuple(map(str, hosts)) for name, hosts in told.items() if hosts}
+        result = self._client(at).send(part.ask, timeout=timeout)
+        values = {name: result.value(expression) for name, expression in part.systems.items()}
+        return {name: tuple(map(str, hosts)) for name, hosts in values.items() if hosts}
 
     def clean_up(self, at: Access, *, timeout: float) -> WriteOutcome:
         """Run `writes.clean_up`, if the description defines it."""
@@ -268,46 +272,49 @@ class Described(System):
     def status(self, at: Access, *, timeout: float) -> Mapping[str, GroupStatus]:
         """Send the status queries once and return the node's local view."""
         until, view = time.monotonic() + timeout, self._view(at)
-        first, *others = view.questions
-        said = [at.ask(first, timeout=timeout)]
-        for question in others:
+        first, *extra_queries = view.queries
+        responses = [at.ask(first, timeout=timeout)]
+        for query in extra_queries:
             try:
-                said.append(at.ask(question, timeout=max(0.001, until - time.monotonic())))
+                responses.append(at.ask(query, timeout=max(0.001, until - time.monotonic())))
             except AccessError as error:
-                said.append(Response("", 0, said[0].asked, time.monotonic(), str(error)))
-        return {self.name: view.understand(said)}
+                responses.append(Response("", 0, responses[0].asked, time.monotonic(), str(error)))
+        return {self.name: view.parse_responses(responses)}
 
     def latest_status(self, at: Access, *, timeout: float) -> SeenStatus | None:
         """Return the next status from the continuous polling on the node's host."""
         view = self._view(at)
-        said = at.latest(view.questions, timeout=timeout)
-        asked, answered = min(one.asked for one in said), max(one.answered for one in said)
-        return SeenStatus({self.name: view.understand(said)}, asked, answered)
+        responses = at.latest(view.queries, timeout=timeout)
+        asked, answered = (
+            min(response.asked for response in responses),
+            max(response.answered for response in responses),
+        )
+        return SeenStatus({self.name: view.parse_responses(responses)}, asked, answered)
 
     @property
     def latest_leader(self) -> str:
         """The id of the most recently observed leader, or "" if there has been none."""
         return self._latest.leader
 
-    def _talk_to(self, at: Access) -> Conversation:
+    def _client(self, at: Access) -> NodeClient:
         with self._lock:
-            if at not in self._talks:
-                self._talks[at] = Conversation(self.description, at)
+            if at not in self._clients:
+                self._clients[at] = NodeClient(self.description, at)
                 self._members.add(at.node, ports_of(self.description, at.node))
-            return self._talks[at]
+            return self._clients[at]
 
     def _view(self, at: Access) -> StatusView:
-        talk = self._talk_to(at)
+        client = self._client(at)
         with self._lock:
             if at not in self._views:
-                self._views[at] = StatusView(self.description, talk, self._members, self._latest)
+                self._views[at] = StatusView(self.description, client, self._members, self._latest)
             return self._views[at]
 
     def _leader_for(self, named: str) -> str:
         return self._members.find(named) if named else self._latest.leader
 
 
-def _unsaid(status: StatusPart) -> Iterator[str]:
+def _unreported(status: StatusPart) -> Iterator[str]:
     """Yield the status fields that the description omits, named as in `checks.evidence.NEEDS`."""
     if status.takes_writes:
         yield "leaders"

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
     from raftfleet.systems.protocol import Access
 
-    from .conversation import Conversation
+    from .client import NodeClient
     from .description import DigestPart
 
 __all__ = ["DescribedDigests"]
@@ -20,20 +20,20 @@ __all__ = ["DescribedDigests"]
 class DescribedDigests:
     """The `digests` part of a described system. A node that reports no revision is not compared."""
 
-    def __init__(self, part: DigestPart, talk_to: Callable[[Access], Conversation]) -> None:
+    def __init__(self, part: DigestPart, client_for: Callable[[Access], NodeClient]) -> None:
         self._part = part
-        self._talk_to = talk_to
+        self._client_for = client_for
 
     def reached(self, at: Access, *, timeout: float) -> int:
         """Return the node's latest revision, or 0 if it does not report one."""
-        see = self._talk_to(at).asked(self._part.reached.ask, timeout=timeout)
-        return see.number(self._part.reached.value) or 0
+        result = self._client_for(at).send(self._part.reached.ask, timeout=timeout)
+        return result.number(self._part.reached.value) or 0
 
     def read(self, at: Access, until: int, *, timeout: float) -> StoreDigest:
         """Return the digest of the node's data up to the revision ``until``."""
         part, values = self._part.digest, {"until": until}
-        see = self._talk_to(at).asked(part.ask, values, timeout=timeout)
-        digest, since = see.text(part.value), see.number(self._part.since)
+        result = self._client_for(at).send(part.ask, values, timeout=timeout)
+        digest, since = result.text(part.value), result.number(self._part.since)
         if not digest:
-            raise AccessError(f"no digest up to {until}")
+            raise AccessError(f"the node returned no digest up to revision {until}")
         return StoreDigest(since or 0, until, digest)

@@ -25,11 +25,18 @@ if TYPE_CHECKING:
 
 __all__ = ["DescribedLogs"]
 
-_USUAL: Final[Mapping[str, str]] = MappingProxyType(
+_COMMON_LEVELS: Final[Mapping[str, str]] = MappingProxyType(
     {
-        **dict.fromkeys(("ERR", "FATAL", "PANIC", "CRITICAL", "CRIT", "ALERT"), "ERROR"),
-        **dict.fromkeys(("EMERG", "EMERGENCY", "SEVERE"), "ERROR"),
-        **dict.fromkeys(("WARNING",), "WARN"),
+        "ERR": "ERROR",
+        "FATAL": "ERROR",
+        "PANIC": "ERROR",
+        "CRITICAL": "ERROR",
+        "CRIT": "ERROR",
+        "ALERT": "ERROR",
+        "EMERG": "ERROR",
+        "EMERGENCY": "ERROR",
+        "SEVERE": "ERROR",
+        "WARNING": "WARN",
         **{word: word for word in LEVELS},
     }
 )
@@ -48,14 +55,14 @@ class DescribedLogs:
     def files(self, node: Node) -> Sequence[str]:
         """Return the paths in `logs.files`, where `output` stands for the process's output."""
         scope = Scope((settings_of(self._description, node),))
-        named = (str(scope.template(one)) for one in self._part.files)
+        named = (str(scope.template(template)) for template in self._part.files)
         return tuple(dict.fromkeys(OUTPUT if name == OUTPUT_WORD else name for name in named))
 
     def rules(self) -> Sequence[LogRule]:
         """Return rules for the patterns in `logs.problems` and `logs.harmless`."""
         return (
-            *_named("problem", LogVerdict.PROBLEM, self._part.problems),
-            *_named("harmless", LogVerdict.BENIGN, self._part.harmless),
+            *_numbered_rules("problem", LogVerdict.PROBLEM, self._part.problems),
+            *_numbered_rules("harmless", LogVerdict.BENIGN, self._part.harmless),
         )
 
     def parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:
@@ -64,10 +71,10 @@ class DescribedLogs:
 
     def _records(self, text: str) -> Iterator[tuple[float, str, str, str]]:
         for line in text.splitlines():
-            found = self._line.search(line)
-            if found is None:
+            match = self._line.search(line)
+            if match is None:
                 continue
-            parts = {"level": "INFO", "target": "", **found.groupdict("")}
+            parts = {"level": "INFO", "target": "", **match.groupdict("")}
             try:
                 at = self._time(parts["time"])
             except ValueError:
@@ -75,7 +82,7 @@ class DescribedLogs:
             yield at, self._level(parts["level"]), parts["target"], parts["message"]
 
     def _level(self, word: str) -> str:
-        return self._part.levels.get(word) or _USUAL.get(word.upper(), "INFO")
+        return self._part.levels.get(word) or _COMMON_LEVELS.get(word.upper(), "INFO")
 
     def _time(self, text: str) -> float:
         if not self._part.time:
@@ -83,7 +90,7 @@ class DescribedLogs:
                 return float(text)
             at = datetime.fromisoformat(text.replace(",", "."))
         else:
-            at = datetime.strptime(text, self._part.time)  # noqa: DTZ007 - it gets its zone below
+            at = datetime.strptime(text, self._part.time)  # noqa: DTZ007 - the zone is set below
         if at.year == 1900:  # the format has no year
             now = datetime.now(self._zone).replace(tzinfo=None)
             at = at.replace(year=now.year)
@@ -91,6 +98,6 @@ class DescribedLogs:
         return (at if at.tzinfo else at.replace(tzinfo=self._zone)).timestamp()
 
 
-def _named(name: str, judge: LogVerdict, patterns: Sequence[str]) -> Iterator[LogRule]:
+def _numbered_rules(name: str, judge: LogVerdict, patterns: Sequence[str]) -> Iterator[LogRule]:
     for number, pattern in enumerate(patterns, 1):
         yield LogRule(f"{name}-{number}", judge, message=str(pattern))

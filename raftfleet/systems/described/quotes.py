@@ -20,7 +20,7 @@ _ESCAPED: Final = re.compile(r'[\\"\x00-\x1f\x7f]')
 
 
 def _backslash(text: str) -> str:
-    escaped = _ESCAPED.sub(lambda one: _ESCAPES.get(one[0], f"\\x{ord(one[0]):02x}"), text)
+    escaped = _ESCAPED.sub(lambda match: _ESCAPES.get(match[0], f"\\x{ord(match[0]):02x}"), text)
     return f'"{escaped}"'
 
 

@@ -47,21 +47,59 @@ __all__ = ["read_description"]
 
 _NODE: Final = ("node", "address", "addresses")
 _KEYS: Final = (
-    *("name", "about", "variables", "ports", "beside", "programs", "processes", "ways"),
-    *("status", "votes", "settings", "writes", "digest", "logs", "stop", "failover", "lacks"),
-    *("first_start", "data", "version", "watchdog"),
+    "name",
+    "about",
+    "variables",
+    "ports",
+    "beside",
+    "programs",
+    "processes",
+    "ways",
+    "status",
+    "votes",
+    "settings",
+    "writes",
+    "digest",
+    "logs",
+    "stop",
+    "failover",
+    "lacks",
+    "first_start",
+    "data",
+    "version",
+    "watchdog",
 )
-_WAY: Final = (
-    *("program", "user", "mark", "http", "tcp", "until", "login"),
-    *("greeting", "quotes", "denied", "hosts"),
+_WAY_KEYS: Final = (
+    "program",
+    "user",
+    "mark",
+    "http",
+    "tcp",
+    "until",
+    "login",
+    "greeting",
+    "quotes",
+    "denied",
+    "hosts",
 )
 _HTTP: Final = ("path", "method", "body", "headers")
 _METHODS: Final = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE")
-_VIEW: Final = (
-    *("leader", "takes_writes", "term", "position", "log_end", "history"),
-    *("called", "follows", "voters", "learner", "sees", "no_failover", "cannot_lead"),
+_STATUS_KEYS: Final = (
+    "leader",
+    "takes_writes",
+    "term",
+    "position",
+    "log_end",
+    "history",
+    "called",
+    "follows",
+    "voters",
+    "learner",
+    "sees",
+    "no_failover",
+    "cannot_lead",
 )
-_OF_LEADERS: Final = ("leader", "term", "follows", "cannot_lead")
+_LEADER_KEYS: Final = ("leader", "term", "follows", "cannot_lead")
 _WRITES: Final = (
     "prepare",
     "write",
@@ -80,11 +118,18 @@ _STOP: Final = ("signal", "within", "status")
 _FAILOVER: Final = ("from", "to", "silent", "again", "store", "hands_over", "shares_terms")
 _LOGS: Final = ("files", "line", "time", "zone", "levels", "markers", "harmless", "problems")
 _MARKERS: Final = (
-    *("shutdown_requested", "terminating", "forced", "recovering", "joining"),
-    *("snapshot_receiving", "snapshot_received", "snapshot_taking", "snapshot_taken"),
+    "shutdown_requested",
+    "terminating",
+    "forced",
+    "recovering",
+    "joining",
+    "snapshot_receiving",
+    "snapshot_received",
+    "snapshot_taking",
+    "snapshot_taken",
 )
 _HOST: Final = "host"
-_LACKED: Final = ("writes", "logs", "timing", "membership")
+_OPTIONAL_PARTS: Final = ("writes", "logs", "timing", "membership")
 _FLAGS: Final = re.compile(r"\A\(\?([imsx]+)\)(.*)\Z", re.DOTALL)
 _NAME: Final = re.compile(r"[a-z][a-z0-9_-]*")
 
@@ -109,62 +154,66 @@ class _Reader:
     def description(self) -> Description:
         top = self._top
         return Description(
-            self._name,
-            top.mark,
-            top.text("about"),
-            self._variables,
-            self._ports,
-            self._beside,
-            tuple(map(str, top.texts("programs"))),
-            tuple(map(str, top.texts("processes"))),
-            self._status(),
-            self._votes(),
-            self._settings(),
-            self._writes(),
-            self._digest(),
-            _logs(top, self._known),
-            _timing(top, self._known),
-            self._first_start(),
-            self._stop_signal(),
-            self._lacks(),
-            top.template("data", self._known),
-            self._version(),
+            name=self._name,
+            mark=top.mark,
+            about=top.text("about"),
+            variables=self._variables,
+            ports=self._ports,
+            beside=self._beside,
+            programs=tuple(map(str, top.texts("programs"))),
+            processes=tuple(map(str, top.texts("processes"))),
+            status=self._status(),
+            votes=self._votes(),
+            settings=self._settings(),
+            writes=self._writes(),
+            digest=self._digest(),
+            logs=_logs(top, self._known),
+            timing=_timing(top, self._known),
+            first_start=self._first_start(),
+            stop_signal=self._stop_signal(),
+            lacks=self._lacks(),
+            data=top.template("data", self._known),
+            version=self._version(),
             watchdog=top.expression("watchdog", ("config",)),
         )
 
     def _checked_name(self, name: str) -> str:
-        said = self._top.text("name", name)
-        if not said:
+        declared = self._top.text("name", name)
+        if not declared:
             raise SourceError(
                 "a system that is described in the inventory needs a name",
                 self._top.mark,
                 hint="for example name: mydb",
             )
-        if name and said != name:
-            raise self._top.error("name", f"is {str(said)!r}, but the file is called {name}.yml")
-        if not _NAME.fullmatch(said):
+        if name and declared != name:
             raise self._top.error(
-                "name", f"cannot be {str(said)!r}", "it has small letters, digits, - and _"
+                "name", f"is {str(declared)!r}, but the file is called {name}.yml"
             )
-        return str(said)
+        if not _NAME.fullmatch(declared):
+            raise self._top.error(
+                "name",
+                f"cannot be {str(declared)!r}",
+                "use only lowercase letters, digits, - and _",
+            )
+        return str(declared)
 
     def _read_variables(self) -> MarkedDict:
-        found = self._top.names("variables").given
+        variables = self._top.names("variables").given
         prefix = prefix_of(self._name)
-        for name in found:
+        for name in variables:
             if not re.fullmatch(rf"{re.escape(prefix)}\w+", str(name)):
                 raise SourceError(
                     f"variables: the name {name!r} does not begin with {prefix}",
-                    found.key_mark(name),
-                    hint=f"{prefix}{name}: then a misspelt one in an inventory is noticed",
+                    variables.key_mark(name),
+                    hint=f"rename it to {prefix}{name}; the prefix lets raftfleet detect misspelt variables",
                 )
-        return found
+        return variables
 
     def _read_ports(self, key: str) -> MarkedDict:
         ports = self._top.names(key)
         return MarkedDict(
-            {one: ports.template(one, self._known) for one in ports},
-            values={one: mark for one in ports if (mark := ports.at(one))},
+            {name: ports.template(name, self._known) for name in ports},
+            values={name: mark for name in ports if (mark := ports.at(name))},
         )
 
     def _read_ways(self) -> dict[str, Way]:
@@ -172,45 +221,49 @@ class _Reader:
         return {name: self._way(name, ways) for name in ways}
 
     def _way(self, name: str, ways: Section) -> Way:
-        one = ways.section(name, _WAY)
-        kinds = [kind for kind in ("program", "http", "tcp") if kind in one]
+        section = ways.section(name, _WAY_KEYS)
+        kinds = [kind for kind in ("program", "http", "tcp") if kind in section]
         if len(kinds) != 1:
             problem = " and ".join(kinds) or "no program, http or tcp"
-            raise ways.error(name, f"has {problem}", "a way is one of program, http and tcp")
+            raise ways.error(
+                name, f"has {problem}", "a way must have exactly one of program, http and tcp"
+            )
         kind = kinds[0]
-        needless = {
+        unsupported = {
             "program": ("until", "greeting", "hosts"),
             "http": ("until", "login", "greeting", "mark", "user", "hosts"),
             "tcp": ("mark", "user"),
         }
-        for key in needless[kind]:
-            if key in one:
-                raise one.error(key, f"means nothing beside {kind}")
-        quotes, denied = one.word("quotes", QUOTES), self._denied(one)
+        for key in unsupported[kind]:
+            if key in section:
+                raise section.error(key, f"cannot be used with {kind}")
+        quotes, denied = section.word("quotes", QUOTES), self._denied(section)
         # `until` is later combined with another pattern, and global flags are valid only at the
         # start of a pattern. Convert them to scoped flags.
-        until = _FLAGS.sub(r"(?\1:\2)", one.pattern("until"))
+        until = _FLAGS.sub(r"(?\1:\2)", section.pattern("until"))
         if kind != "program":
-            port = one.word(kind, (*self._ports, *self._beside))
-            login = one.template("login", self._known)
+            port = section.word(kind, (*self._ports, *self._beside))
+            login = section.template("login", self._known)
             if login and not until:
-                raise one.error("login", "needs until, which says where the answer to it ends")
-            greeting = _FLAGS.sub(r"(?\1:\2)", one.pattern("greeting"))
+                raise section.error(
+                    "login", "needs until, to detect the end of the login's response"
+                )
+            greeting = _FLAGS.sub(r"(?\1:\2)", section.pattern("greeting"))
             way = Way(name, kind, port, until=until, quotes=quotes, login=login, denied=denied)
-            return replace(way, greeting=greeting, hosts=one.word("hosts", self._variables))
-        if "mark" not in one:
+            return replace(way, greeting=greeting, hosts=section.word("hosts", self._variables))
+        if "mark" not in section:
             raise SourceError(
-                f"{one.where} lacks mark, a question whose answer shows {{{{ mark }}}}",
-                one.mark,
-                hint='for example "ECHO {{ mark }}": an answer ends where the mark comes',
+                f"{section.where} is missing mark, a query that prints {{{{ mark }}}}",
+                section.mark,
+                hint='for example "ECHO {{ mark }}": the mark shows where a response ends',
             )
-        mark = one.template("mark", (*self._known, "mark"))
+        mark = section.template("mark", (*self._known, "mark"))
         if "{{" not in mark:
-            raise one.error("mark", "has to print {{ mark }}")
-        program = one.texts("program", self._known)
-        user = one.template("user", self._known)
+            raise section.error("mark", "has to print {{ mark }}")
+        program = section.texts("program", self._known)
+        user = section.template("user", self._known)
         way = Way(name, kind, program=program, user=user, mark=mark, quotes=quotes, denied=denied)
-        return replace(way, login=one.template("login", self._known))
+        return replace(way, login=section.template("login", self._known))
 
     def _denied(self, way: Section) -> dict[str, str]:
         """Read `denied`, which maps patterns for responses that deny access to hints."""
@@ -223,99 +276,103 @@ class _Reader:
         """Read a query. ``values`` names the placeholders that it is allowed to use."""
         section.need(key)
         if not self._ways:
-            raise section.error(key, "cannot be asked: there are no ways")
-        one = section.section(key, self._ways)
-        if len(one.given) != 1:
+            raise section.error(key, "needs a connection method, but the description has no ways")
+        query = section.section(key, self._ways)
+        if len(query.given) != 1:
             raise section.error(
-                key, "wants one way and what to ask it", f"ways: {', '.join(self._ways)}"
+                key, "must map exactly one way to a query", f"ways: {', '.join(self._ways)}"
             )
-        (name,) = one
+        (name,) = query
         way, names = self._ways[name], (*self._known, *values)
-        if way.kind != "http" or not isinstance(one.given[name], dict):
-            asked = Ask(way, one.template(name, names))
+        if way.kind != "http" or not isinstance(query.given[name], dict):
+            ask = Ask(way, query.template(name, names))
         else:
-            asked = self._request(
-                way, Section(one.given[name], one.name_of(name), _HTTP, one.at(name)), names
+            ask = self._request(
+                way, Section(query.given[name], query.name_of(name), _HTTP, query.at(name)), names
             )
-        if way.kind != "http" and not way.quotes and _uses(asked.text, values):
+        if way.kind != "http" and not way.quotes and _uses(ask.text, values):
             raise SourceError(
-                f"ways.{name} does not say how values are written in questions",
-                one.at(name),
-                hint=f"give it quotes: {', '.join(QUOTES)}",
+                f"ways.{name} does not specify how to quote values in queries",
+                query.at(name),
+                hint=f"set quotes to one of {', '.join(QUOTES)}",
             )
-        return asked
+        return ask
 
-    def _request(self, way: Way, one: Section, names: Collection[str]) -> Ask:
-        one.need("path")
-        headers = one.names("headers")
-        body = one.given.get("body")
+    def _request(self, way: Way, section: Section, names: Collection[str]) -> Ask:
+        section.need("path")
+        headers = section.names("headers")
+        body = section.given.get("body")
         if isinstance(body, dict | list):
             _check_inside(body, names)
         elif body is not None:
-            body = one.template("body", names)
+            body = section.template("body", names)
         return Ask(
             way,
-            one.template("path", names),
-            one.word("method", _METHODS, "GET" if body is None else "POST"),
+            section.template("path", names),
+            section.word("method", _METHODS, "GET" if body is None else "POST"),
             body,
             {name: headers.template(name, names) for name in headers},
         )
 
     def _stop_signal(self) -> str:
-        one = self._top.section("stop", _STOP)
-        signals = [one.name.removeprefix("SIG") for one in Signals]
-        return one.word("signal", signals)
+        section = self._top.section("stop", _STOP)
+        signals = [signal.name.removeprefix("SIG") for signal in Signals]
+        return section.word("signal", signals)
 
     def _lacks(self) -> dict[str, str]:
-        one = self._top.section("lacks", _LACKED)
-        for part in one:
+        section = self._top.section("lacks", _OPTIONAL_PARTS)
+        for part in section:
             if part in self._top:
-                raise self._top.error(part, "is there, and `lacks` says that it is not")
-        return {part: str(one.text(part)) for part in one}
+                raise self._top.error(part, "is defined, but is also listed in `lacks`")
+        return {part: str(section.text(part)) for part in section}
 
     def _status(self) -> StatusPart:
         self._top.need("status")
-        one = self._top.section("status", ("ask", "also", "values", *_VIEW))
-        if "takes_writes" not in one:
-            one.need("leader")
-        for key in _OF_LEADERS if "takes_writes" in one else ():
-            if key in one:
-                raise one.error(key, "means nothing beside takes_writes, as there is no leader")
-        also, given = self._also(one), one.names("values")
+        section = self._top.section("status", ("ask", "also", "values", *_STATUS_KEYS))
+        if "takes_writes" not in section:
+            section.need("leader")
+        for key in _LEADER_KEYS if "takes_writes" in section else ():
+            if key in section:
+                raise section.error(
+                    key, "cannot be used with takes_writes, because there is no leader"
+                )
+        also, given = self._also(section), section.names("values")
         names = (*self._known, *ANSWER, *also, *given)
         values = {name: given.expression(name, names) for name in given}
-        expressions = {key: one.expression(key, names) for key in _VIEW}
-        return StatusPart(self._ask(one), also, values=values, **expressions)
+        expressions = {key: section.expression(key, names) for key in _STATUS_KEYS}
+        return StatusPart(self._ask(section), also, values=values, **expressions)
 
     def _votes(self) -> VotesPart:
         known = ("chosen_by", "replicas", "max_lag", "hosts", "store", "stopped_leave", "failsafe")
-        one = self._top.section("votes", known)
+        section = self._top.section("votes", known)
         return VotesPart(
-            Chooser(one.word("chosen_by", tuple(Chooser), Chooser.NODES)),
-            one.expression("replicas", self._known),
-            one.expression("max_lag", self._known),
-            one.word("hosts", self._variables),
-            self._store(one) if "store" in one else None,
-            one.switch("stopped_leave"),
-            one.expression("failsafe", self._known),
+            chosen_by=Chooser(section.word("chosen_by", tuple(Chooser), Chooser.NODES)),
+            replicas=section.expression("replicas", self._known),
+            max_lag=section.expression("max_lag", self._known),
+            hosts=section.word("hosts", self._variables),
+            store=self._store(section) if "store" in section else None,
+            stopped_leave=section.switch("stopped_leave"),
+            failsafe=section.expression("failsafe", self._known),
         )
 
     def _store(self, votes: Section) -> StorePart:
-        one = votes.names("store")
+        section = votes.names("store")
         names = (*self._known, *ANSWER)
-        systems = {name: one.expression(name, names) for name in one if name != "ask"}
-        return StorePart(self._ask(one), systems)
+        systems = {name: section.expression(name, names) for name in section if name != "ask"}
+        return StorePart(self._ask(section), systems)
 
     def _first_start(self) -> FirstStartPart | None:
         if "first_start" not in self._top:
             return None
-        one = self._top.section("first_start", ("ask", "position", "command"))
-        one.need("position", "command")
-        ask = self._ask(one)
+        section = self._top.section("first_start", ("ask", "position", "command"))
+        section.need("position", "command")
+        ask = self._ask(section)
         if ask.way.kind != "program":
-            raise one.error("ask", "has to ask a program, as the node does not run")
-        position = one.expression("position", (*self._known, *ANSWER))
-        return FirstStartPart(ask, position, one.template("command", (*self._known, "service")))
+            raise section.error(
+                "ask", "must use a way of kind program, because the node is stopped"
+            )
+        position = section.expression("position", (*self._known, *ANSWER))
+        return FirstStartPart(ask, position, section.template("command", (*self._known, "service")))
 
     def _also(self, section: Section) -> dict[str, Ask]:
         also = section.names("also")
@@ -324,39 +381,43 @@ class _Reader:
     def _settings(self) -> SettingsPart | None:
         if "settings" not in self._top:
             return None
-        one = self._top.section("settings", ("ask", "also", *self._variables))
-        also = self._also(one)
+        section = self._top.section("settings", ("ask", "also", *self._variables))
+        also = self._also(section)
         names = (*self._known, *ANSWER, *also)
-        said = {name: one.expression(name, names) for name in self._variables if name in one}
-        return SettingsPart(self._ask(one), also, said)
+        expressions = {
+            name: section.expression(name, names) for name in self._variables if name in section
+        }
+        return SettingsPart(self._ask(section), also, expressions)
 
     def _writes(self) -> WritesPart | None:
         if "writes" not in self._top:
             return None
-        one = self._top.section("writes", _WRITES)
-        one.need("write", "read", "remove", *(["create"] if "swap" in one else []))
+        section = self._top.section("writes", _WRITES)
+        section.need("write", "read", "remove", *(["create"] if "swap" in section else []))
         return WritesPart(
-            self._change(one, "write", ("key", "value")),
-            self._read(one),
-            self._change(one, "remove", ("key",)),
-            self._ask(one, "prepare") if "prepare" in one else None,
-            self._change(one, "clean_up", ()) if "clean_up" in one else None,
-            self._may_lose(one, "may_lose"),
-            self._ask(one, "harmless", ("key",)) if "harmless" in one else None,
-            self._may_lose(one, "may_forget"),
-            self._change(one, "create", ("key",), ("value",)) if "create" in one else None,
-            self._swap(one) if "swap" in one else None,
-            self._read_many(one) if "read_many" in one else None,
+            write=self._change(section, "write", ("key", "value")),
+            read=self._read(section),
+            remove=self._change(section, "remove", ("key",)),
+            prepare=self._ask(section, "prepare") if "prepare" in section else None,
+            clean_up=self._change(section, "clean_up", ()) if "clean_up" in section else None,
+            may_lose=self._may_lose(section, "may_lose"),
+            harmless=self._ask(section, "harmless", ("key",)) if "harmless" in section else None,
+            may_forget=self._may_lose(section, "may_forget"),
+            create=self._change(section, "create", ("key",), ("value",))
+            if "create" in section
+            else None,
+            swap=self._swap(section) if "swap" in section else None,
+            read_many=self._read_many(section) if "read_many" in section else None,
         )
 
     def _digest(self) -> DigestPart | None:
         if "digest" not in self._top:
             return None
-        one = self._top.section("digest", ("reached", "read"))
-        one.need("reached", "read")
+        section = self._top.section("digest", ("reached", "read"))
+        section.need("reached", "read")
         reached, read = (
-            one.section("reached", ("ask", "value", "size")),
-            one.section("read", ("ask", "value", "since")),
+            section.section("reached", ("ask", "value", "size")),
+            section.section("read", ("ask", "value", "since")),
         )
         names = (*self._known, *ANSWER, "until")
         return DigestPart(
@@ -369,38 +430,38 @@ class _Reader:
     def _version(self) -> ReadPart | None:
         if "version" not in self._top:
             return None
-        one = self._top.section("version", ("ask", "value"))
-        one.need("value")
-        return ReadPart(self._ask(one), one.expression("value", (*self._known, *ANSWER)))
+        section = self._top.section("version", ("ask", "value"))
+        section.need("value")
+        return ReadPart(self._ask(section), section.expression("value", (*self._known, *ANSWER)))
 
     def _may_lose(self, writes: Section, key: str) -> MayLosePart | None:
         if key not in writes:
             return None
         if not isinstance(writes.given[key], dict):
             return MayLosePart(writes.expression(key, self._known))
-        one = writes.section(key, ("why", "seconds"))
-        one.need("why")
+        section = writes.section(key, ("why", "seconds"))
+        section.need("why")
         return MayLosePart(
-            one.expression("why", self._known), _seconds(one, "seconds", self._known)
+            section.expression("why", self._known), _seconds(section, "seconds", self._known)
         )
 
     def _change(
         self, writes: Section, key: str, values: Collection[str], more: Collection[str] = ()
     ) -> WritePart:
         """Read a write operation. Its query must use the placeholders ``values`` and may use ``more``."""
-        one = writes.section(key, ("ask", *_CHANGE))
-        one.need("acknowledged")
+        section = writes.section(key, ("ask", *_CHANGE))
+        section.need("acknowledged")
         names = (*self._known, *ANSWER, *values, *more)
-        ask = self._ask(one, values=(*values, *more))
+        ask = self._ask(section, values=(*values, *more))
         for value in values:
             if not _uses(ask, (value,)):
-                raise one.error("ask", f"does not hold {{{{ {value} }}}}")
-        return WritePart(ask, *(one.expression(name, names) for name in _CHANGE))
+                raise section.error("ask", f"must contain {{{{ {value} }}}}")
+        return WritePart(ask, *(section.expression(name, names) for name in _CHANGE))
 
     def _swap(self, writes: Section) -> WritePart:
         part = self._change(writes, "swap", ("key", "value"), ("expected", "revision"))
         if not _uses(part.ask, ("expected", "revision")):
-            raise writes.error("swap", "does not hold {{ expected }}, nor its {{ revision }}")
+            raise writes.error("swap", "must contain {{ expected }} or {{ revision }}")
         return part
 
     def _read_many(self, writes: Section) -> ReadPart:
@@ -410,11 +471,13 @@ class _Reader:
         return ReadPart(ask, section.expression("values", (*self._known, *ANSWER, "keys")))
 
     def _read(self, writes: Section) -> ReadPart:
-        one = writes.section("read", ("ask", "value", "missing"))
-        one.need("value")
+        section = writes.section("read", ("ask", "value", "missing"))
+        section.need("value")
         names = (*self._known, *ANSWER, "key")
-        ask = self._ask(one, values=("key",))
-        return ReadPart(ask, one.expression("value", names), one.expression("missing", names))
+        ask = self._ask(section, values=("key",))
+        return ReadPart(
+            ask, section.expression("value", names), section.expression("missing", names)
+        )
 
 
 def _check_inside(value: Any, names: Collection[str]) -> None:
@@ -431,7 +494,7 @@ def _uses(value: Any, names: Collection[str]) -> bool:
         return any(_uses(part, names) for part in (value.text, value.body, value.headers))
     if isinstance(value, dict | list):
         return any(
-            _uses(one, names) for one in (value.values() if isinstance(value, dict) else value)
+            _uses(item, names) for item in (value.values() if isinstance(value, dict) else value)
         )
     return isinstance(value, str) and not names_in(value).isdisjoint(names)
 
@@ -440,34 +503,34 @@ def _logs(top: Section, names: Collection[str]) -> LogsPart | None:
     """Read the `logs` section, if present. Raises `SourceError` if it is invalid."""
     if "logs" not in top:
         return None
-    one = top.section("logs", _LOGS)
-    one.need("line")
-    levels = one.names("levels")
-    markers = one.section("markers", _MARKERS)
+    section = top.section("logs", _LOGS)
+    section.need("line")
+    levels = section.names("levels")
+    markers = section.section("markers", _MARKERS)
     for key in ("harmless", "problems"):
-        for text in one.texts(key):
-            check_pattern(text, one.name_of(key), one.at(key))
+        for text in section.texts(key):
+            check_pattern(text, section.name_of(key), section.at(key))
     return LogsPart(
-        one.texts("files", names) or (OUTPUT_WORD,),
-        one.pattern("line", ("time", "message")),
-        one.text("time"),
-        _zone(one),
-        {name: levels.word(name, LEVELS) for name in levels},
-        {name: markers.text(name) for name in markers},
-        one.texts("harmless"),
-        one.texts("problems"),
+        files=section.texts("files", names) or (OUTPUT_WORD,),
+        line=section.pattern("line", ("time", "message")),
+        time=section.text("time"),
+        zone=_zone(section),
+        levels={name: levels.word(name, LEVELS) for name in levels},
+        markers={name: markers.text(name) for name in markers},
+        harmless=section.texts("harmless"),
+        problems=section.texts("problems"),
     )
 
 
-def _zone(one: Section) -> tzinfo | None:
-    name = one.text("zone")
+def _zone(section: Section) -> tzinfo | None:
+    name = section.text("zone")
     if name == _HOST:
         return None
     try:
         return ZoneInfo(str(name)) if name else UTC
     except (OSError, ValueError):
-        raise one.error(
-            "zone", f"does not know {str(name)!r}", f"for example Europe/Berlin, or {_HOST}"
+        raise section.error(
+            "zone", f"has the unknown value {str(name)!r}", f"for example Europe/Berlin, or {_HOST}"
         ) from None
 
 
@@ -481,16 +544,16 @@ def _timing(top: Section, names: Collection[str]) -> TimingPart | None:
     stop = top.section("stop", _STOP)
     status = stop.given.get("status", 0)
     if isinstance(status, bool) or not isinstance(status, int):
-        raise stop.error("status", f"wants the number of an exit status, not {status!r}")
+        raise stop.error("status", f"must be an integer exit status, not {status!r}")
     return TimingPart(
-        _span(failover, names),
-        _span(failover.section("silent", ("from", "to")), names),
-        _seconds(failover, "again", names),
-        _seconds(failover, "store", names),
-        failover.switch("hands_over"),
-        failover.expression("shares_terms", names),
-        _seconds(stop, "within", names),
-        status,
+        failover=_span(failover, names),
+        silent=_span(failover.section("silent", ("from", "to")), names),
+        again=_seconds(failover, "again", names),
+        store=_seconds(failover, "store", names),
+        hands_over=failover.switch("hands_over"),
+        shares_terms=failover.expression("shares_terms", names),
+        exits_within=_seconds(stop, "within", names),
+        exit_status=status,
     )
 
 

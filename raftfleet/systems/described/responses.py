@@ -16,22 +16,22 @@ from .description import ANSWER
 if TYPE_CHECKING:
     from raftfleet.systems.queries import Response
 
-__all__ = ["Heard"]
+__all__ = ["ResponseVariables"]
 
 _FIELD: Final = re.compile(r"^[ \t]*([^:=\t\r\n]+?) *[:=\t][ \t]*(.*?)[ \t\r]*$", re.MULTILINE)
 _SHOWN: Final = 60
 
 
-class Heard(Mapping[str, Any]):
+class ResponseVariables(Mapping[str, Any]):
     """A response as the variables ``answer``, ``json``, ``status`` and ``fields``.
 
     Unless ``exact`` is set, the final line ending is removed, because client programs and text
     protocols use it only as a terminator.
     """
 
-    def __init__(self, said: Response, *, exact: bool) -> None:
-        self._text = said.text if exact else re.sub(r"\r?\n\Z", "", said.text)
-        self._status = said.status
+    def __init__(self, response: Response, *, exact: bool) -> None:
+        self._text = response.text if exact else re.sub(r"\r?\n\Z", "", response.text)
+        self._status = response.status
 
     def __getitem__(self, name: str) -> Any:
         if name == "answer":
@@ -56,7 +56,7 @@ class Heard(Mapping[str, Any]):
             return msgspec.json.decode(self._text)
         except (msgspec.MsgspecError, RecursionError):
             shown = self._text[:_SHOWN]
-            raise TemplatingError(f"the answer is not JSON: {shown!r}", None) from None
+            raise TemplatingError(f"the response is not JSON: {shown!r}", None) from None
 
     @cached_property
     def _fields(self) -> dict[str, str]:

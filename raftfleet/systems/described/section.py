@@ -31,14 +31,14 @@ class Section:
         self.where = where
         self.known = tuple(known)
         if not isinstance(given, dict):
-            hint = f"its keys: {', '.join(self.known)}" if self.known else None
-            raise SourceError(f"{self} wants a mapping, not {_kind(given)}", mark, hint=hint)
+            hint = f"valid keys: {', '.join(self.known)}" if self.known else None
+            raise SourceError(f"{self} must be a mapping, not {_kind(given)}", mark, hint=hint)
         self.given = given if isinstance(given, MarkedDict) else MarkedDict(given, mark)
         self.mark = self.given.mark or mark
         for key in self.given:
             if key not in self.known:
                 close = nearest(str(key), self.known)
-                hint = f"did you mean {close}?" if close else f"its keys: {', '.join(self.known)}"
+                hint = f"did you mean {close}?" if close else f"valid keys: {', '.join(self.known)}"
                 raise SourceError(f"{self} has no key {key!r}", self.given.key_mark(key), hint=hint)
 
     def __str__(self) -> str:
@@ -66,7 +66,7 @@ class Section:
         """Raise `SourceError` if any of the given keys is missing."""
         for key in keys:
             if key not in self:
-                raise SourceError(f"{self} lacks {key}", self.mark)
+                raise SourceError(f"{self} is missing {key}", self.mark)
 
     def section(self, key: str, known: Iterable[str]) -> Section:
         """Return the nested mapping under a key, or an empty section if the key is absent."""
@@ -84,14 +84,14 @@ class Section:
         if value is None:
             return default
         if isinstance(value, bool | list | dict):
-            raise self.error(key, f"wants a text, not {_kind(value)}")
+            raise self.error(key, f"must be a string, not {_kind(value)}")
         return value if isinstance(value, str) else MarkedStr(str(value), self.at(key))
 
     def switch(self, key: str) -> bool:
         """Return a key's boolean value, or False if the key is absent."""
         value = self.given.get(key, False)
         if not isinstance(value, bool):
-            raise self.error(key, f"wants true or false, not {_kind(value)}")
+            raise self.error(key, f"must be true or false, not {_kind(value)}")
         return value
 
     def word(self, key: str, known: Collection[str], default: str = "") -> str:
@@ -100,7 +100,7 @@ class Section:
         if value not in known and value != default:
             close = nearest(value, known)
             hint = f"did you mean {close}?" if close else f"known: {', '.join(known)}"
-            raise self.error(key, f"does not know {str(value)!r}", hint)
+            raise self.error(key, f"has the unknown value {str(value)!r}", hint)
         return str(value)
 
     def texts(self, key: str, names: Collection[str] | None = None) -> tuple[str, ...]:
@@ -116,13 +116,13 @@ class Section:
         for index, item in enumerate(items):
             if isinstance(item, bool | list | dict) or item is None:
                 raise SourceError(
-                    f"{self.name_of(key)} wants texts, not {_kind(item)}", marks(index)
+                    f"{self.name_of(key)} must contain strings, not {_kind(item)}", marks(index)
                 )
         texts = tuple(
             item if isinstance(item, str) else MarkedStr(str(item), marks(index))
             for index, item in enumerate(items)
         )
-        return texts if names is None else tuple(checked_template(one, names) for one in texts)
+        return texts if names is None else tuple(checked_template(text, names) for text in texts)
 
     def pattern(self, key: str, groups: Collection[str] = ()) -> str:
         """Return a key's regular expression, which must define the named ``groups``."""
@@ -130,7 +130,9 @@ class Section:
         check_pattern(text, self.name_of(key), self.at(key))
         for group in groups:
             if group not in re.compile(text).groupindex:
-                raise self.error(key, f"lacks the group {group}", f"write (?P<{group}>...)")
+                raise self.error(
+                    key, f"is missing the capture group {group}", f"write (?P<{group}>...)"
+                )
         return text
 
     def template(self, key: str, names: Collection[str]) -> str:
@@ -148,7 +150,7 @@ class Section:
         if text is None:
             return ""
         if isinstance(text, list | dict):
-            raise self.error(key, f"wants an expression, not {_kind(text)}")
+            raise self.error(key, f"must be an expression, not {_kind(text)}")
         if not isinstance(text, MarkedStr):
             text = MarkedStr(str(text), self.at(key))
         check_expression(text)
@@ -159,8 +161,8 @@ class Section:
         return MarkedStr(f"{{{{ {with_escapes} }}}}", text.mark)
 
 
-def _escaped(found: re.Match[str]) -> str:
-    return found[0] if found[1] in _ESCAPES else found[0].replace("\\", "\\\\")
+def _escaped(match: re.Match[str]) -> str:
+    return match[0] if match[1] in _ESCAPES else match[0].replace("\\", "\\\\")
 
 
 def checked_template(text: str, names: Collection[str]) -> str:
@@ -176,11 +178,11 @@ def check_pattern(text: str, where: str, mark: Mark | None) -> None:
     try:
         re.compile(text)
     except re.error as error:
-        raise SourceError(f"{where} is no regular expression: {error}", mark) from None
+        raise SourceError(f"{where} is not a valid regular expression: {error}", mark) from None
 
 
 def _kind(value: Any) -> str:
     if value is None:
-        return "nothing"
-    names = {bool: "true or false", list: "a list", dict: "a mapping"}
+        return "null"
+    names = {bool: "a boolean", list: "a list", dict: "a mapping"}
     return next((name for kind, name in names.items() if isinstance(value, kind)), repr(value))

@@ -36,22 +36,22 @@ def settings_of(description: Description, node: Node) -> dict[str, Any]:
             raise setting_error(
                 f"{node.name}: {name} is not a variable of {description.name}",
                 mark_at(given, name),
-                nearest_hint(name, defaults, f"it has {', '.join(defaults) or 'none'}"),
+                nearest_hint(name, defaults, f"known: {', '.join(defaults) or 'none'}"),
             )
-    own = {name: _like(defaults[name], given[name]) for name in defaults if name in given}
-    own |= {"node": node.name, "address": node.identity.address, "addresses": addresses_of(node)}
-    scope = Scope((own, defaults))
+    values = {name: _coerce(defaults[name], given[name]) for name in defaults if name in given}
+    values |= {"node": node.name, "address": node.identity.address, "addresses": addresses_of(node)}
+    scope = Scope((values, defaults))
     return {name: scope.template(scope.raw(name)) for name in scope}
 
 
 def addresses_of(node: Node) -> list[str]:
     """Return all addresses under which peers may refer to a node, primary address first."""
     listed = str(node.variables.get("ansible_host") or node.identity.address)
-    own = str(node.variables.get("raft_addresses") or "").split()
-    return list(dict.fromkeys((node.identity.address, listed, *own)))
+    extra = str(node.variables.get("raft_addresses") or "").split()
+    return list(dict.fromkeys((node.identity.address, listed, *extra)))
 
 
-def _like(default: object, value: object) -> object:
+def _coerce(default: object, value: object) -> object:
     """Convert a string from the command line to a number if the variable's default is a number."""
     if (
         isinstance(default, int | float)
@@ -68,8 +68,10 @@ def _like(default: object, value: object) -> object:
 def hosts_in(variable: str, settings: Mapping[str, Any]) -> tuple[str, ...]:
     """Return the addresses in a variable. Raises `UsageError` unless it is a list of strings."""
     value = settings[variable] if variable else []
-    if not isinstance(value, list) or not all(isinstance(one, str) and one for one in value):
-        text = f"{settings['node']}: {variable} wants a list of addresses, not {value!r}"
+    if not isinstance(value, list) or not all(
+        isinstance(address, str) and address for address in value
+    ):
+        text = f"{settings['node']}: {variable} must be a list of addresses, not {value!r}"
         raise setting_error(text, mark_of(value))
     return tuple(map(str, value))
 
@@ -83,7 +85,7 @@ def ports_of(description: Description, node: Node) -> tuple[Port, ...]:
             value = str(scope.template(template))
             if not value.isdecimal() or not 0 < int(value) <= _HIGHEST_PORT:
                 raise setting_error(
-                    f"{node.name}: {key}.{name} is {value!r}, no port from 1 to {_HIGHEST_PORT}",
+                    f"{node.name}: {key}.{name} is {value!r}, not a port from 1 to {_HIGHEST_PORT}",
                     mark_at(given, name, of_value=True),
                 )
             ports.append(Port(name, int(value), beside=key == "beside"))

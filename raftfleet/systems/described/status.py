@@ -7,14 +7,14 @@ from typing import TYPE_CHECKING
 from raftfleet.journal.values import GroupStatus, Role
 from raftfleet.systems.protocol import AccessError
 
-from .conversation import heard
+from .client import response_variables
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from raftfleet.systems.queries import Query, Response
 
-    from .conversation import Conversation, Expressions
+    from .client import Expressions, NodeClient
     from .description import Description
     from .latest_leader import LatestLeader
     from .members import Members
@@ -26,70 +26,70 @@ class StatusView:
     """Parses one node's status responses. ``queries`` are the fixed queries to send to the node."""
 
     def __init__(
-        self, description: Description, talk: Conversation, members: Members, latest: LatestLeader
+        self, description: Description, client: NodeClient, members: Members, latest: LatestLeader
     ) -> None:
         self._part = description.status
-        self._talk = talk
+        self._client = client
         self._members = members
         self._latest = latest
         self._asks = (self._part.ask, *self._part.also.values())
-        self.questions: Sequence[Query] = tuple(talk.question(ask) for ask in self._asks)
+        self.queries: Sequence[Query] = tuple(client.query(ask) for ask in self._asks)
 
-    def understand(self, said: Sequence[Response]) -> GroupStatus:
+    def parse_responses(self, responses: Sequence[Response]) -> GroupStatus:
         """Return the status in the responses to ``queries``. Raises `AccessError` if they are invalid."""
-        part, node = self._part, self._talk.at.node.identity
-        if said[0].error:
-            raise AccessError(said[0].error)
+        part, node = self._part, self._client.at.node.identity
+        if responses[0].error:
+            raise AccessError(responses[0].error)
         more = {
-            name: {} if one.error else heard(ask, one)
-            for (name, ask), one in zip(part.also.items(), said[1:], strict=True)
+            name: {} if response.error else response_variables(ask, response)
+            for (name, ask), response in zip(part.also.items(), responses[1:], strict=True)
         }
-        see = self._talk.understood(part.ask, said[0], more)
+        result = self._client.evaluator(part.ask, responses[0], more)
         for name, expression in part.values.items():
-            see = see.knowing(name, expression)
-        if called := see.text(part.called):
+            result = result.with_variable(name, expression)
+        if called := result.text(part.called):
             self._members.learn(node.id, called)
-        leads, term = see.holds(part.leader), see.number(part.term)
-        role = None if leads is None else Role.LEADER if leads else Role.FOLLOWER
-        sees = see.value(part.sees)
+        is_leader, term = result.holds(part.leader), result.number(part.term)
+        role = None if is_leader is None else Role.LEADER if is_leader else Role.FOLLOWER
+        sees = result.value(part.sees)
         if part.takes_writes:
-            leader, serves = "", see.holds(part.takes_writes)
+            leader, serves = "", result.holds(part.takes_writes)
             role = None if serves is None else Role.PEER if serves else Role.WAITING
-        elif leads:
+        elif is_leader:
             leader, term = node.id, self._latest.leads(node.id, term)
         else:
             latest = "" if self._latest.leader == node.id else self._latest.leader
-            leader = self._members.find(see.text(part.follows)) if part.follows else latest
+            leader = self._members.find(result.text(part.follows)) if part.follows else latest
             followed = self._latest.follows(node.id, leader)
             term = term if part.term else followed
-        if (learner := see.holds(part.learner)) is not None:
-            self._members.has_vote(node.id, votes=not learner)
+        if (learner := result.holds(part.learner)) is not None:
+            self._members.set_voter(node.id, votes=not learner)
         if learner:
             role = Role.LEARNER
         return GroupStatus(
             term=term,
             role=role,
             leader=leader or None,
-            last_log=see.number(part.log_end),
-            last_applied=see.number(part.position),
-            voters=self._voters(see),
+            last_log=result.number(part.log_end),
+            last_applied=result.number(part.position),
+            voters=self._voters(result),
             learners=self._members.learners or None,
-            history=see.text(part.history) or None,
+            history=result.text(part.history) or None,
             sees=None if sees is None else self._ids("sees", sees),
-            no_failover=see.text(part.no_failover) or None,
-            cannot_lead=see.text(part.cannot_lead) or None,
+            no_failover=result.text(part.no_failover) or None,
+            cannot_lead=result.text(part.cannot_lead) or None,
         )
 
-    def _voters(self, see: Expressions) -> tuple[tuple[str, ...]] | None:
+    def _voters(self, result: Expressions) -> tuple[tuple[str, ...]] | None:
         """Return the voters that the node reports, or else all inventory nodes except learners."""
         if not self._part.voters:
             learners = self._members.learners
-            voters = tuple(one for one in self._members.everybody if one not in learners)
+            voters = tuple(node for node in self._members.all_ids if node not in learners)
             return (voters,) if voters else None
-        return (self._ids("voters", see.value(self._part.voters)),)
+        return (self._ids("voters", result.value(self._part.voters)),)
 
-    def _ids(self, key: str, named: object) -> tuple[str, ...]:
+    def _ids(self, key: str, value: object) -> tuple[str, ...]:
         """Resolve the list of nodes that the expression `status.<key>` returned to node ids."""
-        if not isinstance(named, list):
-            raise AccessError(f"status.{key} gives {named!r}, not a list of nodes")
-        return tuple(sorted({self._members.find(str(one)) for one in named}))
+        if not isinstance(value, list):
+            raise AccessError(f"status.{key} evaluates to {value!r}, not a list of nodes")
+        return tuple(sorted({self._members.find(str(node)) for node in value}))

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 __all__ = ["DescribedTimings", "seconds_of"]
 
-_EXIT: Final = 30.0
+_DEFAULT_EXIT_LIMIT: Final = 30.0
 
 
 class DescribedTimings:
@@ -57,11 +57,11 @@ class DescribedTimings:
     def exits(self, node: Node) -> ExitTimes:
         """Evaluate the `stop` section with the node's settings."""
         within = self._part.exits_within
-        bound = self._seconds(node, within) if within else _EXIT
+        bound = self._seconds(node, within) if within else _DEFAULT_EXIT_LIMIT
         return ExitTimes(bound, watchdog=None, status=self._part.exit_status)
 
     def _span(self, node: Node, given: tuple[Seconds, Seconds]) -> tuple[float, float]:
-        first, last = (self._seconds(node, one) for one in given)
+        first, last = (self._seconds(node, duration) for duration in given)
         if first > last:
             text = f"{node.name}: {given[0].name} is {first:g} s, later than {given[1].name}, {last:g} s"
             raise setting_error(text, given[0].mark)
@@ -75,10 +75,10 @@ def seconds_of(description: Description, node: Node, given: Seconds) -> float:
     """Evaluate a duration with a node's settings. Raises `UsageError` unless it is a number >= 0."""
     value = Scope((settings_of(description, node),)).template(given.template)
     try:
-        found = float(value)
+        seconds = float(value)
     except (TypeError, ValueError):
-        found = -1.0
-    if found < 0:
-        text = f"{node.name}: {given.name} wants seconds, not {value!r}"
+        seconds = -1.0
+    if seconds < 0:
+        text = f"{node.name}: {given.name} must be a number of seconds, not {value!r}"
         raise setting_error(text, given.mark)
-    return found
+    return seconds

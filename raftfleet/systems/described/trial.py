@@ -15,7 +15,7 @@ from raftfleet.record import Record
 from raftfleet.systems.protocol import UNUSED_KEY, AccessError, Ack, Refused
 from raftfleet.systems.queries import HttpQuery
 
-from .conversation import Conversation, SenselessAnswerError
+from .client import NodeClient, UnexpectedResponseError
 from .writes import UNPREPARED, DescribedWrites
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ VALUE: Final = 'it\'s "one" value\nwith $(echo two) lines \\ {{ 7 * 7 }} %s'
 """The test value. It is read back differently unless it is quoted correctly."""
 
 _TIMEOUT: Final = 5.0
-_SPREADS: Final = 10.0
+_REPLICATION_TIMEOUT: Final = 10.0
 """The number of seconds that a write is allowed to take to reach every node."""
 _PAUSE: Final = 0.05
 _SHOWN: Final = 200
@@ -51,35 +51,37 @@ def try_status(system: Described, accesses: Mapping[str, Access]) -> Iterator[Tr
     """Read every node's status, and check that there is exactly one leader or a writable node."""
     part, names = system.description.status, _names(accesses)
     expression = part.takes_writes or part.leader
-    leaders, silent = [], []
+    leaders, unresponsive = [], []
     for name, at in accesses.items():
         try:
             (status,) = system.status(at, timeout=_TIMEOUT).values()
         except AccessError as error:
-            silent.append(name)
-            yield _failed("status", part.ask.text, f"{name}: {error}", error, _heard(system, at))
+            unresponsive.append(name)
+            yield _failed(
+                "status", part.ask.text, f"{name}: {error}", error, _response_hint(system, at)
+            )
             continue
         if status.role in {Role.LEADER, Role.PEER}:
             leaders.append(name)
         leader = names.get(status.leader or "", status.leader)
-        yield Tried("status", f"{name}: {_in_words(system, at, status, names)}")
+        yield Tried("status", f"{name}: {_describe_status(system, at, status, names)}")
         if status.role is None:
-            text = (
-                f"{name} does not say whether it {'takes writes' if part.takes_writes else 'leads'}"
-            )
-            yield _problem("status", expression, text, _heard(system, at, expression))
+            text = f"{name} does not report whether it {'accepts writes' if part.takes_writes else 'is leader'}"
+            yield _problem("status", expression, text, _response_hint(system, at, expression))
         if part.follows and leader and leader not in accesses:
-            text = f"{name} follows {leader!r}, which is no node of the inventory"
-            hint = "it has to be a node's name, its address, or address:port"
+            text = f"{name} follows {leader!r}, which is not a node of the inventory"
+            hint = "`follows` must evaluate to a node's name, its address, or address:port"
             yield _problem("status", part.follows, text, hint)
     if part.takes_writes and leaders:
         return
-    if part.takes_writes and not silent:
-        yield _problem("status", expression, "no node takes writes", _heard(system, at))
-    elif len(leaders) != 1 and not silent:
-        who = " and ".join(leaders) or "no node"
-        heard = "" if leaders else _heard(system, next(iter(accesses.values())))
-        yield _problem("status", part.leader, f"{who} leads, and it should be one", heard)
+    if part.takes_writes and not unresponsive:
+        yield _problem("status", expression, "no node accepts writes", _response_hint(system, at))
+    elif len(leaders) != 1 and not unresponsive:
+        claimants = " and ".join(leaders) or "none"
+        hint = "" if leaders else _response_hint(system, next(iter(accesses.values())))
+        yield _problem(
+            "status", part.leader, f"expected exactly one leader, but found {claimants}", hint
+        )
 
 
 def _names(accesses: Mapping[str, Access]) -> dict[str, str]:
@@ -87,44 +89,46 @@ def _names(accesses: Mapping[str, Access]) -> dict[str, str]:
     return {at.node.identity.id: name for name, at in accesses.items()}
 
 
-def _in_words(system: Described, at: Access, status: GroupStatus, names: Mapping[str, str]) -> str:
+def _describe_status(
+    system: Described, at: Access, status: GroupStatus, names: Mapping[str, str]
+) -> str:
     """Summarise a parsed status, with the position in the node's own notation."""
     if status.role is None:
         return "no role"
     leader = names.get(status.leader or "", status.leader)
-    follows = f" of {leader or 'nobody'}" if leader or system.description.status.follows else ""
+    follows = f" of {leader or 'no leader'}" if leader or system.description.status.follows else ""
     role = "leader" if status.role is Role.LEADER else f"follower{follows}"
     if status.role is Role.LEARNER:
         role = f"learner{follows}"
     if system.description.status.takes_writes:
-        role = "takes writes" if status.role is Role.PEER else "takes no writes"
+        role = "accepts writes" if status.role is Role.PEER else "does not accept writes"
     words = [role]
     if system.description.status.term:
         words.append(f"term {status.term}")
     if status.last_applied is not None:
-        talk = Conversation(system.description, at)
+        client = NodeClient(system.description, at)
         part = system.description.status
-        see = talk.asked(part.ask, timeout=_TIMEOUT)
-        words.append(f"position {see.text(part.position) or status.last_applied}")
+        result = client.send(part.ask, timeout=_TIMEOUT)
+        words.append(f"position {result.text(part.position) or status.last_applied}")
     if status.sees is not None:
-        seen = " ".join(names.get(one, one) for one in status.sees)
-        words.append(f"sees {seen or 'nobody'}")
+        seen = " ".join(names.get(node_id, node_id) for node_id in status.sees)
+        words.append(f"sees {seen or 'no nodes'}")
     if status.cannot_lead:
-        words.append(f"could not take over ({status.cannot_lead})")
+        words.append(f"cannot become leader ({status.cannot_lead})")
     if status.no_failover:
-        words.append(f"nobody would take over ({status.no_failover})")
+        words.append(f"no failover is possible ({status.no_failover})")
     return ", ".join(words)
 
 
-def _heard(system: Described, at: Access, expression: str = "") -> str:
+def _response_hint(system: Described, at: Access, expression: str = "") -> str:
     """Return a hint with the node's raw status response and any error in ``expression``."""
     ask = system.description.status.ask
     try:
-        see = Conversation(system.description, at).asked(ask, timeout=_TIMEOUT)
+        result = NodeClient(system.description, at).send(ask, timeout=_TIMEOUT)
     except AccessError:
         return ""
-    misses = f"{why}; " if expression and (why := see.why_none(expression)) else ""
-    return f"{misses}{at.node.name} answers {see.text('{{ answer }}')[:_SHOWN]!r}"
+    misses = f"{why}; " if expression and (why := result.evaluation_error(expression)) else ""
+    return f"{misses}{at.node.name} responded with {result.text('{{ answer }}')[:_SHOWN]!r}"
 
 
 def _problem(part: str, where: object, text: str, hint: str = "") -> Tried:
@@ -133,7 +137,7 @@ def _problem(part: str, where: object, text: str, hint: str = "") -> Tried:
 
 def _failed(part: str, where: object, text: str, error: AccessError, hint: str = "", /) -> Tried:
     """Return a problem at the location in ``error``, or at ``where`` if the error has none."""
-    named = error.why.mark if isinstance(error, SenselessAnswerError) else None
+    named = error.why.mark if isinstance(error, UnexpectedResponseError) else None
     return Tried(part, problem=SourceError(text, named or mark_of(where), hint=hint or None))
 
 
@@ -144,11 +148,11 @@ def try_settings(system: Described, accesses: Mapping[str, Access]) -> Iterator[
         return
     for name, at in accesses.items():
         try:
-            told = system.own_settings(at, timeout=_TIMEOUT)
+            settings = system.own_settings(at, timeout=_TIMEOUT)
         except AccessError as error:
             yield _failed("settings", part.ask.text, f"{name}: {error}", error)
             continue
-        understood = ", ".join(f"{one} {value}" for one, value in told.items())
+        understood = ", ".join(f"{variable} {value}" for variable, value in settings.items())
         yield Tried("settings", f"{name}: {understood or 'none'}")
 
 
@@ -170,12 +174,12 @@ def try_writes(system: Described, accesses: Mapping[str, Access], key: str) -> I
             yield _problem("writes", where, f"{name}: {outcome.reason}")
         elif isinstance(outcome, Refused):
             leader = names.get(outcome.leader, outcome.leader)
-            where = f", and {leader} is asked instead" if leader else ""
+            where = f" and redirects to {leader}" if leader else ""
             yield Tried("writes", f"{name} refuses a write{where}: {outcome.reason!r}")
         else:
             where = part.write.refused or part.write.acknowledged
             text = f"{name}: the outcome of a write is unknown: {outcome.reason}"
-            yield _problem("writes", where, text, _sent(system, accesses[name], keys[name]))
+            yield _problem("writes", where, text, _request_hint(system, accesses[name], keys[name]))
     written = [keys[name] for name, outcome in outcomes.items() if isinstance(outcome, Ack)]
     if not written:
         yield _problem("writes", part.write.acknowledged, "no node acknowledges a write")
@@ -187,15 +191,13 @@ def try_writes(system: Described, accesses: Mapping[str, Access], key: str) -> I
     yield from _try_removing(system, accesses, part, written)
 
 
-def _sent(system: Described, at: Access, key: str) -> str:
+def _request_hint(system: Described, at: Access, key: str) -> str:
     """Return a hint with the rendered write query."""
     part = system.description.writes
     assert part is not None  # noqa: S101 - the caller wrote with it
-    asked = Conversation(system.description, at).question(
-        part.write.ask, {"key": key, "value": VALUE}
-    )
-    sent = f"{asked.method} {asked.path}" if isinstance(asked, HttpQuery) else asked.send
-    return f"it was sent {sent!r}"
+    query = NodeClient(system.description, at).query(part.write.ask, {"key": key, "value": VALUE})
+    sent = f"{query.method} {query.path}" if isinstance(query, HttpQuery) else query.send
+    return f"the query was {sent!r}"
 
 
 def _leader_first(system: Described, accesses: Mapping[str, Access]) -> Sequence[str]:
@@ -207,18 +209,18 @@ def _try_reading(
     system: Described, accesses: Mapping[str, Access], part: WritesPart, key: str
 ) -> Iterator[Tried]:
     for name, at in accesses.items():
-        found = _await(system, at, key, lambda value: value is not None)
-        if found == VALUE:
-            yield Tried("writes", f"{name} has the value in its own store")
-        elif isinstance(found, AccessError):
-            yield _failed("writes", part.read.value, f"{name} cannot be read: {found}", found)
-        elif found is None:
+        observed = _await(system, at, key, lambda value: value is not None)
+        if observed == VALUE:
+            yield Tried("writes", f"{name} has the value in its local data")
+        elif isinstance(observed, AccessError):
+            yield _failed("writes", part.read.value, f"{name} cannot be read: {observed}", observed)
+        elif observed is None:
             where = part.read.missing or part.read.value
-            text = f"{name} does not have the value {_SPREADS:g} s after it was written"
+            text = f"{name} does not have the value {_REPLICATION_TIMEOUT:g} s after it was written"
             yield _problem("writes", where, text)
         else:
-            text = f"{name}: {VALUE!r} was written, and {found!r} is read"
-            hint = "`quotes` of the way says how values are written, `value` how they are read"
+            text = f"{name}: {VALUE!r} was written, but {observed!r} was read"
+            hint = "check the way's `quotes`, which encodes values, and `read.value`, which decodes them"
             yield _problem("writes", part.read.value, text, hint)
 
 
@@ -240,47 +242,51 @@ def _try_removing(
 ) -> Iterator[Tried]:
     assert system.writes is not None  # noqa: S101 - the caller wrote with them
     for key in written:
-        said: Counter[str] = Counter()
+        reasons: Counter[str] = Counter()
         for name in _leader_first(system, accesses):
             outcome = system.writes.remove(accesses[name], "register", key, timeout=_TIMEOUT)
             if isinstance(outcome, Ack):
                 break
-            said[outcome.reason] += 1
+            reasons[outcome.reason] += 1
         else:
-            text = f"{key} could not be removed: {said.most_common(1)[0][0]}"
+            text = f"{key} could not be removed: {reasons.most_common(1)[0][0]}"
             yield _problem("writes", part.remove.acknowledged, text)
             return
     for name, at in accesses.items():
-        found = _await(system, at, written[0], lambda value: value is None)
-        if found is not None and not isinstance(found, AccessError):  # errors were reported above
-            text = f"{name} still shows {found!r} for a key that was removed"
-            hint = "`missing` says what an answer looks like when there is no such key"
+        observed = _await(system, at, written[0], lambda value: value is None)
+        if observed is not None and not isinstance(
+            observed, AccessError
+        ):  # errors were reported above
+            text = f"{name} still returns {observed!r} for a key that was removed"
+            hint = "`read.missing` must be true for the response to a key that does not exist"
             yield _problem("writes", part.read.missing or part.read.value, text, hint)
             return
-    yield Tried("writes", "what was written is removed again")
+    yield Tried("writes", "the test keys were removed")
     if part.clean_up:
         leader = accesses[next(iter(_leader_first(system, accesses)))]
         outcome = system.clean_up(leader, timeout=_TIMEOUT)
         if isinstance(outcome, Ack):
-            yield Tried("writes", "what was prepared for it is taken back")
+            yield Tried("writes", "clean_up succeeded")
         else:
-            text = f"what was prepared is still there: {outcome.reason}"
+            text = f"clean_up failed: {outcome.reason}"
             yield _problem("writes", part.clean_up.acknowledged, text)
 
 
 def _await(system: Described, at: Access, key: str, wanted: Callable[[Any], bool]) -> Any:
     """Poll a key until ``wanted`` accepts it or time runs out. Return the last value or error."""
     assert system.writes is not None  # noqa: S101 - the caller wrote with them
-    until = time.monotonic() + _SPREADS
+    until = time.monotonic() + _REPLICATION_TIMEOUT
     while True:
-        found: Any
+        observed: Any
         try:
-            found = system.writes.read(at, [key], timeout=_TIMEOUT)[key]
+            observed = system.writes.read(at, [key], timeout=_TIMEOUT)[key]
         except AccessError as error:
-            found = error
-        unanswered = isinstance(found, AccessError) and not isinstance(found, SenselessAnswerError)
-        if (wanted(found) and not unanswered) or time.monotonic() >= until:
-            return found
+            observed = error
+        unanswered = isinstance(observed, AccessError) and not isinstance(
+            observed, UnexpectedResponseError
+        )
+        if (wanted(observed) and not unanswered) or time.monotonic() >= until:
+            return observed
         time.sleep(_PAUSE)
 
 
@@ -294,14 +300,12 @@ def try_logs(system: Described, name: str, text: bytes) -> Tried:
         return Tried("logs", f"{name}: its log is empty")
     if not records:
         shown = lines[-1].decode("utf-8", "replace")[:_SHOWN]
-        problem = f"{name}: none of {len(lines)} lines is understood"
-        if fits := re.search(part.line, shown):
+        problem = f"{name}: none of {len(lines)} lines could be parsed"
+        if match := re.search(part.line, shown):
             kind = f"written as {part.time}" if part.time else "ISO 8601 or Unix time"
-            hint = (
-                f"{fits['time']!r} is not {kind}: `time` says how, for example %Y/%m/%d %H:%M:%S.%f"
-            )
+            hint = f"{match['time']!r} is not {kind}: set `logs.time` to its format, for example %Y/%m/%d %H:%M:%S.%f"
             return _problem("logs", part.time or part.line, problem, hint)
-        return _problem("logs", part.line, problem, f"the last one is {shown!r}")
+        return _problem("logs", part.line, problem, f"the last line is {shown!r}")
     at, level, _, message = records[-1]
     when = datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%d %H:%M:%S")
     zone = "UTC" if part.zone else "local time"
@@ -316,5 +320,5 @@ def try_timing(system: Described, node: Node) -> Iterator[Tried]:
     timing = system.timing.elections(node)
     if timing:
         span = f"{timing.election_min:g} to {timing.election_max:g} s"
-        yield Tried("failover", f"the settings promise a new leader after {span}")
+        yield Tried("failover", f"the settings imply a new leader after {span}")
     yield Tried("stop", f"a graceful exit takes at most {system.timing.exits(node).bound:g} s")

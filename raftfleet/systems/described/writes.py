@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING
 
 from raftfleet.systems.protocol import AccessError, Ack, Refused, Unknown, UnsentError
 
-from .conversation import SenselessAnswerError
+from .client import UnexpectedResponseError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.systems.protocol import Access, WriteOutcome
 
-    from .conversation import Conversation
+    from .client import NodeClient
     from .description import WritePart, WritesPart
 
 __all__ = ["UNPREPARED", "DescribedWrites"]
@@ -40,11 +40,11 @@ class DescribedWrites:
     def __init__(
         self,
         part: WritesPart,
-        talk_to: Callable[[Access], Conversation],
+        client_for: Callable[[Access], NodeClient],
         leader_for: Callable[[str], str],
     ) -> None:
         self._part = part
-        self._talk_to = talk_to
+        self._client_for = client_for
         self._leader_for = leader_for
         self._preparing = threading.Lock()
         self._prepared = part.prepare is None
@@ -70,7 +70,7 @@ class DescribedWrites:
             revision = self._revisions.get((key, expected), "")
             values = {"key": key, "expected": expected, "revision": revision, "value": value}
             return self._write(at, self._part.swap, values, timeout)
-        return Refused("the description does not say how")
+        return Refused("the description does not define this operation")
 
     def _write(
         self, at: Access, part: WritePart, values: Mapping[str, str], timeout: float
@@ -92,7 +92,7 @@ class DescribedWrites:
             return Ack()
         leader = self._leader_for("")
         if leader not in {"", at.node.identity.id}:
-            return Refused("the leader has to clean up", leader)
+            return Refused("clean_up must run on the leader", leader)
         with self._preparing:
             self._prepared = self._part.prepare is None
             return self._change(at, part, {}, timeout)
@@ -104,33 +104,35 @@ class DescribedWrites:
         from an error, so a failed batch never looks like lost writes.
         """
         until = time.monotonic() + timeout
-        part, talk = self._part.read, self._talk_to(at)
-        found = self.read_many(at, keys, timeout=timeout)
-        for key in [key for key in keys if key not in found]:
+        part, client = self._part.read, self._client_for(at)
+        values = self.read_many(at, keys, timeout=timeout)
+        for key in [key for key in keys if key not in values]:
             left = until - time.monotonic()
             if left <= 0:
-                raise AccessError(f"{len(found)} of {len(keys)} keys were read in {timeout:g} s")
-            see = talk.asked(part.ask, {"key": key}, timeout=left)
-            if see.holds(part.missing):
-                found[key] = None
-                continue
-            if part.missing and see.value(part.value) is None:
                 raise AccessError(
-                    f"no value, nor that there is none: {see.text(_ANSWER)[:_SHOWN]!r}"
+                    f"only {len(values)} of {len(keys)} keys were read in {timeout:g} s"
                 )
-            found[key] = see.text(part.value)
-        return found
+            result = client.send(part.ask, {"key": key}, timeout=left)
+            if result.holds(part.missing):
+                values[key] = None
+                continue
+            if part.missing and result.value(part.value) is None:
+                raise AccessError(
+                    f"the response matches neither read.value nor read.missing: {result.text(_ANSWER)[:_SHOWN]!r}"
+                )
+            values[key] = result.text(part.value)
+        return values
 
     def read_many(
         self, at: Access, keys: Sequence[str], *, timeout: float
     ) -> dict[str, str | None]:
         """Return the values that the `read_many` query finds, or nothing if it is undefined or fails."""
-        part, talk = self._part.read_many, self._talk_to(at)
+        part, client = self._part.read_many, self._client_for(at)
         if part is None or len(keys) < 2:
             return {}
         try:
-            values = talk.asked(part.ask, {"keys": list(keys)}, timeout=timeout).value(part.value)
-        except SenselessAnswerError:
+            values = client.send(part.ask, {"keys": list(keys)}, timeout=timeout).value(part.value)
+        except UnexpectedResponseError:
             return {}
         if not isinstance(values, dict):
             return {}
@@ -140,11 +142,11 @@ class DescribedWrites:
         """Run `prepare` once on the leader. Return a refusal until it has succeeded."""
         leader = self._leader_for("")
         if leader not in {"", at.node.identity.id}:
-            return Refused("the leader has to prepare the store first", leader)
+            return Refused("prepare must first run on the leader", leader)
         with self._preparing:
             if not self._prepared and self._part.prepare:
                 try:
-                    self._talk_to(at).asked(self._part.prepare, timeout=timeout)
+                    self._client_for(at).send(self._part.prepare, timeout=timeout)
                 except AccessError as error:
                     return Refused(f"{UNPREPARED}{error}")
                 self._prepared = True
@@ -154,22 +156,22 @@ class DescribedWrites:
         self, at: Access, part: WritePart, values: Mapping[str, str], timeout: float
     ) -> WriteOutcome:
         try:
-            see = self._talk_to(at).asked(part.ask, values, timeout=timeout)
+            result = self._client_for(at).send(part.ask, values, timeout=timeout)
         except UnsentError as error:
             return Refused(str(error))
         except AccessError as error:
             return Unknown(str(error))
-        said, problem = see.text(_ANSWER)[:_SHOWN], ""
+        excerpt, problem = result.text(_ANSWER)[:_SHOWN], ""
         try:
-            if see.holds(part.acknowledged):
+            if result.holds(part.acknowledged):
                 if part.revision:
-                    self._revisions[values["key"], values["value"]] = see.text(part.revision)
+                    self._revisions[values["key"], values["value"]] = result.text(part.revision)
                 return Ack()
         except AccessError as error:
             problem = f": {error}"
         try:
-            if see.holds(part.refused):
-                return Refused(said, self._leader_for(see.text(part.leader)))
+            if result.holds(part.refused):
+                return Refused(excerpt, self._leader_for(result.text(part.leader)))
         except AccessError as error:
             problem = f": {error}"
-        return Unknown(f"neither acknowledged nor refused: {said!r}{problem}")
+        return Unknown(f"neither acknowledged nor refused: {excerpt!r}{problem}")

@@ -220,9 +220,8 @@ def _data(response: Answer) -> msgspec.Raw:
         reason = f"HTTP status {response.status} with {shown!r}, which is not an admin API response"
         raise AdminError(reason, response.status) from None
     if response.status != _OK or envelope.code != _SUCCESS:
-        reason = envelope.error or envelope.message
-        reason = reason or f"HTTP status {response.status}, code {envelope.code}, no reason"
-        raise AdminError(reason, response.status)
+        fallback = f"HTTP status {response.status}, code {envelope.code}, no reason"
+        raise AdminError(envelope.error or envelope.message or fallback, response.status)
     return envelope.data
 
 

@@ -11,7 +11,7 @@ from raftfleet.errors import UsageError
 from raftfleet.journal.log_rules import LogVerdict
 from raftfleet.journal.values import Chooser, GroupStatus, Interval, MayLose, Port, Role, Votes
 from raftfleet.systems import AccessError, Ack, Refused, Unknown, UnsentError, WriteOutcome
-from raftfleet.systems.described.conversation import number_of
+from raftfleet.systems.described.client import number_of
 from raftfleet.systems.protocol import OUTPUT, ExitTimes
 from tests.systems.described.examples import STORE, described, node, saying
 
@@ -119,7 +119,7 @@ def test_the_store_is_prepared_once_through_the_leader() -> None:
     writes = system.writes
     assert writes
     said = writes.write(follower, "register", "k", "1", timeout=1)
-    assert said == Refused("the leader has to prepare the store first", "n1")
+    assert said == Refused("prepare must first run on the leader", "n1")
     for at in (leader, follower, leader):
         assert writes.write(at, "register", "k", "1", timeout=1) == Ack()
     asked = [getattr(one, "send", "") for one in (*leader.questions, *follower.questions)]
@@ -137,7 +137,7 @@ def test_what_was_prepared_is_taken_back_and_prepared_again_when_needed() -> Non
     for _ in range(2):
         assert system.writes.write(leader, "register", "k", "1", timeout=1) == Ack()
     said = system.clean_up(saying(node("n2"), "OK"), timeout=1)
-    assert said == Refused("the leader has to clean up", "n1")
+    assert said == Refused("clean_up must run on the leader", "n1")
     assert system.clean_up(leader, timeout=1) == Ack()
     assert system.writes.write(leader, "register", "k", "1", timeout=1) == Ack()
     asked = [getattr(one, "send", "") for one in leader.questions]
@@ -169,7 +169,7 @@ def test_the_folder_with_the_data_follows_from_the_settings() -> None:
     system = described(STORE.replace("status:\n", 'data: "{{ store_timeout }}"\nstatus:\n'))
     assert system.data_folder(node("n1", store_timeout="/srv/data/")) == "/srv/data"
     assert system.data_folder(node("n1", store_timeout="")) == described().data_folder(node("n1"))
-    with pytest.raises(UsageError, match="n1: data wants an absolute path, not 'data'"):
+    with pytest.raises(UsageError, match="n1: data must be an absolute path, not 'data'"):
         system.data_folder(node("n1", store_timeout="data"))
 
 
@@ -180,7 +180,7 @@ def test_settings_come_from_the_inventory_or_else_from_the_description() -> None
     with pytest.raises(UsageError, match="store_prot is not a variable of store") as caught:
         system.check([node("n1", store_prot=1)])
     assert caught.value.hint == "did you mean store_port?"
-    with pytest.raises(UsageError, match=r"ports\.client is 'x', no port"):
+    with pytest.raises(UsageError, match=r"ports\.client is 'x', not a port"):
         system.ports(node("n1", store_port="x"))
 
 
@@ -224,7 +224,7 @@ def test_the_settings_promise_times() -> None:
     assert system.stop_signal == "QUIT"
     with pytest.raises(UsageError, match=r"failover\.from is 1 s, later than failover\.to, 0 s"):
         system.check([node("n1", store_timeout=0)])
-    with pytest.raises(UsageError, match=r"failover\.to wants seconds, not 'aaa'"):
+    with pytest.raises(UsageError, match=r"failover\.to must be a number of seconds, not 'aaa'"):
         system.check([node("n1", store_timeout="a")])
 
 
@@ -260,7 +260,9 @@ def test_the_settings_say_who_votes(said: str, found: Votes) -> None:
 
 def test_a_number_of_replicas_is_one() -> None:
     system = described(STORE.replace("writes:\n", "votes: {replicas: store_timeout}\nwrites:\n"))
-    with pytest.raises(UsageError, match=r"n1: votes\.replicas wants a number, not 'two'"):
+    with pytest.raises(
+        UsageError, match=r"n1: votes\.replicas must be a non-negative integer, not 'two'"
+    ):
         system.check([node("n1", store_timeout="two")])
 
 

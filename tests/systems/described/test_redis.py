@@ -83,7 +83,7 @@ def test_sentinels_elsewhere_are_asked_there() -> None:
         redis.status(saying(apart, answer), timeout=1)
     hosts = {one.hosts for one in asked if isinstance(one, TcpQuery) and "SENTINEL" in one.send}
     assert hosts == {("10.0.0.8", "10.0.0.9")}
-    with pytest.raises(UsageError, match=r"wants a list of addresses, not '10\.0\.0\.8'"):
+    with pytest.raises(UsageError, match=r"must be a list of addresses, not '10\.0\.0\.8'"):
         redis.votes(node("n1", redis_sentinels="10.0.0.8"))
 
 

@@ -64,10 +64,10 @@ def test_what_is_understood_is_said() -> None:
         "n1: leader, term 3, position 0/3000148",
         "n2: follower of n1, term 3, position 0/3000148",
         "n1 acknowledges a write",
-        "n2 refuses a write, and n1 is asked instead: 'READONLY'",
-        "n1 has the value in its own store",
-        "n2 has the value in its own store",
-        "what was written is removed again",
+        "n2 refuses a write and redirects to n1: 'READONLY'",
+        "n1 has the value in its local data",
+        "n2 has the value in its local data",
+        "the test keys were removed",
     ]
 
 
@@ -76,31 +76,31 @@ def test_what_was_prepared_is_taken_back(acknowledged: str) -> None:
     part = f"  clean_up: {{ask: {{cli: GET none}}, acknowledged: answer == '{acknowledged}'}}\n"
     last = tried(STORE + part)[-1]
     if acknowledged == "(nil)":
-        assert last.understood == "what was prepared for it is taken back"
+        assert last.understood == "clean_up succeeded"
     else:
         assert last.problem
-        assert "what was prepared is still there" in last.problem.message
+        assert "clean_up failed" in last.problem.message
 
 
 @pytest.mark.parametrize(
     ("before", "after", "line", "problem"),
     [
-        ("== 'master'", "== 'boss'", 10, "no node leads, and it should be one"),
-        ("fields.role", "fields.rolle", 10, "n1 does not say whether it leads"),
+        ("== 'master'", "== 'boss'", 10, "one leader, but found none"),
+        ("fields.role", "fields.rolle", 10, "n1 does not report whether it is leader"),
         ("fields.offset", "answer", 12, "is neither a term nor a position"),
-        ("fields.master\n", "fields.epoch\n", 13, "which is no node of the inventory"),
+        ("fields.master\n", "fields.epoch\n", 13, "not a node of the inventory"),
         ("answer == 'OK'", "answer == 'ok'", 15, "no node acknowledges a write"),
         ("writes:", "writes:\n  prepare: {cli: MAKE}", 15, "n1: writes.prepare: no such question"),
         ("search('READONLY')", "search('NO')", 15, "n2: the outcome of a write is unknown"),
-        ("quotes: backslash", "quotes: base64", 16, "was written, and 'aXQncy"),
-        ("'(nil)'", "'nil'", 16, "still shows '(nil)' for a key that was removed"),
+        ("quotes: backslash", "quotes: base64", 16, "was written, but 'aXQncy"),
+        ("'(nil)'", "'nil'", 16, "still returns '(nil)' for a key that was removed"),
         ("'^[01]$'", "'^2$'", 17, "could not be removed"),
     ],
 )
 def test_the_line_that_does_not_fit_is_named(
     monkeypatch: pytest.MonkeyPatch, before: str, after: str, line: int, problem: str
 ) -> None:
-    monkeypatch.setattr(trial, "_SPREADS", 0.1)
+    monkeypatch.setattr(trial, "_REPLICATION_TIMEOUT", 0.1)
     assert before in STORE
     problems = [one.problem for one in tried(STORE.replace(before, after)) if one.problem]
     assert problems
@@ -118,7 +118,7 @@ def test_logs_and_times_are_tried_too() -> None:
     assert said == "n1: 1 of 1 lines, the last: 2026-01-02 03:04:05 UTC INFO 'hello'"
     problem = try_logs(system, "n1", b"hello\n").problem
     assert problem
-    assert problem.message == "n1: none of 1 lines is understood"
+    assert problem.message == "n1: none of 1 lines could be parsed"
     problem = try_logs(system, "n1", b"2026/01/02 hello\n").problem
     assert problem
     assert "'2026/01/02' is not ISO 8601" in (problem.hint or "")

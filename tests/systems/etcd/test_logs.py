@@ -125,7 +125,12 @@ def test_what_harms_a_cluster_has_a_rule(line: str, rule: str) -> None:
 @pytest.mark.parametrize(
     "line",
     [
-        *("", "usage:", '{"level":"info","ts":"2026-1', '{"level":"info"}', "[]", "{}"),
+        "",
+        "usage:",
+        '{"level":"info","ts":"2026-1',
+        '{"level":"info"}',
+        "[]",
+        "{}",
         '{"level":1,"ts":"2026-12-20T01:42:11.461Z","msg":"x"}',
         '{"level":"info","ts":null,"msg":"x"}',
         "2026-13-20 01:42:11.461138 I | raft: x",

@@ -38,13 +38,25 @@ def test_numbers_may_come_as_text_from_the_command_line() -> None:
     [
         ({"etcd_hom": "/x"}, "etcd_hom is not a variable", "did you mean etcd_home?"),
         ({"etcd_binary": 7}, "etcd_binary must be a string, not 7", ""),
-        ({"etcd_client_port": 0}, "etcd_client_port wants a port from 1 to 65535, not 0", ""),
+        ({"etcd_client_port": 0}, "etcd_client_port must be a port from 1 to 65535, not 0", ""),
         ({"etcd_config": ["a"]}, "etcd_config must be a mapping", ""),
         ({"etcd_election_timeout": 300}, "less than five times", "ten times the heartbeat"),
         ({"raft_port_offset": 64000}, "plus raft_port_offset exceeds", "smaller"),
-        ({"etcd_config": {"pre_vote": True}}, "pre_vote is not an etcd option", "did you mean pre-vote"),
-        ({"etcd_config": {"name": "x"}}, "name cannot be set directly", "derived from raft_node_id"),
-        ({"etcd_config": {"zzzz": 1}}, "zzzz is not an etcd option", "etcd_environment: {ETCD_ZZZZ"),
+        (
+            {"etcd_config": {"pre_vote": True}},
+            "pre_vote is not an etcd option",
+            "did you mean pre-vote",
+        ),
+        (
+            {"etcd_config": {"name": "x"}},
+            "name cannot be set directly",
+            "derived from raft_node_id",
+        ),
+        (
+            {"etcd_config": {"zzzz": 1}},
+            "zzzz is not an etcd option",
+            "etcd_environment: {ETCD_ZZZZ",
+        ),
         ({"etcd_config": {"cors": {}}}, "cors must be a string, a number or a list", ""),
     ],
 )
@@ -67,7 +79,10 @@ def test_nodes_on_one_machine_need_their_own_ports_and_directories() -> None:
     assert ports.hint == "set raft_port_offset: 1000 for e2"
     directories = refusal(raft_port_offset=1000)
     assert "share a directory: etcd_home of e1 is /opt/etcd" in directories.message
-    assert directories.hint == 'etcd_home: "/opt/etcd/{{ inventory_hostname }}" gives each node its own directory'
+    assert (
+        directories.hint
+        == 'etcd_home: "/opt/etcd/{{ inventory_hostname }}" gives each node its own directory'
+    )
 
 
 def test_nodes_that_others_deployed_share_a_machine_as_they_like() -> None:
@@ -82,7 +97,7 @@ def test_a_home_is_an_absolute_path() -> None:
 
 
 def test_other_machines_must_reach_a_member() -> None:
-    with pytest.raises(UsageError, match=r"advertises 127\.0\.0\.1"):
+    with pytest.raises(UsageError, match=r"advertises the loopback address 127\.0\.0\.1"):
         Adapter().check([etcd_node(1, machine="127.0.0.1"), etcd_node(2)])
 
 

@@ -86,7 +86,13 @@ def test_in_peace_one_request_is_enough(at: At) -> None:
     for _ in range(3):
         adapter.status(node, timeout=1)
     assert [path.rpartition("/")[2] for _, _, path, _ in node.requests] == [
-        *("status", "vars", "list", "status", "status", "vars", "list")
+        "status",
+        "vars",
+        "list",
+        "status",
+        "status",
+        "vars",
+        "list",
     ]
 
 

@@ -263,8 +263,11 @@ def test_tenants_are_looked_for_by_a_part_of_their_names(ask: Ask) -> None:
         (failed("", 500), "HTTP status 500, code 100, no reason"),
         (sample("unknown-path-n1"), "HTTP status 404 with '', which is not an admin API response"),
         (Answer(502, {}, b"<html>Bad Gateway</html>"), "HTTP status 502 with '<html>"),
-        (Answer(200, {}, b'{"code":0,"data":"","error":null}'), "/api/info cannot be read"),
-        (Answer(200, {}, b'{"code":0}'), "/api/info cannot be read"),
+        (
+            Answer(200, {}, b'{"code":0,"data":"","error":null}'),
+            "cannot parse the response of /api/info",
+        ),
+        (Answer(200, {}, b'{"code":0}'), "cannot parse the response of /api/info"),
         (Answer(200, {}, b"[]"), "not an admin API response"),
     ],
 )

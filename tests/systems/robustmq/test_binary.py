@@ -129,7 +129,10 @@ def test_a_link_in_a_release_is_not_followed(tmp_path: Path) -> None:
         info = tarfile.TarInfo("x/libs/broker-server")
         info.type, info.linkname = tarfile.SYMTYPE, "/etc/passwd"
         archive.addfile(info)
-    assert "holds no libs/broker-server" in artifact_error(Variables(release=str(path))).message
+    assert (
+        "does not contain libs/broker-server"
+        in artifact_error(Variables(release=str(path))).message
+    )
 
 
 def test_a_broken_release_leaves_nothing_in_the_cache(tmp_path: Path, own_cache: Path) -> None:

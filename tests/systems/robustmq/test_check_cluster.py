@@ -187,7 +187,7 @@ def readdressed(node: Node, address: str, machine: str) -> Node:
 @pytest.mark.parametrize("address", ["127.0.0.1", "localhost"])
 def test_a_loopback_address_is_refused_across_machines(make_node: MakeNode, address: str) -> None:
     nodes = [readdressed(make_node(1), address, "a:22"), make_node(2)]
-    assert f"n1 advertises {address}" in check_error(nodes).message
+    assert f"n1 advertises the loopback address {address}" in check_error(nodes).message
 
 
 def test_a_loopback_address_is_fine_on_one_machine(make_node: MakeNode) -> None:

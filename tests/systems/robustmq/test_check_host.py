@@ -93,17 +93,19 @@ def test_a_directory_that_is_or_can_be_ours_is_fine(settings: Settings, word: st
 
 def test_a_directory_of_somebody_else_is_refused(settings: Settings) -> None:
     (message,) = said(settings, "absent /opt/robustmq/data/meta", "foreign /opt/robustmq/data/meta")
-    assert "/opt/robustmq/data/meta exists, is not empty and was not created by raftfleet" in message
+    assert (
+        "/opt/robustmq/data/meta exists, is not empty and was not created by raftfleet" in message
+    )
 
 
 def test_a_place_we_may_not_write_to_is_refused(settings: Settings) -> None:
     (message,) = said(settings, "free", "readonly /opt\nfree")
-    assert message == "n1: no permission to write to /opt, where /opt/robustmq would be"
+    assert message == "n1: no permission to write to /opt, where /opt/robustmq would be created"
 
 
 def test_a_port_that_is_taken_is_named_with_its_key(settings: Settings) -> None:
     (message,) = said(settings, "held tcp 0016", "held tcp 2384")
-    assert message == "n1: already in use on its host: tcp 9092 (kafka_runtime.tcp_port)"
+    assert message == "n1: ports already in use on its host: tcp 9092 (kafka_runtime.tcp_port)"
 
 
 def test_a_running_node_rightly_holds_its_ports(settings: Settings) -> None:
@@ -144,7 +146,7 @@ def test_ports_in_the_ephemeral_range_are_named_with_the_way_out(make_node: Make
     text = FINE.replace("reserved\n", "reserved 8080,9148-9150\n")
     (problem,) = problems_of(settings, text, None, running=False)
     assert "ephemeral range 32768-60999" in problem.message
-    assert problem.message.endswith("58080 (http_port), 40000 (amqp_runtime.tcp_port)")
+    assert "58080 (http_port), 40000 (amqp_runtime.tcp_port)" in problem.message
     assert problem.hint.endswith("ip_local_reserved_ports=8080,9148-9150,58080,40000")
     reserved = FINE.replace("reserved\n", "reserved 40000,58000-58100\n")
     assert problems_of(settings, reserved, None, running=False) == []

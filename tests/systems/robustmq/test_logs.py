@@ -75,10 +75,25 @@ def test_a_refused_join_is_marked() -> None:
 
 def test_every_marker_is_seen_in_some_record() -> None:
     recorded = {
-        *("configured", "bootstrapping", "ready", "registered", "joining", "joined", "recovering"),
-        *("shutdown_requested", "terminating", "meta_shutdown", "raft_stopped", "waiting"),
-        *("forced", "snapshot_empty", "join_failed"),
-        *("snapshot_taking", "snapshot_taken", "snapshot_receiving", "snapshot_received"),
+        "configured",
+        "bootstrapping",
+        "ready",
+        "registered",
+        "joining",
+        "joined",
+        "recovering",
+        "shutdown_requested",
+        "terminating",
+        "meta_shutdown",
+        "raft_stopped",
+        "waiting",
+        "forced",
+        "snapshot_empty",
+        "join_failed",
+        "snapshot_taking",
+        "snapshot_taken",
+        "snapshot_receiving",
+        "snapshot_received",
     }
     assert recorded == set(MARKERS)
 

@@ -409,7 +409,7 @@ def test_an_event_that_lacks_something_is_named_with_its_line(
     event = modified.of(kind)[0]
     del event[key]
     line = modified.events.index(event) + 1
-    with pytest.raises(SourceError, match=rf"events\.jsonl:{line}:1: .*{kind} wants {key}"):
+    with pytest.raises(SourceError, match=rf"events\.jsonl:{line}:1: .*{kind} is missing {key}"):
         modified.judged()
 
 

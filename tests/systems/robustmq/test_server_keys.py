@@ -91,7 +91,11 @@ def test_no_key_stands_twice_in_the_file() -> None:
         ("storage_runtime.max_segment_size", 2**32, "a whole number from 0 to 4294967295"),
         ("admin.token_ttl_hours", -1, "a whole number from 0"),
         ("runtime.pprof_enable", "yes", "true or false, not the string 'yes'"),
-        ("mqtt_runtime.system_monitor.os_cpu_high_watermark", "70", "a number, not the string '70'"),
+        (
+            "mqtt_runtime.system_monitor.os_cpu_high_watermark",
+            "70",
+            "a number, not the string '70'",
+        ),
         ("admin.username", 7, "a string, not the number 7"),
         ("admin.username", None, "a string, not null"),
         ("data_path", "", "a path"),
@@ -103,7 +107,7 @@ def test_no_key_stands_twice_in_the_file() -> None:
     ],
 )
 def test_a_value_of_the_wrong_kind_is_refused(name: str, value: object, wanted: str) -> None:
-    with pytest.raises(ValueError, match="wants") as caught:
+    with pytest.raises(ValueError, match="must be") as caught:
         checked(server_keys()[name], value)
     assert wanted in str(caught.value)
 

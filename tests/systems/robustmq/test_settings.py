@@ -59,7 +59,7 @@ def test_the_place_of_an_unknown_key_is_shown(make_node: MakeNode) -> None:
 def test_a_value_of_the_wrong_kind_is_refused_at_its_place(make_node: MakeNode) -> None:
     marks = {"http_port": Mark("hosts.yml", 2, 14, "robustmq_config:\n  http_port: high\n")}
     error = settings_error(make_node, MarkedDict({"http_port": "high"}, values=marks))
-    assert error.message.endswith("http_port wants a port from 1 to 65535, not the string 'high'")
+    assert error.message.endswith("http_port must be a port from 1 to 65535, not the string 'high'")
     assert str(error).startswith("hosts.yml:2:14: ")
 
 
@@ -67,9 +67,13 @@ def test_a_value_of_the_wrong_kind_is_refused_at_its_place(make_node: MakeNode) 
     ("overlay", "message", "hint"),
     [
         ({"broker_id": 2}, "broker_id cannot be set directly", "derived from raft_node_id"),
-        ({"meta_addrs": {}}, "meta_addrs cannot be set directly", "derived from the inventory group"),
+        (
+            {"meta_addrs": {}},
+            "meta_addrs cannot be set directly",
+            "derived from the inventory group",
+        ),
         ({"log": {"log_config": "x"}}, "log.log_config cannot be set directly", "log.log_path"),
-        ({"cluster_name": "x"}, "cluster_name is not set", "robustmq_cluster_name"),
+        ({"cluster_name": "x"}, "cluster_name cannot be set", "robustmq_cluster_name"),
         ({"nats_runtime": 4222}, "nats_runtime is a section and must be a mapping", ""),
         ({"roles": ["broker", "engine"]}, "roles must include meta", "[meta, broker, engine]"),
         ({"roles": ["meta"]}, "role meta alone exits with status 1", "[meta, broker, engine]"),
@@ -107,8 +111,20 @@ def test_the_overlay_wins_and_the_offset_moves_every_port(make_node: MakeNode) -
 def test_a_node_holds_the_ports_of_its_roles_only(make_node: MakeNode) -> None:
     everything = {port.name for _, port in settings_of(make_node()).ports()}
     assert everything == {
-        *("grpc", "http", "engine", "kafka", "amqp", "nats", "nats-tls", "nats-ws", "nats-wss"),
-        *("mqtt", "mqtt-tls", "mqtt-ws", "mqtt-wss", "mqtt-quic"),
+        "grpc",
+        "http",
+        "engine",
+        "kafka",
+        "amqp",
+        "nats",
+        "nats-tls",
+        "nats-ws",
+        "nats-wss",
+        "mqtt",
+        "mqtt-tls",
+        "mqtt-ws",
+        "mqtt-wss",
+        "mqtt-quic",
     }
     small = settings_of(make_node(robustmq_config={"roles": ["meta", "engine"]}))
     assert {port.name for _, port in small.ports()} == {"grpc", "http", "engine"}

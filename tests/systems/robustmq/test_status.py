@@ -155,15 +155,15 @@ def test_a_group_whose_core_has_ended_is_stopped(ask: Ask, changes: dict[str, ob
     [
         (one_group(id=2), "node 2 responded instead of node 1"),
         (one_group(state="Emperor"), "'Emperor' is not a known Raft state"),
-        (one_group(current_term="three"), "cannot be read"),
-        (one_group(current_term=None), "cannot be read"),
-        (one_group(membership_config=None), "cannot be read"),
-        ({"metadata_0": {}}, "cannot be read"),
+        (one_group(current_term="three"), "cannot parse"),
+        (one_group(current_term=None), "cannot parse"),
+        (one_group(membership_config=None), "cannot parse"),
+        ({"metadata_0": {}}, "cannot parse"),
         ({}, "lists no Raft group"),
-        ([1, 2], "cannot be read"),
+        ([1, 2], "cannot parse"),
         (b"\xff\xfe", "not valid UTF-8"),
-        (b"not json", "cannot be read"),
-        (b"", "cannot be read"),
+        (b"not json", "cannot parse"),
+        (b"", "cannot parse"),
     ],
 )
 def test_an_answer_that_makes_no_sense_is_no_view(ask: Ask, status: object, words: str) -> None:
@@ -174,7 +174,7 @@ def test_an_answer_that_makes_no_sense_is_no_view(ask: Ask, status: object, word
 
 def test_two_messages_are_no_cluster_status(ask: Ask, recorded_answer: Recorded) -> None:
     one = recorded_answer("cluster-status-n1.json")
-    with pytest.raises(AccessError, match="one message .* received 2"):
+    with pytest.raises(AccessError, match=r"one message .* received 2"):
         ask(1, {STATUS: Answer(200, one.headers, frame() + one.body)})
 
 

@@ -90,9 +90,12 @@ def test_figures_stand_alone_or_over_an_era(make_node: MakeNode) -> None:
     ("variables", "words"),
     [
         ({"robustmq_era": "haed"}, "robustmq_era has the unknown value 'haed'"),
-        ({"robustmq_timing": {"heartbeat": 1}}, "lacks election_min, election_max"),
+        ({"robustmq_timing": {"heartbeat": 1}}, "is missing election_min, election_max"),
         ({"robustmq_timing": {"hartbeat": 1}}, "hartbeat is not a valid key"),
-        ({"robustmq_timing": {"heartbeat": "1s"}}, "heartbeat must be a number of seconds, not '1s'"),
+        (
+            {"robustmq_timing": {"heartbeat": "1s"}},
+            "heartbeat must be a number of seconds, not '1s'",
+        ),
         (
             {"robustmq_timing": {"heartbeat": 1, "election_min": 3, "election_max": 2}},
             "heartbeat < election_min <= election_max",

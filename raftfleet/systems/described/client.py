@@ -15,7 +15,7 @@ from raftfleet.systems.protocol import AccessError
 from raftfleet.systems.queries import MARK, HttpQuery, ProgramQuery, TcpQuery
 
 from .quotes import QUOTES
-from .responses import Heard
+from .responses import ResponseVariables
 from .settings import hosts_in, ports_of, settings_of
 
 if TYPE_CHECKING:
@@ -29,22 +29,28 @@ if TYPE_CHECKING:
 Values: TypeAlias = "Mapping[str, str | int | list[str]]"
 """The values to insert into a query template, such as ``key`` and ``value``, by name."""
 
-__all__ = ["Conversation", "Expressions", "SenselessAnswerError", "heard", "number_of"]
+__all__ = [
+    "Expressions",
+    "NodeClient",
+    "UnexpectedResponseError",
+    "number_of",
+    "response_variables",
+]
 
-_HALVES: Final = re.compile(r"([0-9A-Fa-f]{1,8})/([0-9A-Fa-f]{1,8})")
+_LSN: Final = re.compile(r"([0-9A-Fa-f]{1,8})/([0-9A-Fa-f]{1,8})")
 _RETURN: Final = "carriage_return"
 _DENIED: Final = (401, 403)
-_HEADERS: Final = "give the question the headers that the node wants of users"
-_SHOWN: Final = 200
+_HEADERS: Final = "add the node's authentication headers to the query's `headers`"
+_MAX_SHOWN: Final = 200
 _ONLY_VALUE: Final = ("{{ value }}", "{{value}}")
 
 
-class SenselessAnswerError(AccessError):
+class UnexpectedResponseError(AccessError):
     """An expression could not be evaluated on a response. ``why`` has its location in the file."""
 
     def __init__(self, why: TemplatingError) -> None:
         place = f" ({why.mark.file}:{why.mark.line})" if why.mark else ""
-        super().__init__(f"its answer makes no sense: {why.message}{place}")
+        super().__init__(f"unexpected response: {why.message}{place}")
         self.why = why
 
 
@@ -52,14 +58,14 @@ class Expressions:
     """Evaluates expressions over responses and a node's variables.
 
     An expression that fails for any reason other than an undefined value raises
-    `SenselessAnswerError`.
+    `UnexpectedResponseError`.
     """
 
     def __init__(self, layers: Sequence[Mapping[str, Any]]) -> None:
         self._layers = layers
         self._scope = Scope(layers)
 
-    def knowing(self, name: str, expression: str) -> Expressions:
+    def with_variable(self, name: str, expression: str) -> Expressions:
         """Return a copy in which the value of an expression is available as the variable ``name``."""
         return Expressions(({name: self.value(expression)}, *self._layers))
 
@@ -70,9 +76,9 @@ class Expressions:
         except TemplatingError as error:
             if error.undefined:
                 return None
-            raise SenselessAnswerError(error) from None
+            raise UnexpectedResponseError(error) from None
 
-    def why_none(self, expression: str) -> str:
+    def evaluation_error(self, expression: str) -> str:
         """Return the error message from evaluating an expression, or "" if it succeeds."""
         try:
             self._scope.evaluate(expression, of_file=True)
@@ -90,7 +96,9 @@ class Expressions:
         try:
             return number_of(self.value(expression))
         except ValueError as error:
-            raise SenselessAnswerError(TemplatingError(str(error), mark_of(expression))) from None
+            raise UnexpectedResponseError(
+                TemplatingError(str(error), mark_of(expression))
+            ) from None
 
     def holds(self, expression: str) -> bool | None:
         """Return the value of a condition, or None if it is empty or undefined."""
@@ -98,7 +106,7 @@ class Expressions:
         if value is None or isinstance(value, bool):
             return value
         problem = f"{value!r} is neither true nor false"
-        raise SenselessAnswerError(TemplatingError(problem, mark_of(expression)))
+        raise UnexpectedResponseError(TemplatingError(problem, mark_of(expression)))
 
 
 def number_of(value: Any) -> int | None:
@@ -111,15 +119,15 @@ def number_of(value: Any) -> int | None:
     if isinstance(value, int) and not isinstance(value, bool):
         return value
     text = str(value).strip()
-    if halves := _HALVES.fullmatch(text):
-        return (int(halves[1], 16) << 32) + int(halves[2], 16)
+    if lsn := _LSN.fullmatch(text):
+        return (int(lsn[1], 16) << 32) + int(lsn[2], 16)
     try:
         return int(text, 16 if text.lower().startswith("0x") else 10)
     except ValueError:
         raise ValueError(f"{value!r} is neither a term nor a position in a log") from None
 
 
-class Conversation:
+class NodeClient:
     """Builds and sends a description's queries for one node, using that node's variables."""
 
     def __init__(self, description: Description, at: Access) -> None:
@@ -127,50 +135,52 @@ class Conversation:
         self._variables = settings_of(description, at.node)
         self._ports = {port.name: port.number for port in ports_of(description, at.node)}
 
-    def question(self, ask: Ask, values: Values | None = None) -> Query:
+    def query(self, ask: Ask, values: Values | None = None) -> Query:
         """Render a query, with ``values`` quoted as its connection method requires."""
         values, way = values or {}, ask.way
         if way.kind == "http":
             return self._request(ask, values)
-        write = QUOTES.get(way.quotes, str)
-        text = self._filled(ask.text, _written(values, write))
+        quote = QUOTES.get(way.quotes, str)
+        text = self._render(ask.text, _quoted(values, quote))
         if way.kind == "tcp":
             hosts = hosts_in(way.hosts, self._variables)
             if not way.until:
                 return TcpQuery(self._ports[way.port], text, hosts=hosts)
-            login = self._filled(way.login)
+            login = self._render(way.login)
             # A server that keeps the connection open waits for a line ending.
-            text, login = (f"{one}\n" if one and one[-1] != "\n" else one for one in (text, login))
+            text, login = (
+                f"{line}\n" if line and line[-1] != "\n" else line for line in (text, login)
+            )
             greeting = way.greeting
             return TcpQuery(self._ports[way.port], text, way.until, login, hosts, greeting)
         return ProgramQuery(
-            tuple(self._filled(word) for word in way.program),
+            tuple(self._render(word) for word in way.program),
             text,
-            self._filled(way.mark, {"mark": MARK}),
-            self._filled(way.user),
-            self._filled(way.login),
+            self._render(way.mark, {"mark": MARK}),
+            self._render(way.user),
+            self._render(way.login),
         )
 
     def _request(self, ask: Ask, values: Values) -> HttpQuery:
-        in_url = _written(values, QUOTES["url"])
+        in_url = _quoted(values, QUOTES["url"])
         body = ask.body
         if isinstance(body, dict | list):
             text = json.dumps(self._scope(values).template(body))
         elif body in _ONLY_VALUE and not ask.way.quotes:
             text = str(values["value"])
         else:
-            write = QUOTES[ask.way.quotes or "json"]
-            text = self._filled(body or "", _written(values, write))
+            quote = QUOTES[ask.way.quotes or "json"]
+            text = self._render(body or "", _quoted(values, quote))
         return HttpQuery(
             self._ports[ask.way.port],
-            self._filled(ask.text, in_url),
+            self._render(ask.text, in_url),
             ask.method,
             text,
-            tuple((name, self._filled(one, in_url)) for name, one in ask.headers.items()),
+            tuple((name, self._render(value, in_url)) for name, value in ask.headers.items()),
         )
 
-    def _filled(self, template: str, values: Values | None = None) -> str:
-        if is_text_template(template) and "\r" in template:  # Jinja makes "\r\n" a lone "\n"
+    def _render(self, template: str, values: Values | None = None) -> str:
+        if is_text_template(template) and "\r" in template:  # Jinja would convert "\r\n" to "\n"
             whole = template.replace("\r", f"{{{{ {_RETURN} }}}}")
             template, values = (
                 MarkedStr(whole, mark_of(template)),
@@ -182,56 +192,56 @@ class Conversation:
     def _scope(self, values: Values) -> Scope:
         return Scope((values, self._variables))
 
-    def understood(
+    def evaluator(
         self,
         ask: Ask,
-        said: Response,
+        response: Response,
         more: Mapping[str, Any] | None = None,
     ) -> Expressions:
         """Return an evaluator for expressions over a response. ``more`` holds additional variables."""
-        return Expressions((heard(ask, said), more or {}, self._variables))
+        return Expressions((response_variables(ask, response), more or {}, self._variables))
 
     def check_allowed(self, ask: Ask, values: Values | None = None, *, timeout: float) -> None:
         """Send a query, and raise `AuthenticationError` if the response denies access."""
         try:
-            said = self.at.ask(self.question(ask, values), timeout=timeout)
+            response = self.at.ask(self.query(ask, values), timeout=timeout)
         except AccessError as error:
-            if why := self._why_denied(ask, str(error)):
-                raise why from None
+            if denial := self._match_denial(ask, str(error)):
+                raise denial from None
             raise
-        if ask.way.kind == "http" and said.status in _DENIED:
-            text = f"HTTP status {said.status}: {said.text}"
-            raise self._why_denied(ask, text) or self._denied(text, _HEADERS)
-        if why := self._why_denied(ask, said.text):
-            raise why
+        if ask.way.kind == "http" and response.status in _DENIED:
+            text = f"HTTP status {response.status}: {response.text}"
+            raise self._match_denial(ask, text) or self._denied(text, _HEADERS)
+        if denial := self._match_denial(ask, response.text):
+            raise denial
 
-    def _why_denied(self, ask: Ask, answer: str) -> AuthenticationError | None:
+    def _match_denial(self, ask: Ask, answer: str) -> AuthenticationError | None:
         for pattern, hint in ask.way.denied.items():
             if re.search(pattern, answer):
-                return self._denied(answer, self._filled(hint))
+                return self._denied(answer, self._render(hint))
         return None
 
     def _denied(self, answer: str, hint: str) -> AuthenticationError:
-        said = " ".join(answer.split())[:_SHOWN]
-        return AuthenticationError(f"{self.at.node.name}: access denied: {said}", hint=hint)
+        excerpt = " ".join(answer.split())[:_MAX_SHOWN]
+        return AuthenticationError(f"{self.at.node.name}: access denied: {excerpt}", hint=hint)
 
-    def asked(self, ask: Ask, values: Values | None = None, *, timeout: float) -> Expressions:
+    def send(self, ask: Ask, values: Values | None = None, *, timeout: float) -> Expressions:
         """Send a query and return an evaluator for its response. Raises `AccessError`."""
-        said = self.at.ask(self.question(ask, values), timeout=timeout)
-        return self.understood(ask, said, values)
+        response = self.at.ask(self.query(ask, values), timeout=timeout)
+        return self.evaluator(ask, response, values)
 
 
-def _written(values: Values, write: Callable[[str], str]) -> Values:
+def _quoted(values: Values, quote: Callable[[str], str]) -> Values:
     """Quote the strings in ``values`` for use in a query. Numbers are left unchanged."""
 
-    def written(value: str | int | list[str]) -> str | int | list[str]:
+    def quoted(value: str | int | list[str]) -> str | int | list[str]:
         if isinstance(value, list):
-            return [write(item) for item in value]
-        return write(value) if isinstance(value, str) else value
+            return [quote(item) for item in value]
+        return quote(value) if isinstance(value, str) else value
 
-    return {name: written(value) for name, value in values.items()}
+    return {name: quoted(value) for name, value in values.items()}
 
 
-def heard(ask: Ask, said: Response) -> Heard:
+def response_variables(ask: Ask, response: Response) -> ResponseVariables:
     """Return the variables through which expressions access a response."""
-    return Heard(said, exact=ask.way.kind == "http")
+    return ResponseVariables(response, exact=ask.way.kind == "http")
