@@ -11,6 +11,8 @@ import tarfile
 from pathlib import Path
 
 FOLDERS = ("dev", "etc", "proc", "sys", "tmp", "var")
+LOADER = "/lib64/ld-linux-x86-64.so.2"
+"""Position-independent Go binaries need it, although ldd reports them as statically linked."""
 
 
 def libraries(program: str) -> list[str]:
@@ -27,7 +29,7 @@ def add(archive: tarfile.TarFile, name: str, data: bytes) -> None:
 def main(file: str, name: str, program: str, *words: str) -> None:
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as layer:
-        for path in dict.fromkeys([program, *libraries(program)]):
+        for path in dict.fromkeys([program, LOADER, *libraries(program)]):
             inside = f"bin/{Path(path).name}" if path == program else path.lstrip("/")
             entry = layer.gettarinfo(Path(path).resolve(), inside)
             entry.uid = entry.gid = 0
