@@ -7,7 +7,7 @@ import os
 
 import pytest
 
-from tests.requirements import need_hosts, table
+from tests.requirements import need, need_hosts, table
 
 pytest_plugins = ["raftfleet.testing.fixtures"]
 
@@ -39,6 +39,10 @@ def _file(item: pytest.Item) -> str:
 def pytest_runtest_setup(item: pytest.Item) -> None:
     if item.get_closest_marker("hosts"):
         need_hosts()
+    if item.get_closest_marker("root") and os.geteuid() != 0:
+        pytest.skip("needs root")
+    for marker in item.iter_markers("needs"):
+        need(*marker.args)
 
 
 def pytest_configure() -> None:

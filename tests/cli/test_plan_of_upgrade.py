@@ -77,6 +77,7 @@ def test_half_way_another_drill_runs_and_the_rest_follows(plan: Plan) -> None:
     ]
 
 
+@pytest.mark.needs("ssh")
 def test_nodes_of_others_need_a_way(plan: Plan) -> None:
     plan.write(raft_system="nats", raft_service="nats-server")
     assert "nothing says how one of them is upgraded" in plan(code=2)

@@ -62,6 +62,7 @@ def test_clock_offsets_follow_from_the_name() -> None:
     assert designed("sbx-a").hosts[0].monotonic_offset != designed("b").hosts[0].monotonic_offset
 
 
+@pytest.mark.root
 def test_the_inventory_is_what_ansible_reads() -> None:
     made = designed(hosts=2)
     assert yaml.safe_load(made.inventory()) == {

@@ -22,6 +22,7 @@ def lock_fd() -> Iterator[int]:
 
 
 @pytest.mark.parametrize("act", [create.up, remove.down, lookup.load, lookup.exists])
+@pytest.mark.root
 def test_every_operation_reports_missing_capabilities(
     act: Callable[[str], object], monkeypatch: pytest.MonkeyPatch
 ) -> None:

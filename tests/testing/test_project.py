@@ -31,6 +31,7 @@ PLAY = """
 REPOSITORY = Path(__file__).parents[2]
 
 
+@pytest.mark.needs("ps", "ssh")
 def test_a_run_is_told_in_every_form(fleet_project: Make) -> None:
     project = fleet_project({"hosts.yml": LOCAL, "play.yml": PLAY})
     ran = project.run("play", "play.yml").check()
@@ -44,6 +45,7 @@ def test_a_run_is_told_in_every_form(fleet_project: Make) -> None:
     assert ran.results(host="n2") == []
 
 
+@pytest.mark.needs("ps", "ssh")
 def test_lines_of_json_are_read(fleet_project: Make) -> None:
     project = fleet_project({"inventory/hosts.yml": LOCAL, "play.yml": PLAY})
     assert project.run("play", "play.yml", "--output", "jsonl").lines[-1]["exit_code"] == 0
@@ -64,6 +66,7 @@ def test_files_of_all_kinds(fleet_project: Make) -> None:
     assert fleet_project({}).folder != project.folder
 
 
+@pytest.mark.needs("ps", "ssh")
 def test_what_is_named_is_not_named_again(fleet_project: Make) -> None:
     project = fleet_project({"hosts.yml": "[", "other.yml": LOCAL, "play.yml": PLAY})
     ran = project.run("play", "play.yml", "-i", "other.yml", "--runs=kept").check()
@@ -75,6 +78,7 @@ def test_a_command_that_does_not_act_gets_nothing_added(fleet_project: Make) -> 
     assert fleet_project({"hosts.yml": LOCAL}).run("--version").check().argv == ("--version",)
 
 
+@pytest.mark.needs("ps", "ssh")
 def test_stand_ins_are_asked_and_other_hosts_are_real(fleet_project: Make) -> None:
     hosts: dict[str, Any] = {"far": {}, "n1": {"ansible_connection": "local"}}
     project = fleet_project({"hosts.yml": {"all": {"hosts": hosts}}, "play.yml": PLAY})

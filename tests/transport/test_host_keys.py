@@ -19,6 +19,8 @@ from tests.transport.sshd import new_key
 if TYPE_CHECKING:
     from pathlib import Path
 
+pytestmark = pytest.mark.needs("ssh")
+
 
 @pytest.fixture(scope="module")
 def keys(tmp_path_factory: pytest.TempPathFactory) -> list[paramiko.PKey]:

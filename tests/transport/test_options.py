@@ -19,6 +19,8 @@ from raftfleet.transport import (
     resolve,
 )
 
+pytestmark = pytest.mark.needs("ssh")
+
 KNOWN = Path("/project/known_hosts")
 MACHINES = (Path("/etc/ssh/ssh_known_hosts"), Path("/etc/ssh/ssh_known_hosts2"))
 

@@ -28,6 +28,8 @@ if TYPE_CHECKING:
     from raftfleet.transport.options import SshConfigQuery
     from tests.transport.sshd import Sshd
 
+pytestmark = pytest.mark.needs("ssh")
+
 TIMEOUT = 30.0
 HOME = pwd.getpwuid(os.getuid()).pw_dir
 

@@ -82,6 +82,7 @@ def node(bench: Bench, name: str = "etcd-1") -> NodeProcess:
     return NodeProcess(shell, FakeSystem(), bench.recorder, clocks)
 
 
+@pytest.mark.needs("ps")
 def test_it_is_stopped_by_podman_and_its_exit_is_what_podman_says(bench: Bench, pid: int) -> None:
     process = node(bench)
     assert process.found()
@@ -100,6 +101,7 @@ def test_it_is_stopped_by_podman_and_its_exit_is_what_podman_says(bench: Bench, 
         ({"made_by": "etcd.service"}, "the unit etcd.service makes the container etcd-1 anew"),
     ],
 )
+@pytest.mark.needs("ps")
 def test_what_could_not_be_started_again_is_not_stopped(
     bench: Bench, pid: int, said: dict[str, str], reason: str
 ) -> None:
@@ -113,6 +115,7 @@ def test_what_could_not_be_started_again_is_not_stopped(
     os.kill(pid, 0)
 
 
+@pytest.mark.root
 def test_an_unknown_name_gets_the_nearest_one(bench: Bench, pid: int) -> None:
     del pid
     shell, variables = bench.shell(), {"raft_container": "etcd1"}
@@ -121,6 +124,7 @@ def test_an_unknown_name_gets_the_nearest_one(bench: Bench, pid: int) -> None:
     assert wrong.value.hint == "did you mean etcd-1?"
 
 
+@pytest.mark.needs("ps")
 def test_the_node_is_found_behind_an_init(bench: Bench, pid: int) -> None:
     """As with `--init`, or an entry point that is a script."""
     del pid
@@ -135,11 +139,13 @@ def test_the_node_is_found_behind_an_init(bench: Bench, pid: int) -> None:
     assert reply.last("program") == "sleep"
 
 
+@pytest.mark.needs("ps")
 def test_the_last_lines_that_it_printed_are_shown(bench: Bench, pid: int) -> None:
     del pid
     assert node(bench).last_output(None) == "    first\n    second"
 
 
+@pytest.mark.needs("ps")
 def test_the_end_of_its_log_is_shown_where_it_printed_nothing(bench: Bench, pid: int) -> None:
     del pid
     (bench.folder / "bin/silent").touch()

@@ -39,6 +39,7 @@ class TestContent:
         assert target.read_bytes() == source.read_bytes()
         assert mode(target) == "0644"
 
+    @pytest.mark.root
     def test_registered_values(self, bench: Bench, source: Path, there: Path) -> None:
         result = bench.run("copy", src="src.txt", dest=f"{there}/a", mode="0600")
         checksum = hashlib.sha1(source.read_bytes()).hexdigest()
@@ -148,6 +149,7 @@ class TestModeAndOwner:
         ]
         assert mode(there / "a") == "0744"
 
+    @pytest.mark.root
     def test_mode_and_owner_of_an_existing_file_stay(self, bench: Bench, there: Path) -> None:
         bench.run("copy", content="x", dest=f"{there}/a", mode="0604", owner="daemon", group="mail")
         result = bench.run("copy", content="other", dest=f"{there}/a")
@@ -157,6 +159,7 @@ class TestModeAndOwner:
             "mail",
         )
 
+    @pytest.mark.root
     def test_an_owner_is_set_by_name_or_number(self, bench: Bench, there: Path) -> None:
         assert bench.changes("copy", content="x", dest=f"{there}/a", owner="daemon") == [
             True,
@@ -170,6 +173,7 @@ class TestModeAndOwner:
             "copy", content="x", dest=f"{there}/a", owner="a;b"
         )
 
+    @pytest.mark.root
     def test_a_new_owner_does_not_cost_the_set_id_bits(self, bench: Bench, there: Path) -> None:
         (there / "a").touch()
         (there / "a").chmod(0o4755)

@@ -203,6 +203,7 @@ class TestLinksInAFolder:
         assert (tmp_path / "to/d/up").readlink() == Path("..")
 
 
+@pytest.mark.root
 def test_every_new_directory_gets_its_mode_and_owner(bench: Bench, tmp_path: Path) -> None:
     (tmp_path / "files/tree").mkdir(parents=True)
     (tmp_path / "files/tree/f").write_text("x")

@@ -107,6 +107,7 @@ def test_a_link_in_the_place_of_the_file_is_replaced(
     assert (tmp_path / "flat").read_text() == "some data\n"
 
 
+@pytest.mark.root
 def test_another_user_sends_it_piece_by_piece(bench: Bench, tmp_path: Path) -> None:
     big = tmp_path / "big"
     big.write_bytes(bytes(range(256)) * 20_000)

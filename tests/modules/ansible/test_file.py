@@ -50,6 +50,7 @@ class TestDirectory:
         result = bench.run("file", path=f"{there}/link", state="directory")
         assert (result.status, result.values["state"]) == (Status.OK, "directory")
 
+    @pytest.mark.root
     def test_recursion(self, bench: Bench, there: Path) -> None:
         (there / "a/b").mkdir(parents=True)
         (there / "a/b/f").touch(mode=0o600)
@@ -258,6 +259,7 @@ class TestCheckModeAndDiff:
             {"path": "old", "owner": "daemon"},
         ],
     )
+    @pytest.mark.root
     def test_check_mode_predicts_and_changes_nothing(
         self, bench: Bench, there: Path, arguments: dict[str, str]
     ) -> None:
@@ -270,6 +272,7 @@ class TestCheckModeAndDiff:
         assert [(p.name, p.stat().st_mode, p.stat().st_uid) for p in there.iterdir()] == before
         assert bench.run("file", **given).status is Status.CHANGED
 
+    @pytest.mark.root
     def test_a_diff_shows_the_state(self, bench: Bench, there: Path) -> None:
         differing = bench.differing()
         made = differing.run("file", path=f"{there}/t", state="touch", mode="0600")
@@ -382,6 +385,7 @@ def test_a_missing_path_is_reported(bench: Bench, there: Path) -> None:
 
 @pytest.mark.parametrize("wanted", ["0755", "0000", "u=rwx,g=rx,o=rx"])
 @pytest.mark.parametrize("recurse", [False, True])
+@pytest.mark.root
 def test_a_directory_loses_its_set_id_bits(
     bench: Bench, there: Path, wanted: str, recurse: bool
 ) -> None:

@@ -83,6 +83,7 @@ def test_matching_files(
     assert [entry["path"] for entry in checked.values["files"]] == found
 
 
+@pytest.mark.root
 def test_returned_file_metadata(bench: Bench, top: Path) -> None:
     result = bench.run("find", path=str(top), patterns="a.log", get_checksum=True)
     (told,) = result.values["files"]
@@ -101,6 +102,7 @@ def test_a_missing_directory_is_reported(bench: Bench, top: Path) -> None:
     assert result.msg == "Not all paths examined, check warnings for details"
 
 
+@pytest.mark.root
 def test_an_inaccessible_directory_is_reported(bench: Bench, top: Path) -> None:
     (top / "sub").chmod(0o700)
     top.parent.chmod(0o755)

@@ -30,6 +30,7 @@ def facts(bench: Bench, **arguments: Any) -> dict[str, Any]:
     return dict(result.gathered)
 
 
+@pytest.mark.needs("ip")
 def test_facts_of_the_local_machine(bench: Bench) -> None:
     found = facts(bench)
     me = pwd.getpwuid(os.geteuid())

@@ -29,6 +29,7 @@ def stat(bench: Bench, path: Path | str, **arguments: Any) -> dict[str, Any]:
 
 
 class TestStat:
+    @pytest.mark.root
     def test_a_file(self, bench: Bench, tmp_path: Path) -> None:
         path = tmp_path / "it's $x\n"
         path.write_text("twelve chars\n")

@@ -109,6 +109,7 @@ class TestUnpacking:
         assert (dest / "bin/server").stat().st_mode & 0o777 == 0o700
         assert (dest / "conf").stat().st_mode & 0o777 == 0o700
 
+    @pytest.mark.root
     def test_registered_values(self, bench: Bench, tmp_path: Path, dest: Path) -> None:
         path = pack(tmp_path / "files/rel.tar.gz", *RELEASE)
         result = bench.run("unarchive", src="rel.tar.gz", dest=f"{dest}/", list_files=True)
@@ -133,6 +134,7 @@ class TestUnpacking:
         assert bench.changes("unarchive", **there) == [True, False]
         assert (dest / "bin/server").exists()
 
+    @pytest.mark.root
     def test_whose_the_files_are(self, bench: Bench, tmp_path: Path, dest: Path) -> None:
         (tmp_path / "files").mkdir()
         with tarfile.open(tmp_path / "files/x.tar", "w") as made:
@@ -144,6 +146,7 @@ class TestUnpacking:
             assert bench.changes("unarchive", src="x.tar", dest=str(dest), **more) == [True, False]
             assert (dest / "x").stat().st_uid == owner
 
+    @pytest.mark.root
     def test_other_files_keep_their_mode(self, bench: Bench, tmp_path: Path, dest: Path) -> None:
         pack(tmp_path / "files/rel.tar.gz", *RELEASE)
         (dest / "rel-1").mkdir()
@@ -155,6 +158,7 @@ class TestUnpacking:
         assert (data.st_mode & 0o777, data.st_uid) == (0o600, 0)
         assert (server.st_mode & 0o777, server.st_uid) == (0o755, 1)
 
+    @pytest.mark.root
     def test_the_directory_itself_may_be_in_an_archive(
         self, bench: Bench, tmp_path: Path, dest: Path
     ) -> None:

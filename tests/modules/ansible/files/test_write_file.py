@@ -43,6 +43,7 @@ def test_so_many_are_run(
 
 
 @pytest.mark.parametrize("wanted", ["0644", "0755", "4755", "0600", "2640", "u=rwx,g=s", "0000"])
+@pytest.mark.root
 def test_modes_of_new_and_replaced_files(bench: Bench, there: Path, wanted: str) -> None:
     for content in ("one", "two"):
         result = bench.run("copy", content=content, dest=f"{there}/a", mode=wanted, group="1")
@@ -63,6 +64,7 @@ def test_a_directory_with_modes_of_its_own_does_not_decide(bench: Bench, there: 
     assert mode(there / "a") == "0600"
 
 
+@pytest.mark.root
 def test_a_replaced_file_keeps_its_owner(bench: Bench, there: Path) -> None:
     (there / "a").write_text("old")
     os.chown(there / "a", 65534, 1)
