@@ -1,7 +1,7 @@
-"""Applies small changes through the API servers of a Kubernetes control plane, as `kubectl apply` does.
+"""Runs a workload against the API servers of a Kubernetes control plane, like `kubectl apply`.
 
-They are asked by the hosts, as root: the certificate in `kubernetes_config` stays there. Each host asks
-its own server, and by turns they ask at the address that clients use.
+The hosts send the requests as root, so the certificate in `kubernetes_config` never leaves them.
+Each host queries its local API server. The hosts also query the clients' endpoint round-robin.
 """
 
 from __future__ import annotations
@@ -35,14 +35,18 @@ _WITHIN: Final = 15.0
 """Seconds after which a change counts as not applied."""
 _PORT: Final = 6443
 _NAME: Final = "kubernetes"
-"""A name that the certificate of every API server is for."""
+"""A host name that every API server certificate includes."""
 _OBJECTS: Final = "/api/v1/namespaces/default/configmaps"
 _OPTIONS: Final = "fieldManager=raftfleet&force=true"
 _LONGEST_REASON: Final = 200
 
 
 class _Server(Record, frozen=True):
-    """An API server, or the address of all: ``host`` is for its certificate, ``hosts`` can ask it."""
+    """An API server, or the shared endpoint of all API servers.
+
+    ``host`` is the name to verify in its certificate. ``hosts`` are the hosts that send it
+    requests.
+    """
 
     name: str
     at: tuple[str, int]
@@ -52,7 +56,7 @@ class _Server(Record, frozen=True):
 
 @contextmanager
 def using_api_servers(control: Control) -> Iterator[None]:
-    """Apply changes through every API server during the block, if the nodes have any beside them."""
+    """Apply changes through each API server during the block, if `kubernetes_config` is set."""
     configs = {
         node.name: str(path)
         for node in control.nodes
@@ -81,7 +85,7 @@ def using_api_servers(control: Control) -> Iterator[None]:
 
 
 def _servers(nodes: Sequence[Node]) -> Iterator[_Server]:
-    """Yield the server on each node's host, and the address that clients use where that is another."""
+    """Yield each host's local API server, and the clients' endpoint unless it is loopback."""
     for node in nodes:
         port = int(str(node.variables.get("kubernetes_port") or _PORT))
         yield _Server(node.name, ("127.0.0.1", port), _NAME, (node.name,))
@@ -92,7 +96,7 @@ def _servers(nodes: Sequence[Node]) -> Iterator[_Server]:
 
 
 class _Clients:
-    """One process on each host, which applies what we ask."""
+    """Sends requests to the API servers through one helper process per host."""
 
     def __init__(self, control: Control, configs: Mapping[str, str]) -> None:
         self._control = control
@@ -101,14 +105,14 @@ class _Clients:
         self._dialogues: dict[str, Dialogue] = {}
 
     def apply_until(self, server: _Server, ended: threading.Event) -> None:
-        """Apply a change every half second, and remove what that made at the end."""
+        """Update a ConfigMap every half second until ``ended`` is set, then delete it."""
         name = f"raftfleet-{server.name.replace(':', '-').lower()}"
         path = f"{_OBJECTS}/{name}"
         for turn, host in zip(count(), cycle(server.hosts)):
             began = self._control.now
             made = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}}
             body = json.dumps({**made, "data": {"turn": str(turn)}})
-            with suppress(AccessError, RaftfleetError):  # then nothing is known of the server
+            with suppress(AccessError, RaftfleetError):  # the host failed, not the API server
                 reason = self._ask(server, host, "PATCH", f"{path}?{_OPTIONS}", body)
                 applied = ChangeApplied(server=server.name, host=host, sent=began, reason=reason)
                 self._control.recorder.record(applied)
@@ -120,9 +124,9 @@ class _Clients:
                     break
 
     def _ask(self, server: _Server, host: str, method: str, path: str, body: str) -> str:
-        """Send a request from a host; return why it failed, nothing if it did not.
+        """Send a request from a host. Return the reason for a failure, or "" on success.
 
-        Raises `AccessError` or a `RaftfleetError` when the host does not say it.
+        Raises `AccessError` or `RaftfleetError` if the host does not report a result.
         """
         files = {"kubeconfig": self._configs[host]}
         question = {
@@ -146,7 +150,7 @@ class _Clients:
         return f"HTTP status {answer['status']}{message}"[:_LONGEST_REASON]
 
     def _dialogue(self, host: str) -> Dialogue:
-        """Return the process on a host, started anew when it has ended."""
+        """Return the helper session on a host, restarting it if it has ended."""
         with self._lock:
             known = self._dialogues.get(host)
             if known is None or known.over:
@@ -154,6 +158,6 @@ class _Clients:
             return known
 
     def close(self) -> None:
-        """End the processes."""
+        """End the helper processes on the hosts."""
         for one in self._dialogues.values():
             one.close()

@@ -1,4 +1,4 @@
-"""Sends one write to a node, and then to the leader if the node refuses and names it."""
+"""Sends a write to a node, and follows the redirect if the node rejects it and reports the leader."""
 
 from __future__ import annotations
 
@@ -30,7 +30,12 @@ def write_timeout(kind: str) -> float:
 
 
 class WriteResult(Record, frozen=True):
-    """The result of a write: ``outcome`` is ok, refused, differs or unknown; ``legs`` are its requests."""
+    """The result of a write, including any redirects.
+
+    ``outcome`` is "ok", "refused", "differs" (compare-and-swap mismatch) or "unknown". ``legs``
+    lists
+    the individual requests of a redirected write.
+    """
 
     outcome: str
     reason: str
@@ -40,7 +45,7 @@ class WriteResult(Record, frozen=True):
 
 
 class WriteClient:
-    """Writes through any node; ``timeout`` (seconds) includes all requests of a write."""
+    """Sends writes through any node. Each ``timeout`` (seconds) includes all redirects."""
 
     def __init__(self, system: System, accesses: Mapping[str, Access], clock: Clock) -> None:
         self._writes = needed(system.writes, "writes", system)
@@ -54,7 +59,7 @@ class WriteClient:
                 self._nodes[f"{access.node.identity.address}:{port.number}"] = name
 
     def write(self, via: str, kind: str, key: str, value: str, *, timeout: float) -> WriteResult:
-        """Write, starting with this node."""
+        """Write a key, sending the first request to the node ``via``."""
         write = self._writes.write
         return self._follow(
             via, lambda at, left: write(at, kind, key, value, timeout=left), timeout
@@ -63,24 +68,25 @@ class WriteClient:
     def swap(
         self, via: str, key: str, expected: str | None, value: str, *, timeout: float
     ) -> WriteResult:
-        """Replace a value if it is as expected, starting with this node."""
+        """Compare and swap a key's value, sending the first request to the node ``via``."""
         swap = needed(self._swaps, "swaps", self._system).swap
         return self._follow(
             via, lambda at, left: swap(at, key, expected, value, timeout=left), timeout
         )
 
     def remove(self, via: str, kind: str, key: str, *, timeout: float) -> WriteResult:
-        """Remove a key, starting with this node."""
+        """Delete a key, sending the first request to the node ``via``."""
         remove = self._writes.remove
         return self._follow(via, lambda at, left: remove(at, kind, key, timeout=left), timeout)
 
     def remove_all(
         self, keys: Mapping[str, str], vias: Sequence[str], *, turn: int = 0
     ) -> list[str]:
-        """Remove keys, given with their kinds, several at once; return the removed ones.
+        """Delete keys concurrently and return the keys that were deleted.
 
-        The keys are distributed among the nodes in ``vias`` by a hash of their names. With as many
-        turns as there are nodes, every key is tried through each of them.
+        ``keys`` maps each key to its kind of write. The keys are distributed among the nodes in
+        ``vias``
+        by a hash of their names. Each increment of ``turn`` sends every key to the next node.
         """
 
         def one(named: tuple[str, str]) -> str | None:
@@ -93,7 +99,10 @@ class WriteClient:
             return [key for key in pool.map(one, keys.items()) if key is not None]
 
     def clean_up(self, vias: Sequence[str]) -> list[str]:
-        """Remove what was made for the keys, when these are gone; return what is left."""
+        """Remove the objects that held the keys, such as a table, after the keys are deleted.
+
+        Returns an empty list on success, otherwise a description of the failure.
+        """
         clean_up, timeout = self._clean_up, write_timeout("create")
         for via in vias:
             done = self._follow(via, lambda at, left: clean_up(at, timeout=left), timeout)
@@ -104,7 +113,7 @@ class WriteClient:
     def _follow(
         self, via: str, ask: Callable[[Access, float], WriteOutcome | CasMismatch], timeout: float
     ) -> WriteResult:
-        """Send the write; after a refusal, which wrote nothing, try the leader it names."""
+        """Send the write. After a rejection, which wrote nothing, retry at the reported leader."""
         legs: list[WriteRequest] = []
         first = self._clock.monotonic()
         until, node = first + timeout, via

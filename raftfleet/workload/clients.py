@@ -1,7 +1,7 @@
-"""Clients that use the same few things at the same time: a key that they read and replace, a lock, a lease.
+"""Concurrent clients that contend for a shared key, a lock and a lease.
 
-There is one for each node. All act at the same moments, so that they get into each other's way; what
-each was told is written down, and compared by the checks.
+There is one client per node. All clients act at the same moments to provoke conflicts. Their
+responses are recorded for the checks.
 """
 
 from __future__ import annotations
@@ -26,12 +26,14 @@ if TYPE_CHECKING:
 __all__ = ["Clients"]
 
 _LONGEST_TURN: Final = 5.0
-"""Seconds. Each has a turn every second and for every node, so that they cost little beside the writers; but a
-lease has to be renewed in time."""
+"""Maximum seconds between two operations of a client.
+
+The interval is one second per node, to keep the load low. The cap ensures timely lease renewal.
+"""
 
 
 class Clients:
-    """What they do depends on what the system promises; where that is nothing, there are none."""
+    """Runs the contending clients if the system supports compare-and-swap or locks."""
 
     def __init__(
         self,
@@ -52,7 +54,8 @@ class Clients:
             self._jobs.append(shared)
         if system.locks:
             requests = LockRequests(system.locks, accesses, recorder, clock)
-            # Not below the prefix: one that is not given back ends while stores are compared.
+            # These names are outside the key prefix, because an unreleased lock could expire while
+            # the replicas' data is being compared.
             name = prefix.rstrip("-")
             self._jobs += [Lock(requests, f"{name}.lock"), LastingLease(requests, f"{name}.lease")]
         self._period = min(float(len(accesses)), _LONGEST_TURN)
@@ -63,11 +66,11 @@ class Clients:
 
     @property
     def keys(self) -> list[str]:
-        """Every key that may be there because of them."""
+        """All keys that these clients may have created."""
         return [key for job in self._jobs for key in job.keys]
 
     def begin(self) -> None:
-        """Let them work until `end`."""
+        """Start the clients. They run until `end` is called."""
         if self._threads or not self._jobs:
             return
         self._ending = False
@@ -79,7 +82,7 @@ class Clients:
             client.start()
 
     def end(self) -> None:
-        """Wait until nothing is under way, and give back what is held; raise a client's error."""
+        """Stop the clients, release their locks, and raise the first error of a client thread."""
         with self._turn:
             self._ending = True
             self._turn.notify_all()

@@ -49,9 +49,11 @@ class DigestReader:
         self._stop = stop
 
     def read(self, nodes: Sequence[str], number: int) -> None:
-        """Record each node's digest up to the latest revision that all have, or why there is none.
+        """Record each node's digest at the latest revision that all nodes have reached.
 
-        ``number`` is that of the read-back round. Systems without digests record nothing.
+        If a digest cannot be read, the reason is recorded instead. ``number`` identifies the
+        read-back
+        round. Nothing is recorded for systems without digests.
         """
         digests = self._system.digests
         if digests is None or len(nodes) < 2:

@@ -1,8 +1,8 @@
-"""The entry budget: how much may be written while a node is down.
+"""Limits how many log entries the workload appends while a node is down.
 
-The leader sends a snapshot to a node that needs entries which the log no longer has. That would be
-a different drill. So the entries appended while a node is down stay below half of what the log
-keeps, unless a drill exceeds that on purpose.
+If a node needs entries that the leader has already compacted, it catches up by snapshot, which
+would be a different drill. The workload therefore appends at most half of the entries that the
+log retains, unless the drill deliberately sets a higher limit.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ _SLOW = 0.7
 
 
 class Pace(enum.Enum):
-    """How fast writers may write."""
+    """The fraction of their configured rate at which writers run."""
 
     FULL = 1.0
     SLOW = 0.25
@@ -30,10 +30,10 @@ class Pace(enum.Enum):
 
 
 class EntryBudget:
-    """Counts the entries that each absent node misses in every group; ``most`` None means no limit.
+    """Counts the log entries that unavailable nodes have missed, and throttles the writers.
 
-    ``used`` and ``behind`` are the number and name of the node that misses most, as of the last
-    `look`.
+    ``most`` is the limit, or None for no limit. After each `look`, ``behind`` is the node that has
+    missed the most entries of any Raft group, and ``used`` is that number of entries.
     """
 
     def __init__(self, most: int | None) -> None:
@@ -43,7 +43,7 @@ class EntryBudget:
         self._held: dict[tuple[str, str], int] = {}
 
     def look(self, cluster_state: ClusterState) -> Pace:
-        """Update the counts and return how fast writers may write now."""
+        """Update the counts from the cluster state and return the pace for the writers."""
         live = set(cluster_state.live()) - cluster_state.isolated.keys()
         self.used, self.behind = 0, ""
         for group in cluster_state.groups:
@@ -61,7 +61,7 @@ class EntryBudget:
 
     @property
     def room(self) -> int | None:
-        """How many entries may still be appended while a node is down; None for no limit."""
+        """The number of entries left in the budget, or None if there is no limit."""
         return None if self.most is None else max(0, self.most - self.used)
 
     @staticmethod

@@ -14,8 +14,11 @@ if TYPE_CHECKING:
 __all__ = ["UNDER_WAY", "Creates", "Keys", "Registers", "WrittenKeys"]
 
 UNDER_WAY = 16
-"""Writes through a node at once. A write that is lost while there is no leader may take five seconds
-to fail, and must not hold up the next ones: there already is a new leader."""
+"""Maximum concurrent writes through one node.
+
+A write that is lost during an election can take five seconds to fail. It must not block later
+writes, which the new leader could already accept.
+"""
 
 
 class Keys(Protocol):
@@ -26,15 +29,15 @@ class Keys(Protocol):
         ...
 
     def give_back(self, key: str, outcome: str) -> None:
-        """Process the outcome of a write to this key."""
+        """Report the outcome of the write to a key that `take` returned."""
         ...
 
 
 class Registers:
-    """A few registers, each with rising values and at most one write in progress.
+    """A pool of reusable keys, each with increasing values and at most one write in flight.
 
-    A register with a write of unknown outcome is replaced by a new one, because that write may
-    still happen and overwrite a later one.
+    After a write with an unknown outcome, the register is replaced by a new key. That write could
+    still be applied and overwrite a later value.
     """
 
     COUNT = 16
@@ -60,7 +63,7 @@ class Registers:
         return key
 
     def take(self) -> tuple[str, str] | None:
-        """Return the register that was unused for longest, with its next value."""
+        """Return the least recently used register and its next value, or None if all are in use."""
         with self._lock:
             if not self._idle:
                 return None
@@ -69,17 +72,17 @@ class Registers:
             return key, str(self._values[key])
 
     def give_back(self, key: str, outcome: str) -> None:
-        """Free a register, or replace it when it is not known whether it was written."""
+        """Return a register to the pool, or replace it if the write's outcome is unknown."""
         with self._lock:
             self._idle.append(self._new() if outcome == "unknown" else key)
 
 
 class Creates:
-    """Keys that are created once; a key's value is the key itself."""
+    """Generates keys that are each written only once, with the key itself as the value."""
 
     @classmethod
     def names(cls, prefix: str, known: Iterable[str]) -> list[str]:
-        """Return all keys that can exist when these were written, and others may have been under way."""
+        """Return all keys that may exist: the ``known`` keys and those of writes then in flight."""
         last = {prefix: 0}
         for key in known:
             if key.startswith(prefix):
@@ -97,7 +100,7 @@ class Creates:
         self._made = 0
 
     def take(self) -> tuple[str, str] | None:
-        """Return a new key."""
+        """Return a new key and its value."""
         with self._lock:
             self._made += 1
             key = f"{self._prefix}{self._made:05}"
@@ -111,7 +114,10 @@ _CREATE = "create"
 
 
 class WrittenKeys:
-    """The keys that may exist, without those whose writes were all refused; thread-safe."""
+    """A thread-safe record of the keys that the workload may have written.
+
+    A key is omitted if all writes to it were rejected.
+    """
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -121,7 +127,7 @@ class WrittenKeys:
         self._vias: dict[str, int] = {}
 
     def note(self, kind: str, ended: WriteEnded) -> None:
-        """Process a finished write."""
+        """Record the outcome of a finished write."""
         with self._lock:
             if ended.outcome == "ok":
                 self._acknowledged.setdefault(ended.key, []).append(ended.value)
@@ -130,7 +136,7 @@ class WrittenKeys:
                 self._kinds[ended.key] = kind
 
     def add(self, keys: Iterable[str], kind: str) -> None:
-        """Note keys that others may have written."""
+        """Add keys that were written without a `Writer`, such as the shared key and locks."""
         with self._lock:
             self._kinds.update(dict.fromkeys(keys, kind))
 
@@ -165,7 +171,7 @@ class WrittenKeys:
 
     @property
     def uncertain(self) -> list[str]:
-        """The keys that may have been created."""
+        """The create-once keys whose write had an unknown outcome."""
         acknowledged = self.created
         return sorted(
             k for k, kind in self.left.items() if kind == _CREATE and k not in acknowledged
@@ -174,8 +180,9 @@ class WrittenKeys:
     def newer(self, key: str, value: str | None) -> int:
         """Return the number of acknowledged writes to a register after the write of this value.
 
-        None stands for a missing key. Any other unacknowledged value gives 0, because a write with an
-        unknown outcome is always the last write to its register.
+        None stands for a missing key. An unacknowledged value gives 0, because a write with an
+        unknown
+        outcome is always the last write to its register.
         """
         with self._lock:
             values = self._acknowledged.get(key, [])

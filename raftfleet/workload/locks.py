@@ -1,4 +1,4 @@
-"""A lock that one client after another holds, and a lease that is renewed as long as the drill lasts."""
+"""Lock workloads: a lock that clients contend for, and a lease held for the whole drill."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _TIMEOUT: Final = 3.0
 
 
 class LockRequests:
-    """Takes, renews and gives back locks, and writes down what came of it."""
+    """Sends requests to acquire, renew and release locks, and records their outcomes."""
 
     def __init__(
         self, locks: Locks, accesses: Mapping[str, Access], recorder: Recorder, clock: Clock
@@ -35,20 +35,20 @@ class LockRequests:
         self._clock = clock
 
     def take(self, via: str, lock: str) -> int:
-        """Take a lock through a node; return its holder's number, 0 if another one has it."""
+        """Try to acquire a lock through a node. Return the new holder ID, or 0 on failure."""
         holder = random.getrandbits(62) + 1
         return holder if self._ask("take", via, lock, holder) == "ok" else 0
 
     def renew(self, via: str, lock: str, holder: int) -> bool:
-        """Renew the lease of a lock; return whether it may still be held."""
+        """Renew a lock's lease. Return False only if the node reports that the lock was lost."""
         return self._ask("renew", via, lock, holder) != "differs"
 
     def release(self, via: str, lock: str, holder: int) -> None:
-        """Give a lock back; without an answer it ends with its lease."""
+        """Release a lock. If the request fails, the lock expires with its lease."""
         self._ask("release", via, lock, holder)
 
     def other(self, via: str, turn: int) -> str:
-        """Return a node that runs, another one than this if there is any."""
+        """Return a running node other than ``via``, round-robin, or ``via`` if there is none."""
         live = [name for name in self._accesses if self._runs(name) and name != via]
         return live[turn % len(live)] if live else via
 
@@ -74,7 +74,7 @@ class LockRequests:
 
 
 class Lock:
-    """Each client tries to take it, renews it once through another node, and gives it back."""
+    """A contended lock. Each client acquires it, renews it through another node and releases it."""
 
     def __init__(self, requests: LockRequests, name: str) -> None:
         self._requests = requests
@@ -84,7 +84,7 @@ class Lock:
         self.keys = [name]
 
     def act(self, via: str, at: Access, turn: int) -> None:
-        """Do what comes next for the client of this node."""
+        """Perform the next step (acquire, renew or release) for the client of the node ``via``."""
         del at
         holder = self._held.get(via)
         if not holder:
@@ -97,7 +97,7 @@ class Lock:
                 del self._held[via]
 
     def end(self) -> None:
-        """Give it back."""
+        """Release the lock for every client that holds it."""
         for via, holder in self._held.items():
             if holder:
                 self._requests.release(via, self._name, holder)
@@ -105,7 +105,7 @@ class Lock:
 
 
 class LastingLease:
-    """Held from the beginning to the end, and renewed through one node after another."""
+    """A lease that is held for the whole drill and renewed through the nodes round-robin."""
 
     def __init__(self, requests: LockRequests, name: str) -> None:
         self._requests = requests
@@ -116,7 +116,7 @@ class LastingLease:
         self.keys = [name]
 
     def act(self, via: str, at: Access, turn: int) -> None:
-        """Renew it, unless another client does so in this turn."""
+        """Acquire or renew the lease, unless another client already did so in this round."""
         del at
         with self._lock:
             if turn == self._turn:
@@ -129,14 +129,14 @@ class LastingLease:
             self._holder = 0
 
     def end(self) -> None:
-        """Give it back."""
+        """Release the lease if it is held."""
         if self._holder and (via := self._requests.other("", 0)):
             self._requests.release(via, self._name, self._holder)
         self._holder = 0
 
 
 def _outcome_of(said: WriteOutcome | CasMismatch) -> tuple[str, str]:
-    """Return the word for an answer, and its reason."""
+    """Return the journal's outcome name for a response, and the reason for a failure."""
     match said:
         case Ack():
             return "ok", ""

@@ -36,11 +36,14 @@ _BATCH = 25
 _PARALLEL = 4
 """Batches that are read from one node at the same time. Each takes a connection or a client process."""
 _NAMED = 10_000
-"""Missing keys that the journal names: whether they may be missing depends on when they were written."""
+"""Maximum number of missing keys that are listed by name in the journal.
+
+The checks need the names, because whether a loss is allowed depends on when the key was written.
+"""
 
 
 class ReadBack:
-    """Reads all nodes in parallel, in numbered rounds.
+    """Reads the drill's keys back from all nodes in parallel, in numbered rounds.
 
     All keys of the drill begin with ``prefix``. Setting ``stop`` ends a round early.
     """
@@ -70,7 +73,7 @@ class ReadBack:
         self._round = 0
 
     def read(self, nodes: Sequence[str], keys: WrittenKeys) -> dict[str, int]:
-        """Read these nodes; return for each the number of acknowledged writes that were not found."""
+        """Read back from these nodes and return each node's number of missing acknowledged writes."""
         self._round += 1
         number = self._round
         with ThreadPoolExecutor(max(1, len(nodes)), "read") as pool:

@@ -1,8 +1,8 @@
-"""Reads back, through one node after another, what has just been acknowledged, as a client would.
+"""Reads recently acknowledged writes through the nodes round-robin, to detect stale reads.
 
-A node that was a leader may not know that others lead by now. So reads go to every node that runs,
-also to one that is frozen or cut off: what it answers then, or when it is back, shows whether it
-answers as if it still led.
+A deposed leader may still act as leader. Reads therefore go to every running node, including
+paused and partitioned nodes. Their responses during and after the fault show whether they serve
+stale data.
 """
 
 from __future__ import annotations
@@ -27,16 +27,18 @@ __all__ = ["Reader"]
 
 _TIMEOUT = 3.0
 _UNDER_WAY = 12
-"""Reads through a node at once: those that wait in a frozen node are answered when it wakes."""
+"""Maximum concurrent reads through one node. A paused node serves its queued reads on resume."""
 _PERIOD = 0.05
-"""Seconds between two reads through a node, at least."""
+"""Minimum seconds between two reads through the same node."""
 _AGO = 24
-"""Where nodes answer from their own stores, which may be a little behind, a key is read that was
-acknowledged this many writes before."""
+"""How many writes old the key is that is read from systems that only offer local reads.
+
+A replica's local data is allowed to lag slightly.
+"""
 
 
 class Reader:
-    """Reads registers between `start` and `end`; `acknowledged` says which."""
+    """Issues reads of recently written registers between `start` and `end`."""
 
     def __init__(
         self, system: System, accesses: Mapping[str, Access], recorder: Recorder, clock: Clock
@@ -56,11 +58,11 @@ class Reader:
         self.defect: Exception | None = None
 
     def start(self) -> None:
-        """Read from now on."""
+        """Start issuing reads for acknowledged writes."""
         self._pool = ThreadPoolExecutor(_UNDER_WAY * len(self._accesses), "write: read")
 
     def end(self) -> None:
-        """Stop, and wait until every read has ended; raise a read's error."""
+        """Stop reading, wait for reads in flight, and raise the first error of a reader thread."""
         with self._lock:
             pool, self._pool = self._pool, None
         if pool is not None:
@@ -69,7 +71,7 @@ class Reader:
             raise self.defect
 
     def acknowledged(self, key: str) -> None:
-        """Process an acknowledged write to a register: read one through the node whose turn it is."""
+        """Note an acknowledged write to a register, and read a recent key through the next node."""
         with self._lock:
             self._keys.append(key)
             via = self._next()
@@ -79,7 +81,7 @@ class Reader:
                 self._pool.submit(self._one, via, self._keys[0])
 
     def _next(self) -> str | None:
-        """Return the node that was read from longest ago, unless all are busy or were just read from."""
+        """Return the least recently read node, or None if all nodes are busy or were just read."""
         cluster_state = self._recorder.cluster_state
         free = [
             name

@@ -1,4 +1,4 @@
-"""Finds and removes keys that dead runs wrote, with their journals and the nodes' stores."""
+"""Finds and deletes keys left by interrupted runs, using their journals and the nodes' data."""
 
 from __future__ import annotations
 
@@ -35,10 +35,13 @@ _LAST = 4096
 
 
 class ResidualKeys(Record, frozen=True):
-    """The keys of a run that may still exist: registers by name, and created keys by prefix.
+    """The keys of an earlier run that may still exist. All of them begin with ``prefix``.
 
-    ``created`` names these too, for systems that cannot list their keys. All begin with ``prefix``. ``unclear``: the journal does not say whether they should be kept, so
-    they are kept; they can still be removed later.
+    ``registers`` lists registers by name, and ``prefixes`` covers the create-once keys. ``created``
+    lists the create-once keys by name, for systems that cannot list keys. ``unclear`` means that
+    the
+    journal does not record whether the data was meant to be kept. Such keys are kept by default and
+    can be deleted later.
     """
 
     run: str
@@ -52,14 +55,15 @@ class ResidualKeys(Record, frozen=True):
 def find_residual_keys(
     runs: Path, nodes: Collection[NodeIdentity] | None = None
 ) -> Iterator[ResidualKeys]:
-    """Yield every run in this folder that wrote to these nodes, or any, and did not remove all of it.
+    """Yield the residual keys of each run in the directory ``runs``.
 
-    Data that a run kept on purpose or a later run removed is left out. A run that has not ended
-    looks like a dead one, so call this only while you hold the cluster lock.
+    If ``nodes`` is given, only runs against these nodes are considered. Data that a run kept on
+    purpose or that a later run deleted is omitted. A run in progress looks like an interrupted run,
+    so hold the cluster lock when you call this.
     """
     journals: dict[str, Journal] = {}
     for folder in (run for one in list_runs(runs) for run in runs_of(one)):
-        with suppress(JournalError, OSError):  # a broken journal does not say what its run wrote
+        with suppress(JournalError, OSError):  # a corrupt journal cannot identify its keys
             file = journal_of(folder)
             raw = unpacked(file.read_bytes(), file)
             if _may_have_leftovers(raw):
@@ -80,7 +84,7 @@ def find_residual_keys(
 
 
 def _may_have_leftovers(raw: bytes) -> bool:
-    """A quick check whether a journal can have such writes, as parsing one takes a second."""
+    """Check cheaply whether a run could have left keys. Parsing its journal takes a second."""
     removed = b'"write.removed"' in raw
     if b'"write.writer_started"' not in raw:
         return removed
@@ -88,7 +92,7 @@ def _may_have_leftovers(raw: bytes) -> bool:
 
 
 def _of(run: str, journal: Journal, later: tuple[str, ...]) -> Iterator[ResidualKeys]:
-    """Yield the keys of one run that may still exist, the unclear ones separately."""
+    """Yield the keys of a run that may still exist, separating those that are ``unclear``."""
     writes = journal.of(ev.WriteEnded)
     unknown = Counter(write.writer for write in writes if write.outcome == "unknown")
     registers: dict[bool, list[str]] = {False: [], True: []}
@@ -117,9 +121,9 @@ def _of(run: str, journal: Journal, later: tuple[str, ...]) -> Iterator[Residual
 
 
 def _left_behind(journal: Journal) -> Iterator[tuple[ev.WriterStarted, bool | None]]:
-    """Yield the writers whose keys were not all removed, and whether these should be kept.
+    """Yield each writer whose keys were not all deleted, and whether to keep its keys.
 
-    A run that started to remove keys did not want to keep any.
+    A run that began to delete keys did not intend to keep any.
     """
     ended = bool(journal.of(ev.RunEnded))
     left = {event.prefix: event.left.count for event in journal.of(ev.WritesRemoved)}
@@ -136,14 +140,14 @@ def _left_behind(journal: Journal) -> Iterator[tuple[ev.WriterStarted, bool | No
 def remove(
     system: System, accesses: Mapping[str, Access], clock: Clock, what: ResidualKeys
 ) -> ev.WritesRemoved:
-    """Remove those keys that are in the nodes' stores; return the number removed, and the rest.
+    """Delete the residual keys that still exist, and return the event that describes the result.
 
-    Raises `AccessError` when no node answers.
+    Raises `AccessError` if no node responds.
     """
     left = _still_stored(system, accesses, what)
     there = len(left)
     entries = WriteClient(system, accesses, clock)
-    for turn in range(len(accesses)):  # what one node does not remove is tried through the next
+    for turn in range(len(accesses)):  # retry failed deletions through the next node
         for key in entries.remove_all(left, list(accesses), turn=turn):
             del left[key]
     gone, stayed = there - len(left), sorted(left) or entries.clean_up(list(accesses))
@@ -153,7 +157,7 @@ def remove(
 def _still_stored(
     system: System, accesses: Mapping[str, Access], what: ResidualKeys
 ) -> dict[str, str]:
-    """Return the keys that exist in any node's store, with their kinds."""
+    """Return the keys that exist on any node, with their kinds."""
     writes, store = needed(system.writes, "writes", system), system.store
     found: dict[str, str] = {}
     problem: AccessError | None = None

@@ -24,14 +24,14 @@ _NAME: Final = "shared-"
 _TIMEOUT: Final = 5.0
 _KINDS: Final = ("read", "read", "swap", "swap", "write")
 _MOST_UNKNOWN: Final = 4
-"""Changes that may still come true: each doubles the number of possible orders."""
+"""Maximum pending writes of unknown outcome per key. Each doubles the possible linearizations."""
 
 
 class SharedKey:
-    """What the clients do with the key, and when another one takes its place.
+    """Performs random operations on a shared key for the linearizability check.
 
-    Without reads that are promised to be current nobody can find out what became of a change without an
-    answer, so then another key follows at once.
+    The key is replaced after too many writes of unknown outcome. If the system has no linearizable
+    reads, the first such write causes a replacement, because its outcome cannot be determined.
     """
 
     def __init__(
@@ -55,7 +55,7 @@ class SharedKey:
 
     @staticmethod
     def names(used: Iterable[str]) -> dict[str, list[str]]:
-        """Return the names of all keys that may be there, by their prefixes: one more than were seen in use."""
+        """Return all shared keys that may exist, by prefix: the ``used`` keys and the next one."""
         last: dict[str, int] = {}
         for key in used:
             prefix, _, number = key.rpartition(_NAME)
@@ -66,13 +66,13 @@ class SharedKey:
         }
 
     def _follow(self) -> None:
-        """Go on with another key."""
+        """Switch to a new key."""
         self._key = f"{self._prefix}{_NAME}{len(self.keys) + 1}"
         self._value: str | None = None
         self._unknown = 0
 
     def act(self, via: str, at: Access, turn: int) -> None:
-        """Do one thing, and write down what came of it."""
+        """Perform one read, write or compare-and-swap through a node and record the outcome."""
         del turn
         with self._lock:
             if self._key not in self.keys:
@@ -120,4 +120,4 @@ class SharedKey:
                 self._follow()
 
     def end(self) -> None:
-        """Nothing is held."""
+        """Do nothing: this workload holds no lock or lease."""

@@ -1,7 +1,7 @@
-"""The traffic of a drill: writes through every node, reads the data back and removes it.
+"""The workload of a drill: writes through every node, reads the data back and deletes it.
 
-Writers continue while nodes are stopped and started. They slow down, and then stop, when a node
-that is down has missed as many entries as the budget allows. They pause while stores are compared.
+Writers continue while nodes are stopped and started. They slow down and then stop as a stopped
+node approaches the limit of `EntryBudget`. They pause while the replicas' data is compared.
 """
 
 from __future__ import annotations
@@ -41,14 +41,17 @@ __all__ = ["Rates", "Traffic"]
 _LOOK = 0.2
 _REMOVE_AGAIN = 3
 _LONGEST_NAME = 60
-"""Bytes of a node's name in a key: products limit keys, to 128 characters for one."""
+"""Maximum bytes of a node name within a key. Some products limit keys to 128 characters."""
 
 
 class Rates(Record, frozen=True):
-    """The rate of writes: ``total`` per second through all nodes together.
+    """The write rates of a drill.
 
-    ``creates`` of them create keys, where the system has both kinds. ``entries`` is how many may
-    be appended while a node is down; None for half of what the system's log keeps.
+    ``total`` is the number of writes per second through all nodes together. ``creates`` of them
+    create
+    new keys, if the system supports both kinds of write. ``entries`` limits the log entries
+    appended
+    while a node is down. None means half of the entries that the system's log retains.
     """
 
     total: float = 10.0
@@ -56,7 +59,7 @@ class Rates(Record, frozen=True):
     entries: int | None = None
 
     def of(self, kind: str, kinds: Sequence[str]) -> float:
-        """Return how many writes of a kind a second."""
+        """Return the writes per second for one of the system's ``kinds`` of write."""
         creates = min(self.creates, self.total / 2)
         if len(kinds) == 1:
             return self.total
@@ -64,9 +67,9 @@ class Rates(Record, frozen=True):
 
 
 class Traffic:
-    """All writes to one cluster, until `remove` deletes them.
+    """Runs a drill's writers, readers and lock clients, and tracks the keys for `remove`.
 
-    Every key begins with ``prefix``. ``stop`` ends waits and bursts early.
+    Every key begins with ``prefix``. Setting ``stop`` ends waits and bursts early.
     """
 
     def __init__(
@@ -130,7 +133,7 @@ class Traffic:
         self._pacing.start()
 
     def end(self) -> None:
-        """Stop writing and wait until every write has ended; raise a thread's error."""
+        """Stop writing, wait for writes in flight, and raise the error of a failed thread."""
         self._running.clear()
         if self._pacing is not None:
             self._pacing.join()
@@ -142,7 +145,7 @@ class Traffic:
 
     @contextmanager
     def paused(self) -> Iterator[None]:
-        """Write nothing during the block."""
+        """Pause all writers during the block."""
         with self._lock:
             pace = self._pace
             self._set_pace(None)
@@ -207,7 +210,7 @@ class Traffic:
             if pace not in {None, Pace.STOP} and pace is not None:
                 self._clients.begin()
                 turns = [*self._accesses]
-                for writer in self._writers:  # in turns, so that together they see short outages
+                for writer in self._writers:  # staggered, to detect short outages
                     period = self._period(writer.kind) / pace.value
                     writer.begin(period, period * turns.index(writer.via) / len(turns))
 
@@ -225,10 +228,11 @@ class Traffic:
         before: Mapping[str, int] = MappingProxyType({}),
         node: str | None = None,
     ) -> str | None:
-        """Wait until ``each`` writes through every live node, or ``node``, were acknowledged.
+        """Wait until ``each`` writes are acknowledged through every live node, or only ``node``.
 
-        ``before`` are those that do not count. Returns the nodes with fewer, and what came instead of
-        an acknowledgement; None when there are none.
+        ``before`` holds earlier counts per node, which are subtracted. Returns None on success.
+        Otherwise
+        returns a message with the nodes that fell short and the latest error.
         """
         deadline, turn = Deadline.after(timeout, self._clock), threading.Condition()
         what = f"{each} writes through {node or 'every node'}"
@@ -283,11 +287,11 @@ class Traffic:
     # --- afterwards --------------------------------------------------------------------------
 
     def read_back(self, nodes: Sequence[str]) -> dict[str, int]:
-        """Read these nodes; return for each the number of acknowledged writes that were not found."""
+        """Read back from these nodes and return each node's number of missing acknowledged writes."""
         return self._reading.read(nodes, self.written)
 
     def remove(self) -> int:
-        """Remove everything that may have been written; return how many keys are left."""
+        """Delete all keys that may have been written, and return the number that remain."""
         self.written.add(self._clients.keys, "register")
         for _ in range(_REMOVE_AGAIN):
             left = self.written.left

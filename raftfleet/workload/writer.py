@@ -1,4 +1,4 @@
-"""A writer: sends writes of one kind through one node, on its schedule, and records each."""
+"""Sends writes of one kind through one node at a fixed rate, and records each write."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _REPORT_AFTER = 1.0
 
 
 class Missed(Record, frozen=True):
-    """Slots due in ``[intended, until]`` that could not be sent, and why."""
+    """Scheduled writes between ``intended`` and ``until`` that were not sent, with the reason."""
 
     intended: float
     until: float
@@ -35,10 +35,11 @@ class Missed(Record, frozen=True):
 
 
 class Schedule:
-    """The slots of one writer: every ``period`` seconds from ``start`` on, on our monotonic clock.
+    """The send times (slots) of a writer: every ``period`` seconds from ``start``.
 
-    At most ``most`` of its writes are in progress at once. `take` returns the slots to send now;
-    `done` must be called once for each.
+    Times are on the controller's monotonic clock. At most ``most`` writes are in flight. Call
+    `done`
+    once for each slot that `take` returns.
     """
 
     def __init__(self, start: float, period: float, most: int) -> None:
@@ -70,12 +71,12 @@ class Schedule:
         return sent, missed
 
     def done(self) -> None:
-        """Process the end of a write."""
+        """Note that a write has finished."""
         self._under_way -= 1
 
     @property
     def under_way(self) -> int:
-        """How many writes have been sent and have not ended."""
+        """The number of writes in flight."""
         return self._under_way
 
     def end(self) -> list[Missed]:
@@ -91,10 +92,11 @@ class Schedule:
 
 
 class Writer:
-    """Writes through ``via`` between `begin` and `end`, and can be started again.
+    """Sends writes through the node ``via`` between `begin` and `end`. It can be restarted.
 
-    At most ``most`` writes are in progress. One may take ``timeout`` seconds, so `end` takes no
-    longer than that. ``on_ended`` is called after every write.
+    At most ``most`` writes are in flight. Each times out after ``timeout`` seconds, which also
+    bounds
+    the duration of `end`. ``on_ended`` is called after every write.
     """
 
     def __init__(
@@ -134,7 +136,7 @@ class Writer:
     # --- on schedule -------------------------------------------------------------------------
 
     def begin(self, period: float, after: float = 0.0) -> None:
-        """Start sending a write every ``period`` seconds, the first one ``after`` some."""
+        """Start sending a write every ``period`` seconds, with an initial delay of ``after``."""
         self._ending = False
         self._open(period)
         self._thread = threading.Thread(
@@ -143,7 +145,7 @@ class Writer:
         self._thread.start()
 
     def end(self) -> None:
-        """Stop sending, and wait until every write has ended; raise a write's error."""
+        """Stop sending, wait for writes in flight, and raise the first unexpected error."""
         with self._turn:
             self._ending = True
             self._turn.notify_all()

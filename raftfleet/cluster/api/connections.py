@@ -1,9 +1,8 @@
-"""Sends requests to a node's API, over persistent connections and with one deadline for each.
+"""Sends requests to a node's API over persistent connections, each with a deadline.
 
-The deadline applies to the whole exchange, so a node that accepts and then answers slowly takes no
-longer than one that does not answer. If the node has closed a connection, a new one is opened
-before anything is sent; no request is ever sent twice. `routes.Route` decides whether a connection
-is direct or goes through SSH.
+The deadline covers the whole exchange, so a slow response takes no longer than a missing one. If
+the node has closed a connection, a new one is opened before anything is sent. A request is never
+sent twice. `routes.Route` determines whether a connection is direct or tunnelled through SSH.
 """
 
 from __future__ import annotations
@@ -36,9 +35,10 @@ __all__ = ["NodeAccess"]
 
 
 class NodeAccess:
-    """Access to a node's ports, for any number of threads; ``route`` is direct by default.
+    """A thread-safe client for a node's API ports. The default ``route`` is a direct connection.
 
-    ``questions`` asks on the node's host, and sends the requests to the ports ``on_host``.
+    ``questions`` runs queries from the node's own host. It also carries the requests to the ports
+    that are listed in ``on_host``.
     """
 
     def __init__(
@@ -60,7 +60,7 @@ class NodeAccess:
 
     @property
     def over_loopback(self) -> bool:
-        """Whether the node sees our requests as coming from its own host."""
+        """Whether requests arrive at the node from a loopback address."""
         return self._route.over_loopback
 
     def request(
@@ -73,10 +73,11 @@ class NodeAccess:
         body: bytes = b"",
         headers: Mapping[str, str] | None = None,
     ) -> Answer:
-        """Send a request and return the answer; raise `AccessError` when none comes in time.
+        """Send an HTTP request and return the response. Raise `AccessError` on failure or timeout.
 
-        Errors that a retry cannot fix keep their type: `ForwardingError` when the host's sshd does
-        not allow forwarding, `CertificateError` when the node's certificate is not trusted.
+        Errors that a retry cannot fix keep their type: `ForwardingError` if the host's sshd does
+        not
+        allow forwarding, and `CertificateError` if the node's certificate is not trusted.
         """
         if port in self._ports_on_host:
             given = tuple((headers or {}).items())
@@ -106,15 +107,15 @@ class NodeAccess:
         return answer
 
     def ask(self, question: Query, *, timeout: float) -> Response:
-        """Ask once on the node's host, now."""
+        """Run a query once on the node's host and return the response."""
         return self._on_host.ask(question, timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Return the next answers to what the node's host goes on asking."""
+        """Return the next responses to queries that the node's host repeats continuously."""
         return self._on_host.latest(questions, timeout=timeout)
 
     def renew(self) -> None:
-        """Let client programs on the node's host start anew."""
+        """Restart the client programs that query the node on its host."""
         if self._questions is not None:
             self._questions.renew()
 
@@ -145,7 +146,7 @@ class NodeAccess:
         connection.close()
 
     def close(self) -> None:
-        """Close every connection; a request in progress fails, a later one connects again."""
+        """Close all connections. Requests in flight fail, and later requests reconnect."""
         with self._lock:
             connections = [*self._in_use, *(one for idle in self._idle.values() for one in idle)]
             self._idle.clear()
@@ -156,7 +157,7 @@ class NodeAccess:
 
 
 class _Connection:
-    """One connection, opened when it is needed."""
+    """An HTTP connection to one port, opened on first use."""
 
     def __init__(self, route: Route, port: Port) -> None:
         self._route = route
@@ -168,15 +169,15 @@ class _Connection:
         self._last: Exchanged | None = None
 
     def failure(self, reason: str) -> AccessError:
-        """Return the error to raise for a request that got no answer."""
+        """Return the error for a failed request: `UnsentError` if nothing was sent."""
         return AccessError(reason) if self._sent else UnsentError(reason)
 
     def exchange(
         self, method: str, path: str, body: bytes, headers: Mapping[str, str], until: float
     ) -> Answer:
-        """Send a request and read the answer, both before ``until``."""
+        """Send a request and read the response before the monotonic time ``until``."""
         self._sent = False
-        if (method, path, headers, body) != self._asked:  # a poll is the same each time
+        if (method, path, headers, body) != self._asked:  # polls repeat the same request
             name, number = self._route.authority(self._port)
             host = f"[{name}]:{number}" if ":" in name else f"{name}:{number}"
             self._request = request(host, method, path, headers, body)
@@ -196,14 +197,14 @@ class _Connection:
         return tunnel
 
     def close(self) -> None:
-        """Close the connection at once, even while a thread reads from it."""
+        """Close the connection immediately, even if another thread is reading from it."""
         tunnel, self._tunnel = self._tunnel, None
         if tunnel is not None:
             tunnel.close()
 
 
 def _reason(error: Exception) -> str:
-    """Return a short reason why there was no answer."""
+    """Return a short description of a connection error."""
     if isinstance(error, ConnectionRefusedError):
         return "connection refused"
     if isinstance(error, ConnectionError):

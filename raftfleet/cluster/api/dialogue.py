@@ -1,8 +1,8 @@
-"""Asks a node through a process on its host (`on_host/ask_node.py`), over the connection to the host.
+"""Queries a node through a helper process on its host (`on_host/ask_node.py`).
 
-The process is started with the first question and ends with the dialogue. Its answers carry times of
-the host's boot clock. These are converted with all exchanges so far, each of which limits how far the
-clocks are apart: the longer a dialogue lasts, the less the way to the host matters.
+The helper starts with the first query and ends when the dialogue is closed. Its responses carry
+timestamps of the host's boot clock. Every exchange narrows the bounds on the offset between that
+clock and the controller's, so network latency matters less the longer the dialogue lasts.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 __all__ = ["EVERY", "INSTALL_PYTHON", "NO_PYTHON", "Dialogue", "Watch", "program_for_hosts"]
 
 EVERY: Final = 0.05
-"""Seconds between two questions of a `Watch`."""
+"""Seconds between two repetitions of a `Watch` query."""
 
 NO_PYTHON: Final = "no python3 of version 3.6 or newer, which asks the node there"
 INSTALL_PYTHON: Final = "install it there, with `apt install python3` or `dnf install python3`"
@@ -45,7 +45,7 @@ _UNTAKEN: Final = 100
 _SOONER: Final = (
     0.8  # the host gives up before we do, and so tells a silent node from its own silence
 )
-_SAYS_WHY: Final = 0.05  # so much earlier it gives up, to say what had come of an answer
+_SAYS_WHY: Final = 0.05  # seconds for the host to report its own timeout
 _MISSING: Final = 96
 _PYTHON: Final = f"""
 for one in /usr/bin/python3 python3; do
@@ -62,31 +62,31 @@ _Message = dict[str, Any]
 
 @cache
 def program_for_hosts(name: str) -> str:
-    """Return a program of ours as Python 3.6 can run it."""
+    """Return the source of a host script, converted to run on Python 3.6."""
     return for_old_python(host_script(name))
 
 
 class _Clock:
-    """The host's boot clock, converted to ours with all that is known of it."""
+    """Converts times of the host's boot clock to the controller's monotonic clock."""
 
     def __init__(self) -> None:
         self._known: HostClock | None = None
 
     def learn(self, sample: HostClock) -> None:
-        """Narrow the limits; a sample that contradicts them means that a machine slept."""
+        """Narrow the offset bounds. A contradicting sample means that a machine was suspended."""
         both = [sample, self._known] if self._known else [sample]
         self._known = combined(both, sample.theirs) or sample
 
     def ours(self, began: float, ended: float, received: float) -> tuple[float, float]:
-        """Return limits for a time between two of the host, of which we heard at ``received``."""
-        assert self._known is not None  # noqa: S101 - the host is asked for its clock at first
+        """Convert a host interval to controller time, capped at the time it was ``received``."""
+        assert self._known is not None  # the first ping reads the host's clock
         known = [self._known]
         first, last = combined(known, began) or known[0], combined(known, ended) or known[0]
         return min(first.sent, received), min(last.received, received)
 
 
 class Watch:
-    """Questions that the host goes on asking; `next` returns each round of answers that it tells."""
+    """A subscription to queries that the host repeats. `next` returns each round of responses."""
 
     def __init__(self) -> None:
         self._answers: Sequence[_Message] = ()
@@ -94,7 +94,7 @@ class Watch:
         self.over = False
 
     def next(self, timeout: float) -> Sequence[Response]:
-        """Wait for a round that was not returned yet; raise `AccessError` if it had no answer."""
+        """Wait for the next round of responses. Raise `AccessError` if it failed or timed out."""
         try:
             found = self._rounds.get(timeout=timeout)
         except queue.Empty:
@@ -104,7 +104,7 @@ class Watch:
         return found
 
     def hear(self, message: _Message, clock: _Clock, received: float) -> None:
-        """Take what the host told."""
+        """Process a message from the helper process."""
         if again := message.get("again") or message.get("before"):
             self._add(again, clock, received)
         if answers := message.get("answers"):
@@ -112,7 +112,7 @@ class Watch:
             self._add(answers, clock, received)
 
     def _add(self, times: Sequence[_Message], clock: _Clock, received: float) -> None:
-        """Add a round: the answers known, given at these times."""
+        """Queue a round that consists of the latest responses with these timestamps."""
         self._put(
             [
                 Response(
@@ -132,15 +132,15 @@ class Watch:
         self._rounds.put(found)
 
     def end(self, reason: str) -> None:
-        """Let `next` fail from now on."""
+        """End the subscription, so that `next` raises `AccessError` with this reason."""
         self.over = True
         self._put(reason)
 
 
 class Dialogue:
-    """A process on a host that asks for us; any number of threads may use it.
+    """A thread-safe session with the helper process that queries a node from its host.
 
-    ``become`` is the user that runs it, and the programs it asks.
+    ``become`` is the user that runs the helper and its client programs.
     """
 
     def __init__(self, transport: Transport, become: str | None) -> None:
@@ -164,14 +164,15 @@ class Dialogue:
 
     @property
     def over(self) -> bool:
-        """Whether the process is gone; another dialogue may have more luck."""
+        """Whether the helper process has ended. The caller can then start a new `Dialogue`."""
         return bool(self._end)
 
     def ask(self, question: Mapping[str, object], *, timeout: float) -> Response:
-        """Ask once, now.
+        """Run a query once and return the response.
 
-        Raises `UnsentError` when the node got nothing of the question, else `AccessError`, and a
-        `RaftfleetError` for a host that cannot ask at all.
+        Raises `UnsentError` if the query certainly did not reach the node, `AccessError` for any
+        other
+        failed query, and `RaftfleetError` if the host cannot run the helper.
         """
         answer, sent, received = self.hear(question, timeout=timeout)
         if "error" in answer:
@@ -183,9 +184,10 @@ class Dialogue:
     def hear(
         self, question: Mapping[str, object], *, timeout: float
     ) -> tuple[_Message, float, float]:
-        """Ask as `ask` does; return the host's word, also why there is no answer, and when we asked and heard it.
+        """Run a query and return the helper's raw reply with the times it was sent and received.
 
-        What is raised says nothing of the node.
+        If the node fails, the reply contains the error. An exception means that the host or the
+        connection to it failed, and implies nothing about the node.
         """
         until = time.monotonic() + timeout
         answers: queue.SimpleQueue[tuple[_Message, float]] = queue.SimpleQueue()
@@ -209,7 +211,7 @@ class Dialogue:
         return answer, sent, received
 
     def watch(self, questions: Sequence[Mapping[str, object]], *, timeout: float) -> Watch:
-        """Have these questions asked from now on; raises as `ask` does."""
+        """Subscribe to queries that the host repeats from now on. Raises the errors of `ask`."""
         until = time.monotonic() + timeout
         stream = self._ready(until)
         number, watch = next(self._numbers), Watch()
@@ -223,7 +225,7 @@ class Dialogue:
         return watch
 
     def _ready(self, until: float) -> Stream:
-        """Wait until the process has begun."""
+        """Wait until the helper process has started, and return its stream."""
         if not self._begun.wait(max(0.0, until - time.monotonic())):
             raise UnsentError(f"{self._transport.host} did not start what asks the node in time")
         if self._failure is not None:
@@ -233,7 +235,7 @@ class Dialogue:
         return self._stream
 
     def _send(self, stream: Stream, message: _Message, until: float) -> None:
-        """Send a line; the host does nothing for a part of one."""
+        """Send a message as one line. The helper ignores an incomplete line."""
         line = json.dumps(message).encode() + b"\n"
         try:
             stream.send(line, timeout=max(0.0, until - time.monotonic()))
@@ -241,14 +243,14 @@ class Dialogue:
             raise UnsentError(f"the connection to its host broke: {error}") from None
 
     def _learn(self, sent: float, times: _Message, received: float) -> None:
-        """Learn from an exchange how the clocks stand."""
+        """Use the timestamps of an exchange to narrow the clock offset."""
         lasted = times["ended"] - times["began"]
         back = max(received - lasted, sent)
         with self._lock:
             self._clock.learn(HostClock(sent=sent, received=back, theirs=times["began"]))
 
     def renew(self) -> None:
-        """Have no connection or program used again that is open now."""
+        """Make the helper discard its open connections and client programs."""
         if self._stream is not None and not self.over:
             with suppress(UnsentError):
                 self._send(self._stream, {"renew": True}, time.monotonic() + _PING)
@@ -261,7 +263,7 @@ class Dialogue:
             command = Command(_PYTHON, become=self._become, keeps_input=True)
             with self._transport.open(command, timeout=_START) as stream:
                 source = program_for_hosts("ask_node.py").encode()
-                with suppress(BrokenPipeError):  # it ended at once, and its exit status says why
+                with suppress(BrokenPipeError):  # it exited early; its status gives the reason
                     stream.send(b"%d\n%s" % (len(source), source), timeout=_START)
                 self._stream = stream
                 if not self._closed:
@@ -287,7 +289,7 @@ class Dialogue:
             watch.end(reason)
 
     def _listen(self, stream: Stream) -> str:
-        """Pass on what the host says until it ends; return why it did."""
+        """Dispatch the helper's messages until it ends, and return the reason why it ended."""
         due = 0.0
         while True:
             for line in stream.lines(timeout=_PING):
@@ -305,7 +307,7 @@ class Dialogue:
             self._ping(stream, time.monotonic())
 
     def _ping(self, stream: Stream, now: float) -> None:
-        """Show that we are here, and read the host's clock."""
+        """Send a keep-alive, whose reply also samples the host's clock."""
         number = next(self._numbers)
         self._pings = {number: now}
         with suppress(UnsentError):
@@ -328,7 +330,7 @@ class Dialogue:
             answers.put((message, received))
 
     def close(self) -> None:
-        """End the process and every program that it started."""
+        """End the helper process and every program that it started."""
         self._closed = True
         if self._stream is not None:
             with suppress(UnsentError):

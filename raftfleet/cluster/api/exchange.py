@@ -1,7 +1,7 @@
-"""One HTTP request and its answer, over a connection that may be kept, before a deadline.
+"""Performs one HTTP request and response on a reusable connection, within a deadline.
 
-Nodes are polled 50 times a second, and `httptools` takes their answers apart in a twentieth of the time that
-`http.client` needs. Most answers are the one before, byte for byte, and are not taken apart again.
+Nodes are polled 50 times per second, and `httptools` parses responses about 20 times faster than
+`http.client`. Most responses are identical to the previous one and are not parsed again.
 """
 
 from __future__ import annotations
@@ -29,11 +29,11 @@ _ENDS_A_LINE: Final = re.compile(r"[\r\n\x00]")
 
 
 class AnswerError(Exception):
-    """There was no answer, or none that can be understood; says which."""
+    """The HTTP request was invalid, or the response was missing or malformed."""
 
 
 def request(host: str, method: str, path: str, headers: Mapping[str, str], body: bytes) -> bytes:
-    """Return a request; raise `AnswerError` for words that would end its first line, or a header."""
+    """Serialize an HTTP request. Raise `AnswerError` if the path or a header would break it."""
     if _ENDS_A_WORD.search(path):
         raise AnswerError(f"a path cannot have spaces or control characters: {path!r}")
     said = {"Host": host, "Accept-Encoding": "identity"}
@@ -46,7 +46,10 @@ def request(host: str, method: str, path: str, headers: Mapping[str, str], body:
 
 
 class Exchanged(NamedTuple):
-    """An answer, whether its connection can be used again, and its bytes if they came at once."""
+    """An HTTP response and whether its connection is reusable (``is_kept``).
+
+    ``whole`` holds the raw bytes if the response arrived in a single read.
+    """
 
     answer: Answer
     is_kept: bool
@@ -54,7 +57,7 @@ class Exchanged(NamedTuple):
 
 
 def exchange(tunnel: Tunnel, sent: bytes, until: float, before: Exchanged | None) -> Exchanged:
-    """Send a request and return the answer, which is the one ``before`` if it has the same bytes."""
+    """Send a request and return the response, reusing ``before`` if the bytes are identical."""
     tunnel.sendall(sent, timeout=left(until))
     data = first = tunnel.recv(_PART, timeout=left(until))
     if before and first == before.whole:
@@ -82,7 +85,7 @@ def exchange(tunnel: Tunnel, sent: bytes, until: float, before: Exchanged | None
 
 
 class _Heard:
-    """What was heard of an answer so far; `httptools` calls it for each part."""
+    """Collects the parts of a response from the callbacks of the `httptools` parser."""
 
     def __init__(self) -> None:
         self.headers: dict[str, str] = {}
@@ -93,7 +96,7 @@ class _Heard:
 
     @property
     def length(self) -> int | None:
-        """How long the body will be, None where that is not said."""
+        """The value of the Content-Length header, or None if it is missing."""
         return int(self.headers["content-length"]) if "content-length" in self.headers else None
 
     def on_header(self, name: bytes, value: bytes) -> None:
@@ -111,7 +114,7 @@ class _Heard:
         self.complete = True
 
     def ends(self) -> None:
-        """Take note that the peer closed the connection, which may end an answer of unknown length."""
+        """Handle a closed connection. Only a response of unspecified length may end this way."""
         if not self._has_headers:
             raise AnswerError("the connection was closed without an answer")
         if self.length is not None or "transfer-encoding" in self.headers:

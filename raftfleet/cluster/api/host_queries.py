@@ -1,7 +1,7 @@
-"""Asks questions of any kind at a node, through a process on its host; see `dialogue.py`.
+"""Runs HTTP, TCP and command-line queries against a node from its host (see `dialogue.py`).
 
-The host asks over HTTP and TCP at the address that requests go to, which is its loopback with
-``api_via: ssh``. Programs run where the node does: on the host, or in the node's container.
+HTTP and TCP queries go to the node's API address, which is the host's loopback address with
+``api_via: ssh``. Client programs run where the node runs: on the host or in its container.
 """
 
 from __future__ import annotations
@@ -35,11 +35,12 @@ _CONTAINER = ExternalContainer.variable
 
 
 class HostQueries:
-    """Asks one node's questions on its host, for any number of threads.
+    """A thread-safe client that queries one node through helper processes on its host.
 
-    There is one process for each user that runs programs; HTTP and TCP go through any of them.
-    ``tls`` says how to connect to the port numbers under TLS: see `ask_node.py`. Those in ``as_root``
-    need a certificate that only root can read.
+    There is one helper for each user that runs client programs. HTTP and TCP queries use any
+    helper.
+    ``tls`` maps port numbers to their TLS settings (see `ask_node.py`). The ports in ``as_root``
+    require a client certificate that only root can read.
     """
 
     def __init__(
@@ -62,12 +63,12 @@ class HostQueries:
         self._watches: dict[tuple[Query, ...], Watch] = {}
 
     def ask(self, question: Query, *, timeout: float) -> Response:
-        """Ask once, now; raises as `Dialogue.ask` does."""
+        """Run a query once and return the response. Raises the errors of `Dialogue.ask`."""
         question = self._placed(question)
         return self._dialogue([question]).ask(self._order(question), timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        """Return the next answers that the host tells; see `Access.latest`."""
+        """Return the next responses to queries that the host repeats (see `Access.latest`)."""
         until = time.monotonic() + timeout
         key = tuple(map(self._placed, questions))
         with self._lock:
@@ -80,14 +81,14 @@ class HostQueries:
         return watch.next(max(0.0, until - time.monotonic()))
 
     def _placed(self, question: Query) -> Query:
-        """Return the question with the program that the host has to start for it."""
+        """Wrap a program query so that it runs inside the node's container, if there is one."""
         if not isinstance(question, ProgramQuery) or not self._variables.get(_CONTAINER):
             return question
         program = program_inside(self._variables, question.program, question.user)
         return replace(question, program=program, user="")
 
     def _dialogue(self, questions: Sequence[Query]) -> Dialogue:
-        """Return the process for questions, started anew when it has ended."""
+        """Return the helper session that can run these queries, starting it if necessary."""
         users = {
             one.user if isinstance(one, ProgramQuery) else "root"
             for one in questions
@@ -107,7 +108,7 @@ class HostQueries:
             return live[user]
 
     def _order(self, question: Query) -> dict[str, object]:
-        """Return a question as `on_host/ask_node.py` takes it."""
+        """Return a query in the message format of `on_host/ask_node.py`."""
         match question:
             case HttpQuery():
                 port = self._port(question.port)
@@ -147,14 +148,14 @@ class HostQueries:
         return self._ports.get(number, Port("", number))
 
     def renew(self) -> None:
-        """Let programs start anew, as the node's process is another one."""
+        """Restart the client programs, because the node's process was replaced."""
         with self._lock:
             dialogues = [*self._dialogues.values()]
         for one in dialogues:
             one.renew()
 
     def close(self) -> None:
-        """End every process on the host; a later question starts one again."""
+        """End all helper processes on the host. A later query starts a new one."""
         with self._lock:
             dialogues, self._dialogues = self._dialogues, {}
             self._watches.clear()

@@ -1,4 +1,4 @@
-"""The routes to a node's ports: directly, through its host's connection, with or without TLS."""
+"""Network routes to a node's ports: direct or through SSH, with or without TLS."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class Route(Protocol):
 
 
 class DirectRoute:
-    """From this machine to an address. ``numbers`` overrides port numbers by port name."""
+    """A direct connection from the controller. ``numbers`` overrides port numbers by port name."""
 
     def __init__(self, address: str, numbers: Mapping[str, int] | None = None) -> None:
         self._address = address
@@ -58,16 +58,16 @@ class DirectRoute:
         return self._address, self._numbers.get(port.name, port.number)
 
     def authority(self, port: Port) -> tuple[str, int]:
-        """Return where connections go."""
+        """Return the address and port number for the Host header."""
         return self.address(port)
 
     def connect(self, port: Port, *, timeout: float) -> Tunnel:
-        """Connect a socket."""
+        """Open a TCP connection to the port."""
         return SocketTunnel(*self.address(port), timeout=timeout)
 
 
 class HostRoute(DirectRoute):
-    """From the node's host, through the connection to it; at the host's loopback by default."""
+    """A connection tunnelled through the node's host, by default to its loopback address."""
 
     def __init__(
         self,
@@ -79,15 +79,15 @@ class HostRoute(DirectRoute):
         self._transport = transport
 
     def connect(self, port: Port, *, timeout: float) -> Tunnel:
-        """Have the host connect."""
+        """Open a tunnel to the port through the connection to the host."""
         return self._transport.tunnel(*self.address(port), timeout=timeout)
 
 
 class TlsRoute:
-    """Another route, under TLS on the ports named in ``ports``.
+    """Adds TLS to another route for the ports named in ``ports``.
 
-    The certificate must be for ``name``, and requests on these ports say so in their Host header:
-    a proxy in front of the node may choose by it.
+    The certificate must be valid for ``name``. Requests also send this name in their Host header,
+    because a proxy in front of the node may route by it.
     """
 
     def __init__(
@@ -101,20 +101,20 @@ class TlsRoute:
 
     @property
     def over_loopback(self) -> bool:
-        """As the route below says: what ends TLS in front of the node may still be elsewhere."""
+        """Whether the underlying route uses loopback. A TLS proxy may still run elsewhere."""
         return self._inner.over_loopback
 
     def address(self, port: Port) -> tuple[str, int]:
-        """Return where the route below goes."""
+        """Return the address and port number of the underlying route."""
         return self._inner.address(port)
 
     def authority(self, port: Port) -> tuple[str, int]:
-        """Return the name the certificate is for, on ports under TLS."""
+        """Return the name and port for the Host header: the certificate's name on TLS ports."""
         name, number = self._inner.authority(port)
         return self._name if port.name in self._ports else name, number
 
     def connect(self, port: Port, *, timeout: float) -> Tunnel:
-        """Connect and shake hands; raises `raftfleet.errors.CertificateError` too."""
+        """Connect and perform the TLS handshake. Raises `CertificateError` if verification fails."""
         tunnel = self._inner.connect(port, timeout=timeout)
         if port.name not in self._ports:
             return tunnel
@@ -123,7 +123,7 @@ class TlsRoute:
 
 
 def is_loopback(address: str) -> bool:
-    """Whether an address is that of whoever connects to it."""
+    """Return whether an address is a loopback address or `localhost`."""
     try:
         return ipaddress.ip_address(address).is_loopback
     except ValueError:

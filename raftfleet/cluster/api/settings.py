@@ -1,6 +1,6 @@
-"""The inventory variables `api_*`: how to connect to a node's API.
+"""Reads the `api_*` variables, which configure the connection to a node's API.
 
-They are read from the inventory and the command line, like everything that describes a cluster.
+Like all variables that describe a cluster, they come from the inventory and the command line.
 """
 
 from __future__ import annotations
@@ -38,34 +38,33 @@ __all__ = [
 
 _PREFIX = "api_"
 ON_HOST = frozenset({"api_host_ca_file", "api_host_cert_file", "api_host_key_file"})
-"""The variables of certificates that stay on the node's host; `api_cert_file` counts more."""
+"""The variables for certificate files on the node's host. `api_cert_file` takes precedence."""
 _VIA = ("direct", "ssh")
 _SCHEMES = ("http", "https")
 _HIGHEST_PORT = 0xFFFF
 
 
 class ApiSettings(Record, frozen=True):
-    """How one node's ports are reached."""
+    """The connection settings for one node's API ports."""
 
     via: str = "direct"
-    """``direct`` or ``ssh``."""
+    """The connection method: ``direct`` or ``ssh``."""
     address: str = ""
-    """Where the ports are, if not at the node's own address."""
+    """The address of the API ports, if it differs from the node's address."""
     ports: Mapping[str, int] = field(default_factory=dict)
-    """Other numbers, by port name."""
+    """Overridden port numbers, by port name."""
     scheme: Mapping[str, str] = field(default_factory=dict)
-    """By port name ``https``; ``*`` stands for the rest."""
+    """``http`` or ``https`` by port name. The key ``*`` sets the default."""
     ca_file: str = ""
-    """PEM on this machine, which replaces the system's CAs."""
+    """A PEM file on the controller that replaces the system's trusted CAs."""
     ca: str = ""
-    """The text of the CA that the node's own configuration names: trusted too where there is no
-    ``ca_file``."""
+    """The PEM text of the CA in the node's configuration. It is trusted unless ``ca_file`` is set."""
     cert_file: str = ""
-    """The certificate that we show to the node."""
+    """The client certificate file on the controller."""
     key_file: str = ""
-    """Its key; one file may hold both."""
+    """The private key of the client certificate, unless ``cert_file`` contains it."""
     host_ca_file: str = ""
-    """The same three on the node's host, which then asks for us, as root."""
+    """The `host_*` files are on the node's host, which then sends the requests as root."""
     host_cert_file: str = ""
     host_key_file: str = ""
     server_name: str = ""
@@ -75,7 +74,7 @@ class ApiSettings(Record, frozen=True):
 
     @property
     def asks_on_host(self) -> bool:
-        """Whether the certificate that the node wants is only on its host."""
+        """Whether the host sends the requests, because only it has the client certificate."""
         return bool(self.host_cert_file) and not self.cert_file
 
     def tls_ports(self, names: Collection[str]) -> frozenset[str]:
@@ -88,9 +87,9 @@ _NAMES = tuple(f"{_PREFIX}{one}" for one in ApiSettings.__struct_fields__)
 
 
 def api_settings_of(node: Node, ports: Collection[str]) -> ApiSettings:
-    """Return a node's settings; ``ports`` are the names of its ports.
+    """Return a node's API settings. ``ports`` are the names of its ports.
 
-    Raises `UsageError` for an unknown word, with the nearest valid one.
+    Raises `UsageError` for a misspelled variable or value, and suggests the closest valid one.
     """
     variables = node.variables
     for name in variables:
@@ -134,7 +133,7 @@ def check_api_settings(system: System, nodes: Sequence[Node]) -> list[str]:
 
 
 def access_to(node: Node, ports: Sequence[Port], transport: Transport) -> NodeAccess:
-    """Return the access to a node, as its variables say; ``transport`` leads to its host."""
+    """Create the API client of a node from its variables. ``transport`` connects to its host."""
     named = {port.name: port for port in ports}
     route = route_to(node, named, transport)
     settings = api_settings_of(node, named)
@@ -149,7 +148,7 @@ def access_to(node: Node, ports: Sequence[Port], transport: Transport) -> NodeAc
 
 
 def _tls_on_host(node: Node, settings: ApiSettings) -> dict[str, object]:
-    """Return what a node's host needs to connect as we do; the files have been checked."""
+    """Return the TLS settings for queries from the node's host. The files are already validated."""
 
     def text(*names: str) -> str:
         return "\n".join(Path(one).expanduser().read_text() for one in names if one)
@@ -171,12 +170,12 @@ def _tls_on_host(node: Node, settings: ApiSettings) -> dict[str, object]:
 
 
 def _certified_name(node: Node, settings: ApiSettings) -> str:
-    # Through SSH the address is the host's loopback, which no certificate is for.
+    # With SSH the address is the host's loopback address, which no certificate includes.
     return settings.server_name or settings.address or node.identity.address
 
 
 def route_to(node: Node, ports: Collection[str], transport: Transport) -> Route:
-    """Return the route to a node's ports, as its variables say."""
+    """Create the route to a node's ports from its variables."""
     settings = api_settings_of(node, ports)
     route: Route
     if settings.via == "ssh" or isinstance(
@@ -193,7 +192,7 @@ def route_to(node: Node, ports: Collection[str], transport: Transport) -> Route:
 
 
 def _context(node: Node, settings: ApiSettings) -> ssl.SSLContext:
-    """Return the TLS settings, with Python's default versions."""
+    """Create the TLS context for a node, with Python's default protocol versions."""
     path = Path(settings.ca_file).expanduser() if settings.ca_file else None
     try:
         context = ssl.create_default_context(cafile=path)
@@ -216,7 +215,7 @@ def _context(node: Node, settings: ApiSettings) -> ssl.SSLContext:
 
 
 def _show_certificate(context: ssl.SSLContext, node: Node, settings: ApiSettings) -> None:
-    """Load the certificate that the node wants of us, and its key."""
+    """Load the client certificate and its private key into the context."""
 
     def fail(name: str, problem: str, hint: str) -> UsageError:
         mark = _value_mark(node.variables, name)

@@ -1,4 +1,4 @@
-"""Whether a port speaks TLS: a server that does says little to those who begin without."""
+"""Detects whether a port uses TLS, because plaintext requests to it fail without a clear error."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _TIMEOUT: Final = 2.0
 
 
 def speaks_tls(node: Node, port: Port, transport: Transport) -> bool:
-    """Connect to a port that the inventory says is without TLS, and shake hands."""
+    """Return whether a TLS handshake succeeds on a port that the inventory declares as plaintext."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
@@ -30,7 +30,7 @@ def speaks_tls(node: Node, port: Port, transport: Transport) -> bool:
         tunnel = route_to(node, {port.name: port}, transport).connect(port, timeout=_TIMEOUT)
         try:
             TlsTunnel(tunnel, context, node.identity.address, node.name, timeout=_TIMEOUT)
-        except CertificateError:  # it wants one of ours
+        except CertificateError:  # the server requires a client certificate
             return True
         finally:
             tunnel.close()

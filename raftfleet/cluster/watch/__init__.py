@@ -1,3 +1,3 @@
-"""Observes a cluster: each node's status, processor time and node list."""
+"""Observes a cluster: each node's status, CPU time, node list and log."""
 
 from __future__ import annotations

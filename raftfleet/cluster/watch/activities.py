@@ -1,6 +1,7 @@
-"""What nodes begin and end, read from their logs as the lines are written.
+"""Follows the nodes' logs to detect when activities, such as a snapshot, begin and end.
 
-Only from when a fault waits for one of these: at the end of a drill the whole logs are collected.
+Logs are followed only once a fault waits for such an activity. Independently of this, the
+complete logs are collected at the end of a drill.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ _JOIN = 10.0
 
 
 class ActivityWatcher:
-    """Follows every node's log between `start` and `stop`; ``markers`` are those of the system."""
+    """Follows every node's log between `start` and `stop`, looking for the system's ``markers``."""
 
     def __init__(
         self,
@@ -57,9 +58,9 @@ class ActivityWatcher:
         self._threads: list[threading.Thread] = []
 
     def start(self) -> None:
-        """Follow the logs, if they are not followed yet, and return when all are.
+        """Start following the logs if necessary, and return once all of them are being followed.
 
-        Raises `TaskError` when one cannot be.
+        Raises `TaskError` if a log cannot be followed.
         """
         with self._turn:
             if not self._threads:
@@ -81,7 +82,7 @@ class ActivityWatcher:
             thread.start()
 
     def stop(self) -> None:
-        """Follow them no more; the commands on the hosts end."""
+        """Stop following the logs, which ends the commands on the hosts."""
         with self._turn:
             self._stopping = True
             self._turn.notify_all()
@@ -116,7 +117,7 @@ class ActivityWatcher:
                 self._take(node, line)
 
     def _take(self, node: str, line: bytes) -> None:
-        """Record what a line says, once: the host may send it twice."""
+        """Record the activities in a log line. Duplicates are ignored: the host may resend a line."""
         now = self._clock.monotonic()
         for stamp, at, message in self._logs[node].said(line):
             written = Interval(min(at.lo, now), min(at.hi, now)) if at else Interval(0.0, now)

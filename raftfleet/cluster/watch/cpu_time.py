@@ -1,7 +1,7 @@
-"""The processor time and state of each node's process, read on its host every second.
+"""Samples the CPU time and state of each node's process once per second.
 
-One command on each host keeps running and prints a line a second: that needs much less
-processor time than a new command each second.
+A long-running command on each host prints one line per second. That costs much less CPU time
+than starting a command for each sample.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ _JOIN = 10.0
 
 
 class CpuTimeSampler:
-    """Samples every node's processor time between `start` and `stop`.
+    """Samples every node's CPU time between `start` and `stop`.
 
-    A host that does not answer is retried later; the journal has no samples of that time.
+    An unreachable host is retried later. The journal has no samples for that period.
     """
 
     def __init__(self, shells: Mapping[str, HostShell], recorder: Recorder, clock: Clock) -> None:
@@ -56,7 +56,7 @@ class CpuTimeSampler:
             thread.start()
 
     def stop(self) -> None:
-        """End every sampler; its command on the host ends with it."""
+        """Stop sampling, which ends the commands on the hosts."""
         with self._turn:
             self._stopping = True
             streams = list(self._streams.values())
@@ -74,7 +74,7 @@ class CpuTimeSampler:
                     self._streams[shell.node.name] = stream
                     self._read_samples(shell.node.name, stream)
             except RaftfleetError:
-                pass  # the observer records that this host does not answer
+                pass  # the observer records unreachable hosts
             with self._turn:
                 if not self._stopping:
                     self._clock.wait(self._turn, _RETRY_AFTER)
@@ -105,7 +105,7 @@ class CpuTimeSampler:
                 since=before.t,
                 cpu=round((now.ticks - before.ticks) / hertz, 4),
                 state=now.state,
-                waited=max(0, now.waited - before.waited) / 1000,  # threads that ended do not count
+                waited=max(0, now.waited - before.waited) / 1000,  # the sum drops when threads exit
                 t=now.t,
             )
         )

@@ -1,4 +1,4 @@
-"""Reads the node lists that nodes have in addition to Raft's membership, every second."""
+"""Polls the list of cluster nodes that some products keep in addition to Raft membership."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ __all__ = ["NodeListWatcher"]
 
 _PERIOD = 1.0
 _TIMEOUT = 16.0
-"""Seconds; a node needs this long when it first queries other nodes that do not answer."""
+"""Timeout in seconds. A node can take this long when it first queries unresponsive peers."""
 _JOIN = 20.0
 
 
@@ -83,7 +83,7 @@ class NodeListWatcher:
     def _read(
         self, name: str, last: tuple[str, ...] | None, since: float
     ) -> tuple[str, ...] | None:
-        """Read once and record a change; return None when there was no answer."""
+        """Read a node's list and record any change. Return None if the node does not respond."""
         try:
             ids = self._peers.ids(self._accesses[name], timeout=_TIMEOUT)
         except AccessError as error:

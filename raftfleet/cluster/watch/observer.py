@@ -1,7 +1,7 @@
-"""Observes the cluster: one thread for each node polls its status.
+"""Observes the cluster by polling each node's status in its own thread.
 
-Another thread records every second how well that worked. One more asks hosts about processes, when
-a node stops answering, or answers although it should not run.
+A second kind of thread records the observation coverage every second. A third checks a node's
+process on its host when the node stops responding, or responds although it should be down.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ PERIOD = 0.02
 """Seconds between two polls of a node."""
 
 TIMEOUT = 1.0
-"""Seconds a poll may take."""
+"""The timeout of one poll, in seconds."""
 
 _TICK = 1.0
 _LOOK = 0.005
@@ -40,10 +40,11 @@ _JOIN = 10.0
 
 
 class Observer:
-    """Observes between `start` and `stop`, and can be started again.
+    """Polls all nodes between `start` and `stop`. It can be restarted.
 
-    ``names`` maps the system's ids to nodes. ``reconcile(node)`` asks a node's host about its
-    process and records changes.
+    ``names`` maps the system's node IDs to node names. ``reconcile(node)`` checks a node's process
+    on
+    its host and records any change.
     """
 
     def __init__(
@@ -64,7 +65,7 @@ class Observer:
         self._timeout = timeout
         self._recheck_after = max(_RECHECK_AFTER, _RECHECK_PERIODS * period)
         self._wakeup = threading.Condition()
-        self._observing = threading.Lock()  # held until `stop`; the cheapest thing to sleep on
+        self._observing = threading.Lock()  # held until `stop`; the cheapest object to sleep on
         self._stopping = True
         self._suspects: dict[str, float] = {}
         self._defects: list[tuple[str, Exception]] = []
@@ -99,7 +100,7 @@ class Observer:
             self._run(f"poll {poller.name}", lambda poller=poller: self._poll(poller))  # type: ignore[misc]
 
     def stop(self) -> None:
-        """End every thread, and record all they have seen."""
+        """Stop all observer threads and flush their observations to the journal."""
         with self._wakeup:
             if not self._stopping:
                 self._observing.release()
@@ -124,7 +125,7 @@ class Observer:
             self.check()
 
     def check(self) -> None:
-        """Raise the error of a thread, if there was one."""
+        """Raise the error of a failed observer thread, if there is one."""
         found = self._defects + [
             (poller.name, poller.defect) for poller in self._pollers.values() if poller.defect
         ]
@@ -134,9 +135,9 @@ class Observer:
             raise RuntimeError(f"watching {where} went wrong: {error!r}") from error
 
     def look_again(self) -> None:
-        """Wait until every node that answers has answered a request sent after this call."""
+        """Wait until every responsive node has responded to a poll sent after this call."""
         called = self._clock.monotonic()
-        deadline = called + 2 * self._timeout  # one request may be under way
+        deadline = called + 2 * self._timeout  # a poll may already be in flight
         while not all(one.missing or one.answered_since(called) for one in self._pollers.values()):
             now = self._clock.monotonic()
             if now > deadline or not self._sleep_until(now + _LOOK):
@@ -209,12 +210,15 @@ class Observer:
                 self._wakeup.notify_all()
 
     def _reconcile_suspects(self) -> None:
-        """Check every suspicious node, at most twice a second, and less often with slow polling."""
+        """Check the process of each node whose responses contradict its known process state.
+
+        A node is checked at most twice per second, and less often if polling is slow.
+        """
         while (name := self._next_suspect()) is not None:
             try:
                 self._reconcile(name)
             except RaftfleetError:
-                continue  # it was recorded when the host did not answer
+                continue  # the unreachable host is already recorded
             finally:
                 self._postpone(name)
 
@@ -229,7 +233,7 @@ class Observer:
         return None
 
     def _postpone(self, name: str) -> None:
-        """Remove a node that is not suspicious any more; check others again later."""
+        """Schedule another check of a node, or drop it if it is no longer suspicious."""
         with self._wakeup:
             if self._pollers[name].suspicious:
                 self._suspects[name] = self._clock.monotonic() + self._recheck_after
@@ -238,9 +242,10 @@ class Observer:
 
 
 def _keep_to_one_processor() -> None:
-    """Keep this thread on the processor of the other pollers.
+    """Pin this thread to the same CPU as the other pollers.
 
-    Python runs one thread at a time, and waking each on another processor costs a quarter of all watching.
+    Python runs one thread at a time. Waking threads on different CPUs accounts for a quarter of the
+    observer's CPU time.
     """
     allowed = sorted(os.sched_getaffinity(0))
     with suppress(OSError):  # some containers forbid it

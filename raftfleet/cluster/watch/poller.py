@@ -1,4 +1,4 @@
-"""Polls one node's status on a schedule, and counts answers and misses."""
+"""Polls one node's status on a schedule, and counts successful and failed polls."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ _SLOWEST = 0.25
 _DOWN = 0.05
 _LONG_DOWN = 0.1
 _LONG = 2.0
-_OFTEN = 0.25  # as often as a host tells of a node that does not change
+_OFTEN = 0.25  # how often a host reports an unchanged status
 _RENEW = 1.0
-"""Seconds after which a client program is started anew that a new process does not answer."""
+"""Seconds between restarts of a client program that gets no response from a restarted node."""
 _PASSWORD_PAUSE = 30.0
 """Seconds before the next poll after a rejected password: the node may lock the account."""
 
@@ -52,7 +52,7 @@ def with_node_names(status: GroupStatus, names: Mapping[str, str]) -> GroupStatu
 
 
 class Tally:
-    """How well a node was observed since the last sample."""
+    """Counts a node's polls, failed polls and longest observation gap since the last sample."""
 
     def __init__(self, now: float) -> None:
         self._lock = threading.Lock()
@@ -71,9 +71,9 @@ class Tally:
                 self._misses += 1
 
     def sample(self, now: float) -> tuple[int, int, float]:
-        """Return polls, misses and the longest time without an answer, and reset them.
+        """Return the numbers of polls and failed polls and the longest gap, and reset them.
 
-        The time since the last answer counts too, although it has not ended.
+        The time since the last response counts as a gap, although it is still open.
         """
         with self._lock:
             sampled = self._polls, self._misses, max(self._gap, now - self._last_answer)
@@ -83,10 +83,10 @@ class Tally:
 
 
 class Poller:
-    """Requests one node's own view and records the answer.
+    """Polls the status that one node reports, and records the responses.
 
-    ``period`` and ``timeout`` are seconds. `poll` sends one request and returns the time of the
-    next.
+    ``period`` and ``timeout`` are in seconds. `poll` sends one request and returns when the next
+    one is due.
     """
 
     def __init__(
@@ -127,7 +127,7 @@ class Poller:
 
     @property
     def missing(self) -> bool:
-        """Whether the latest poll had no answer."""
+        """Whether the latest poll failed."""
         return self._missing_since is not None
 
     def answered_since(self, t: float) -> bool:
@@ -136,7 +136,7 @@ class Poller:
 
     @property
     def suspicious(self) -> bool:
-        """Whether the node's answers contradict what is known about its process."""
+        """Whether the node's responses contradict the known state of its process."""
         process = self._recorder.cluster_state.node(self.name).process
         if self.missing:
             return process is not ProcessState.DOWN
@@ -167,9 +167,9 @@ class Poller:
         return self._next(began)
 
     def _renew(self, now: float) -> None:
-        """Let a client program start anew with the node's process, until it is answered.
+        """Restart the client program after the node restarts, until the node reports a role.
 
-        Some go on for ever without the connection that they had.
+        Some client programs keep running after losing their connection and never reconnect.
         """
         process = self._recorder.cluster_state.node(self.name).incarnation
         changed = process is not None and self._process not in {None, process}
@@ -180,7 +180,7 @@ class Poller:
                 self._access.renew()
 
     def _ask(self, began: float) -> SeenStatus:
-        """Wait for what the node's host tells, or ask the node, if nobody asks it there."""
+        """Return the next status that the node's host reports, or else query the node directly."""
         if self._period <= _OFTEN:
             told = self._system.latest_status(self._access, timeout=self._timeout)
             if told is not None:
@@ -220,13 +220,13 @@ class Poller:
         self.tally.count(now, answered=False)
 
     def interrupted(self, reason: str) -> None:
-        """Record that the node was not observed for a while, for a reason of our own."""
+        """Record an observation gap that the controller caused, for example by being suspended."""
         self._status_recorder.missed(self.name, self._last_answer, self._clock.monotonic(), reason)
 
     def _next(self, began: float) -> float:
-        """Return the next slot of the schedule; missed slots are skipped.
+        """Return the time of the next poll, skipping missed slots.
 
-        What a host tells is waited for at once: it keeps the schedule.
+        If the host does the polling, it also sets the pace, so the next wait begins immediately.
         """
         interval = self._interval()
         now = self._clock.monotonic()

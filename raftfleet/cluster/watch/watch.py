@@ -1,4 +1,4 @@
-"""Starts and stops the observers of a cluster: of statuses, processor time, node lists and logs."""
+"""Starts and stops a cluster's observers of status, CPU time, node lists and logs."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ __all__ = ["ClusterWatch"]
 
 
 class ClusterWatch:
-    """Runs the observer while at least one block uses it."""
+    """Runs a cluster's observers while at least one `observing` block is active."""
 
     def __init__(
         self,
@@ -51,10 +51,11 @@ class ClusterWatch:
 
     @contextmanager
     def observing(self) -> Iterator[Callable[[], None]]:
-        """Observe every node during the block; such blocks may be nested.
+        """Observe every node during the block. Such blocks can be nested.
 
-        Raises the error of an observer thread at its end, unless the block itself raises one; what it is
-        given does so earlier.
+        The error of a failed observer thread is raised at the end, unless the block itself raises.
+        The
+        block receives a function that raises such an error earlier.
         """
         with self._lock:
             self._watchers += 1
@@ -72,12 +73,12 @@ class ClusterWatch:
                     self.close()
 
     def follow_logs(self) -> None:
-        """Follow the nodes' logs from now on, for as long as a block observes."""
+        """Follow the nodes' logs until the outermost `observing` block ends."""
         self._activities.start()
 
     @contextmanager
     def sampling(self) -> Iterator[None]:
-        """Sample processor time and node lists during the block."""
+        """Sample CPU time and node lists during the block."""
         self._cpu_time.start()
         if self._peers:
             self._peers.start()
