@@ -110,8 +110,8 @@ class _Clients:
         path = f"{_OBJECTS}/{name}"
         for turn, host in zip(count(), cycle(server.hosts)):
             began = self._control.now
-            made = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}}
-            body = json.dumps({**made, "data": {"turn": str(turn)}})
+            config_map = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}}
+            body = json.dumps({**config_map, "data": {"turn": str(turn)}})
             with suppress(AccessError, RaftfleetError):  # the host failed, not the API server
                 reason = self._ask(server, host, "PATCH", f"{path}?{_OPTIONS}", body)
                 applied = ChangeApplied(server=server.name, host=host, sent=began, reason=reason)
@@ -139,7 +139,7 @@ class _Clients:
             "body": body,
             "headers": [("Content-Type", "application/apply-patch+yaml")] if body else [],
         }
-        answer, _, _ = self._dialogue(host).hear(question, timeout=_WITHIN)
+        answer, _, _ = self._dialogue(host).ask_raw(question, timeout=_WITHIN)
         if "error" in answer:
             return str(answer["error"])[:_LONGEST_REASON]
         if 200 <= answer["status"] < 300:
@@ -159,5 +159,5 @@ class _Clients:
 
     def close(self) -> None:
         """End the helper processes on the hosts."""
-        for one in self._dialogues.values():
-            one.close()
+        for dialogue in self._dialogues.values():
+            dialogue.close()

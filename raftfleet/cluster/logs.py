@@ -208,7 +208,7 @@ class NodeLogs:
         parts = [self._content(home / one.path, max(0, one.size - _LATEST)) for one in files]
         return self._system.redact(b"\n".join(parts))
 
-    def said(self, line: bytes) -> Iterator[tuple[float, Interval | None, str]]:
+    def messages_in(self, line: bytes) -> Iterator[tuple[float, Interval | None, str]]:
         """Yield when a line that `follow` gave was written, also on our clock, and its message."""
         if self._keeper:
             printed = self._keeper.output_lines(line.decode("utf-8", "replace"))

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["WriteClient", "WriteResult", "write_timeout"]
 
-_MOST_LEGS = 3
+_MAX_REQUESTS = 3
 _REMOVERS = 6
 
 
@@ -89,14 +89,14 @@ class WriteClient:
         by a hash of their names. Each increment of ``turn`` sends every key to the next node.
         """
 
-        def one(named: tuple[str, str]) -> str | None:
-            key, kind = named
+        def remove_key(item: tuple[str, str]) -> str | None:
+            key, kind = item
             via = vias[(crc32(key.encode()) + turn) % len(vias)]
-            done = self.remove(via, kind, key, timeout=write_timeout(kind))
-            return key if done.outcome == "ok" else None
+            result = self.remove(via, kind, key, timeout=write_timeout(kind))
+            return key if result.outcome == "ok" else None
 
         with ThreadPoolExecutor(_REMOVERS, "remove") as pool:
-            return [key for key in pool.map(one, keys.items()) if key is not None]
+            return [key for key in pool.map(remove_key, keys.items()) if key is not None]
 
     def clean_up(self, vias: Sequence[str]) -> list[str]:
         """Remove the objects that held the keys, such as a table, after the keys are deleted.
@@ -105,13 +105,13 @@ class WriteClient:
         """
         clean_up, timeout = self._clean_up, write_timeout("create")
         for via in vias:
-            done = self._follow(via, lambda at, left: clean_up(at, timeout=left), timeout)
-            if done.outcome == "ok":
+            result = self._follow(via, lambda at, left: clean_up(at, timeout=left), timeout)
+            if result.outcome == "ok":
                 return []
-        return [f"what the writes needed: {done.reason}"] if vias else []
+        return [f"objects created for the workload: {result.reason}"] if vias else []
 
     def _follow(
-        self, via: str, ask: Callable[[Access, float], WriteOutcome | CasMismatch], timeout: float
+        self, via: str, send: Callable[[Access, float], WriteOutcome | CasMismatch], timeout: float
     ) -> WriteResult:
         """Send the write. After a rejection, which wrote nothing, retry at the reported leader."""
         legs: list[WriteRequest] = []
@@ -119,18 +119,18 @@ class WriteClient:
         until, node = first + timeout, via
         while True:
             sent = self._clock.monotonic()
-            said = ask(self._accesses[node], max(0.001, until - sent))
-            legs.append(_leg(node, sent, self._clock.monotonic(), said))
-            following = self._nodes.get(said.leader) if isinstance(said, Refused) else None
+            response = send(self._accesses[node], max(0.001, until - sent))
+            legs.append(_leg(node, sent, self._clock.monotonic(), response))
+            leader = self._nodes.get(response.leader) if isinstance(response, Refused) else None
             tried = {leg.via for leg in legs}
             if (
-                following is None
-                or following in tried
-                or len(legs) == _MOST_LEGS
+                leader is None
+                or leader in tried
+                or len(legs) == _MAX_REQUESTS
                 or self._clock.monotonic() >= until
             ):
                 break
-            node = following
+            node = leader
         last = legs[-1]
         return WriteResult(
             outcome=last.outcome,
@@ -144,10 +144,12 @@ class WriteClient:
 _LONGEST_REASON = 200
 
 
-def _leg(via: str, sent: float, answered: float, said: WriteOutcome | CasMismatch) -> WriteRequest:
-    if isinstance(said, Ack):
+def _leg(
+    via: str, sent: float, answered: float, response: WriteOutcome | CasMismatch
+) -> WriteRequest:
+    if isinstance(response, Ack):
         return WriteRequest(via, sent, answered, "ok")
-    if isinstance(said, CasMismatch):
+    if isinstance(response, CasMismatch):
         return WriteRequest(via, sent, answered, "differs")
-    outcome = "refused" if isinstance(said, Refused) else "unknown"
-    return WriteRequest(via, sent, answered, outcome, said.reason[:_LONGEST_REASON])
+    outcome = "refused" if isinstance(response, Refused) else "unknown"
+    return WriteRequest(via, sent, answered, outcome, response.reason[:_LONGEST_REASON])

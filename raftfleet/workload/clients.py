@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Clients"]
 
-_LONGEST_TURN: Final = 5.0
+_MAX_PERIOD: Final = 5.0
 """Maximum seconds between two operations of a client.
 
 The interval is one second per node, to keep the load low. The cap ensures timely lease renewal.
@@ -58,11 +58,11 @@ class Clients:
             # the replicas' data is being compared.
             name = prefix.rstrip("-")
             self._jobs += [Lock(requests, f"{name}.lock"), LastingLease(requests, f"{name}.lease")]
-        self._period = min(float(len(accesses)), _LONGEST_TURN)
-        self._turn = threading.Condition()
+        self._period = min(float(len(accesses)), _MAX_PERIOD)
+        self._wakeup = threading.Condition()
         self._ending = False
         self._threads: list[threading.Thread] = []
-        self._defect: Exception | None = None
+        self._error: Exception | None = None
 
     @property
     def keys(self) -> list[str]:
@@ -83,29 +83,29 @@ class Clients:
 
     def end(self) -> None:
         """Stop the clients, release their locks, and raise the first error of a client thread."""
-        with self._turn:
+        with self._wakeup:
             self._ending = True
-            self._turn.notify_all()
+            self._wakeup.notify_all()
         if not self._threads:
             return
         while self._threads:
             self._threads.pop().join()
         for job in self._jobs:
             job.end()
-        if self._defect is not None:
-            raise self._defect
+        if self._error is not None:
+            raise self._error
 
     def _work(self, via: str) -> None:
         try:
             while not self._ending:
                 now = self._clock.monotonic()
                 turn = int(now // self._period) + 1
-                with self._turn:
+                with self._wakeup:
                     if not self._ending:
-                        self._clock.wait(self._turn, turn * self._period - now)
+                        self._clock.wait(self._wakeup, turn * self._period - now)
                 down = self._recorder.cluster_state.node(via).process is ProcessState.DOWN
                 if not (down or self._ending):
                     job = self._jobs[turn % len(self._jobs)]
                     job.act(via, self._accesses[via], turn // len(self._jobs))
         except Exception as error:  # noqa: BLE001 - kept, and raised by `end`
-            self._defect = self._defect or error
+            self._error = self._error or error

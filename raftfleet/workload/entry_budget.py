@@ -54,9 +54,9 @@ class EntryBudget:
             for node in cluster_state.nodes:
                 if node in logs:
                     self._held[node, group] = logs[node]
-                lacks = longest - self._held.setdefault((node, group), longest)
-                if node not in live and lacks > self.used:
-                    self.used, self.behind = lacks, node
+                missed = longest - self._held.setdefault((node, group), longest)
+                if node not in live and missed > self.used:
+                    self.used, self.behind = missed, node
         return self._pace()
 
     @property
@@ -67,10 +67,10 @@ class EntryBudget:
     @staticmethod
     def _logs(cluster_state: ClusterState, group: str, live: set[str]) -> Mapping[str, int]:
         """Return the last log index of each live node."""
-        shown = {node: cluster_state.status(node, group) for node in live}
+        statuses = {node: cluster_state.status(node, group) for node in live}
         return {
             node: status.last_log
-            for node, status in shown.items()
+            for node, status in statuses.items()
             if status is not None and status.last_log is not None
         }
 

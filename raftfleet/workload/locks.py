@@ -135,14 +135,14 @@ class LastingLease:
         self._holder = 0
 
 
-def _outcome_of(said: WriteOutcome | CasMismatch) -> tuple[str, str]:
+def _outcome_of(response: WriteOutcome | CasMismatch) -> tuple[str, str]:
     """Return the journal's outcome name for a response, and the reason for a failure."""
-    match said:
+    match response:
         case Ack():
             return "ok", ""
         case CasMismatch():
             return "differs", ""
         case Refused():
-            return "refused", said.reason
+            return "refused", response.reason
         case Unknown():
-            return "unknown", said.reason
+            return "unknown", response.reason

@@ -90,7 +90,7 @@ class ReadBack:
         values, stored, problem = self._values(self._accesses[name], registers, creates)
         held = {key: key for key in stored}
         held |= {key: value for key, value in values.items() if value is not None}
-        lacks = sorted(wanted - held.keys())
+        missing = sorted(wanted - held.keys())
         without_quorum = awaits_quorum(self._recorder.cluster_state, name)
         read = ev.StoreRead(node=name, round=number, sent=sent, without_quorum=without_quorum)
         if problem:
@@ -109,7 +109,7 @@ class ReadBack:
                     count=len(held),
                     digest=_digest(held),
                     asked=len(wanted),
-                    lacks=MissingKeys(len(lacks), tuple(lacks[:_NAMED])),
+                    lacks=MissingKeys(len(missing), tuple(missing[:_NAMED])),
                 )
             )
             if listing := self._system.listing:
@@ -119,7 +119,9 @@ class ReadBack:
                     number,
                     stored if self._system.store else held.keys() & set(creates),
                 )
-        return len(lacks) + sum(keys.newer(key, values[key]) for key in registers if key in values)
+        return len(missing) + sum(
+            keys.newer(key, values[key]) for key in registers if key in values
+        )
 
     def _values(
         self, access: Access, registers: Sequence[str], creates: Sequence[str]

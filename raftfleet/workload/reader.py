@@ -26,11 +26,11 @@ if TYPE_CHECKING:
 __all__ = ["Reader"]
 
 _TIMEOUT = 3.0
-_UNDER_WAY = 12
+_MAX_IN_FLIGHT = 12
 """Maximum concurrent reads through one node. A paused node serves its queued reads on resume."""
 _PERIOD = 0.05
 """Minimum seconds between two reads through the same node."""
-_AGO = 24
+_LOCAL_READ_LAG = 24
 """How many writes old the key is that is read from systems that only offer local reads.
 
 A replica's local data is allowed to lag slightly.
@@ -53,13 +53,13 @@ class Reader:
         self._lock = threading.Lock()
         self._last = dict.fromkeys(accesses, 0.0)
         self._under_way: Counter[str] = Counter()
-        self._keys: deque[str] = deque(maxlen=1 if self._latest else _AGO)
+        self._keys: deque[str] = deque(maxlen=1 if self._latest else _LOCAL_READ_LAG)
         self._pool: ThreadPoolExecutor | None = None
         self.defect: Exception | None = None
 
     def start(self) -> None:
         """Start issuing reads for acknowledged writes."""
-        self._pool = ThreadPoolExecutor(_UNDER_WAY * len(self._accesses), "write: read")
+        self._pool = ThreadPoolExecutor(_MAX_IN_FLIGHT * len(self._accesses), "write: read")
 
     def end(self) -> None:
         """Stop reading, wait for reads in flight, and raise the first error of a reader thread."""
@@ -78,7 +78,7 @@ class Reader:
             if self._pool is not None and via is not None:
                 self._under_way[via] += 1
                 self._last[via] = self._clock.monotonic()
-                self._pool.submit(self._one, via, self._keys[0])
+                self._pool.submit(self._read_key, via, self._keys[0])
 
     def _next(self) -> str | None:
         """Return the least recently read node, or None if all nodes are busy or were just read."""
@@ -86,13 +86,13 @@ class Reader:
         free = [
             name
             for name, last in self._last.items()
-            if self._under_way[name] < _UNDER_WAY
+            if self._under_way[name] < _MAX_IN_FLIGHT
             and self._clock.monotonic() - last >= _PERIOD
             and cluster_state.node(name).process is not ProcessState.DOWN
         ]
         return min(free, key=self._last.__getitem__, default=None)
 
-    def _one(self, via: str, key: str) -> None:
+    def _read_key(self, via: str, key: str) -> None:
         sent, values, reason = self._clock.monotonic(), {}, ""
         try:
             values = dict(self._read(self._accesses[via], [key], timeout=_TIMEOUT))

@@ -62,14 +62,14 @@ def find_residual_keys(
     so hold the cluster lock when you call this.
     """
     journals: dict[str, Journal] = {}
-    for folder in (run for one in list_runs(runs) for run in runs_of(one)):
+    for directory in (run for entry in list_runs(runs) for run in runs_of(entry)):
         with suppress(JournalError, OSError):  # a corrupt journal cannot identify its keys
-            file = journal_of(folder)
+            file = journal_of(directory)
             raw = unpacked(file.read_bytes(), file)
-            if _may_have_leftovers(raw):
+            if _may_have_residue(raw):
                 journal = parse_journal(raw, file, live=True)
                 if not journal.unreadable:
-                    journals[folder.name] = journal
+                    journals[directory.name] = journal
     later = tuple(
         event.prefix
         for journal in journals.values()
@@ -80,10 +80,10 @@ def find_residual_keys(
     for name, journal in journals.items():
         described = journal.of(ev.ClusterDescribed)
         if described and (nodes is None or set(described[-1].nodes) == set(nodes)):
-            yield from _of(name, journal, later)
+            yield from _residue_of(name, journal, later)
 
 
-def _may_have_leftovers(raw: bytes) -> bool:
+def _may_have_residue(raw: bytes) -> bool:
     """Check cheaply whether a run could have left keys. Parsing its journal takes a second."""
     removed = b'"write.removed"' in raw
     if b'"write.writer_started"' not in raw:
@@ -91,18 +91,20 @@ def _may_have_leftovers(raw: bytes) -> bool:
     return b'"run.ended"' not in raw[-_LAST:] or (removed and b'"left":{' in raw)
 
 
-def _of(run: str, journal: Journal, later: tuple[str, ...]) -> Iterator[ResidualKeys]:
+def _residue_of(run: str, journal: Journal, later: tuple[str, ...]) -> Iterator[ResidualKeys]:
     """Yield the keys of a run that may still exist, separating those that are ``unclear``."""
     writes = journal.of(ev.WriteEnded)
     unknown = Counter(write.writer for write in writes if write.outcome == "unknown")
     registers: dict[bool, list[str]] = {False: [], True: []}
     prefixes: dict[bool, list[str]] = {False: [], True: []}
-    of_clients = SharedKey.names(use.key for use in journal.of(ev.SharedKeyUsed))
+    shared_keys = SharedKey.names(use.key for use in journal.of(ev.SharedKeyUsed))
     for writer, keep in _left_behind(journal):
         if keep or writer.prefix.startswith(later):
             continue
-        for prefix in [one for one in of_clients if writer.prefix.startswith(one)]:
-            registers[keep is None] += of_clients.pop(prefix)
+        for prefix in [
+            candidate for candidate in shared_keys if writer.prefix.startswith(candidate)
+        ]:
+            registers[keep is None] += shared_keys.pop(prefix)
         if writer.kind == "create":
             prefixes[keep is None].append(writer.prefix)
         else:
@@ -116,8 +118,14 @@ def _of(run: str, journal: Journal, later: tuple[str, ...]) -> Iterator[Residual
                 for prefix in prefixes[unclear]
                 for key in Creates.names(prefix, (write.key for write in writes))
             ]
-            names = (registers[unclear], prefixes[unclear])
-            yield ResidualKeys(run, shared, *names, unclear, created)
+            yield ResidualKeys(
+                run=run,
+                prefix=shared,
+                registers=registers[unclear],
+                prefixes=prefixes[unclear],
+                unclear=unclear,
+                created=created,
+            )
 
 
 def _left_behind(journal: Journal) -> Iterator[tuple[ev.WriterStarted, bool | None]]:
@@ -145,13 +153,13 @@ def remove(
     Raises `AccessError` if no node responds.
     """
     left = _still_stored(system, accesses, what)
-    there = len(left)
-    entries = WriteClient(system, accesses, clock)
+    total = len(left)
+    client = WriteClient(system, accesses, clock)
     for turn in range(len(accesses)):  # retry failed deletions through the next node
-        for key in entries.remove_all(left, list(accesses), turn=turn):
+        for key in client.remove_all(left, list(accesses), turn=turn):
             del left[key]
-    gone, stayed = there - len(left), sorted(left) or entries.clean_up(list(accesses))
-    return ev.WritesRemoved(prefix=what.prefix, count=gone, left=MissingKeys.of(stayed))
+    removed, remaining = total - len(left), sorted(left) or client.clean_up(list(accesses))
+    return ev.WritesRemoved(prefix=what.prefix, count=removed, left=MissingKeys.of(remaining))
 
 
 def _still_stored(
@@ -159,23 +167,23 @@ def _still_stored(
 ) -> dict[str, str]:
     """Return the keys that exist on any node, with their kinds."""
     writes, store = needed(system.writes, "writes", system), system.store
-    found: dict[str, str] = {}
+    existing: dict[str, str] = {}
     problem: AccessError | None = None
     answered = False
     for access in accesses.values():
         try:
             values = writes.read(access, what.registers, timeout=_TIMEOUT)
-            found |= {key: "register" for key, value in values.items() if value is not None}
+            existing |= {key: "register" for key, value in values.items() if value is not None}
             if store:
                 for prefix in what.prefixes:
                     keys = store.keys(access, prefix, timeout=_TIMEOUT)
-                    found |= dict.fromkeys(keys, "create")
+                    existing |= dict.fromkeys(keys, "create")
             elif what.created:
                 values = writes.read(access, what.created, timeout=_TIMEOUT)
-                found |= {key: "create" for key, value in values.items() if value is not None}
+                existing |= {key: "create" for key, value in values.items() if value is not None}
             answered = True
         except AccessError as error:
             problem = error
     if problem is not None and not answered:
         raise problem
-    return found
+    return existing

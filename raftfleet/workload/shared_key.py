@@ -23,7 +23,7 @@ __all__ = ["SharedKey"]
 _NAME: Final = "shared-"
 _TIMEOUT: Final = 5.0
 _KINDS: Final = ("read", "read", "swap", "swap", "write")
-_MOST_UNKNOWN: Final = 4
+_MAX_UNKNOWN: Final = 4
 """Maximum pending writes of unknown outcome per key. Each doubles the possible linearizations."""
 
 
@@ -51,7 +51,7 @@ class SharedKey:
         self._lock = threading.Lock()
         self._changes = 0
         self.keys: list[str] = []
-        self._follow()
+        self._next_key()
 
     @staticmethod
     def names(used: Iterable[str]) -> dict[str, list[str]]:
@@ -65,7 +65,7 @@ class SharedKey:
             for prefix, count in last.items()
         }
 
-    def _follow(self) -> None:
+    def _next_key(self) -> None:
         """Switch to a new key."""
         self._key = f"{self._prefix}{_NAME}{len(self.keys) + 1}"
         self._value: str | None = None
@@ -86,12 +86,12 @@ class SharedKey:
                 read = self._reads.latest(at, [key], timeout=_TIMEOUT)[key]
                 outcome = "ok"
             else:
-                done = (
+                result = (
                     self._client.swap(via, key, expected, value, timeout=_TIMEOUT)
                     if kind == "swap"
                     else self._client.write(via, "register", key, value, timeout=_TIMEOUT)
                 )
-                outcome, reason = done.outcome, done.reason
+                outcome, reason = result.outcome, result.reason
         except AccessError as error:
             outcome, reason = "unknown", str(error)
         ended = ev.SharedKeyUsed(
@@ -107,17 +107,17 @@ class SharedKey:
         self._recorder.record(ended)
         with self._lock:
             if key == self._key:
-                self._learn(ended)
+                self._update(ended)
 
-    def _learn(self, ended: ev.SharedKeyUsed) -> None:
+    def _update(self, ended: ev.SharedKeyUsed) -> None:
         if ended.outcome == "ok":
             self._value = ended.value
             if self._value is not None and not self._replaces:
-                self._follow()
+                self._next_key()
         elif ended.outcome == "unknown" and ended.kind != "read":
             self._unknown += 1
-            if self._unknown == _MOST_UNKNOWN or not self._reads:
-                self._follow()
+            if self._unknown == _MAX_UNKNOWN or not self._reads:
+                self._next_key()
 
     def end(self) -> None:
         """Do nothing: this workload holds no lock or lease."""

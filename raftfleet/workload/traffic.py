@@ -38,8 +38,8 @@ if TYPE_CHECKING:
 
 __all__ = ["Rates", "Traffic"]
 
-_LOOK = 0.2
-_REMOVE_AGAIN = 3
+_CHECK_INTERVAL = 0.2
+_REMOVE_ATTEMPTS = 3
 _LONGEST_NAME = 60
 """Maximum bytes of a node name within a key. Some products limit keys to 128 characters."""
 
@@ -115,7 +115,7 @@ class Traffic:
         self._pace: Pace | None = None
         self._running = threading.Event()
         self._pacing: threading.Thread | None = None
-        self._defect: Exception | None = None
+        self._error: Exception | None = None
 
     # --- writing on schedule -----------------------------------------------------------------
 
@@ -140,8 +140,8 @@ class Traffic:
             self._pacing = None
         self._set_pace(None)
         self._reader.end()
-        if self._defect is not None:
-            raise self._defect
+        if self._error is not None:
+            raise self._error
 
     @contextmanager
     def paused(self) -> Iterator[None]:
@@ -193,13 +193,13 @@ class Traffic:
         try:
             while self._running.is_set():
                 with turn:
-                    self._clock.wait(turn, _LOOK)
+                    self._clock.wait(turn, _CHECK_INTERVAL)
                 with self._lock:
                     pace = self.budget.look(self._recorder.cluster_state)
                     if self._running.is_set() and self._pace is not None and pace is not self._pace:
                         self._set_pace(pace)
         except Exception as error:  # noqa: BLE001 - kept, and raised by `end`
-            self._defect = error
+            self._error = error
 
     def _set_pace(self, pace: Pace | None) -> None:
         """Set the pace of every writer; None stops them."""
@@ -234,21 +234,21 @@ class Traffic:
         Otherwise
         returns a message with the nodes that fell short and the latest error.
         """
-        deadline, turn = Deadline.after(timeout, self._clock), threading.Condition()
+        deadline, wakeup = Deadline.after(timeout, self._clock), threading.Condition()
         what = f"{each} writes through {node or 'every node'}"
-        with self._recorder.waiting(what, timeout) as wait, turn:
-            while lacking := self._nodes_below(each, before, node):
+        with self._recorder.waiting(what, timeout) as wait, wakeup:
+            while short := self._nodes_below(each, before, node):
                 self._check()
-                failed = next((one for one in lacking if self._failed.get(one)), None)
-                instead = (
-                    f"; the last answer through {failed}: {self._failed[failed]}" if failed else ""
+                failed = next((name for name in short if self._failed.get(name)), None)
+                last_error = (
+                    f"; last response from {failed}: {self._failed[failed]}" if failed else ""
                 )
-                who = ", ".join(lacking)
-                wait.last_seen = f"{who}: fewer than {each} writes acknowledged{instead}"
+                names = ", ".join(short)
+                wait.last_seen = f"{names}: fewer than {each} writes acknowledged{last_error}"
                 if deadline.passed or self._stop.is_set():
                     wait.met = False
                     return wait.last_seen
-                self._clock.wait(turn, min(_LOOK, deadline.left))
+                self._clock.wait(wakeup, min(_CHECK_INTERVAL, deadline.left))
             wait.last_seen = ""
         return None
 
@@ -259,11 +259,11 @@ class Traffic:
                 raise writer.defect
 
     def _nodes_below(self, each: int, before: Mapping[str, int], node: str | None) -> list[str]:
-        found = self.acknowledged()
+        counts = self.acknowledged()
         names = self._recorder.cluster_state.live() if node is None else [node]
-        return [name for name in names if found[name] - before.get(name, 0) < each]
+        return [name for name in names if counts[name] - before.get(name, 0) < each]
 
-    # --- writing at once ---------------------------------------------------------------------
+    # --- bursts ------------------------------------------------------------------------------
 
     def burst(self, kind: str, count: int, vias: Sequence[str]) -> int:
         """Write ``count`` times, as fast as possible; return how many were acknowledged."""
@@ -284,7 +284,7 @@ class Traffic:
             )
             return sum(done)
 
-    # --- afterwards --------------------------------------------------------------------------
+    # --- read-back and clean-up --------------------------------------------------------------
 
     def read_back(self, nodes: Sequence[str]) -> dict[str, int]:
         """Read back from these nodes and return each node's number of missing acknowledged writes."""
@@ -293,7 +293,7 @@ class Traffic:
     def remove(self) -> int:
         """Delete all keys that may have been written, and return the number that remain."""
         self.written.add(self._clients.keys, "register")
-        for _ in range(_REMOVE_AGAIN):
+        for _ in range(_REMOVE_ATTEMPTS):
             left = self.written.left
             live = self._recorder.cluster_state.live()
             if not left or not live or (self._stop.is_set() and not live):

@@ -46,7 +46,7 @@ class Schedule:
         self.next = start
         self.period = period
         self._most = most
-        self._under_way = 0
+        self._in_flight = 0
         self._missed: list[float] = []
         self._reason = ""
 
@@ -59,12 +59,12 @@ class Schedule:
         missed: list[Missed] = []
         while self.next <= now:
             slot, self.next = self.next, self.next + self.period
-            if self._under_way < self._most and (free is None or len(sent) < free):
+            if self._in_flight < self._most and (free is None or len(sent) < free):
                 missed += self._report_missed()
                 sent.append(slot)
-                self._under_way += 1
+                self._in_flight += 1
             else:
-                self._reason = f"{self._under_way} writes were under way"
+                self._reason = f"{self._in_flight} writes were in flight"
                 self._missed.append(slot)
         if self._missed and now - self._missed[0] >= _REPORT_AFTER:
             missed += self._report_missed()
@@ -72,12 +72,12 @@ class Schedule:
 
     def done(self) -> None:
         """Note that a write has finished."""
-        self._under_way -= 1
+        self._in_flight -= 1
 
     @property
     def under_way(self) -> int:
         """The number of writes in flight."""
-        return self._under_way
+        return self._in_flight
 
     def end(self) -> list[Missed]:
         """Return the missed slots that were not reported yet."""
@@ -86,9 +86,9 @@ class Schedule:
     def _report_missed(self) -> list[Missed]:
         if not self._missed:
             return []
-        found = Missed(self._missed[0], self._missed[-1], len(self._missed), self._reason)
+        missed = Missed(self._missed[0], self._missed[-1], len(self._missed), self._reason)
         self._missed = []
-        return [found]
+        return [missed]
 
 
 class Writer:
@@ -127,10 +127,10 @@ class Writer:
         self._most = most
         self._timeout = timeout
         self._on_ended = on_ended
-        self._turn = threading.Condition()
+        self._wakeup = threading.Condition()
         self._ending = False
-        self._times = 0
-        self._shown = name
+        self._starts = 0
+        self._journal_name = name
         self._thread: threading.Thread | None = None
 
     # --- on schedule -------------------------------------------------------------------------
@@ -140,15 +140,15 @@ class Writer:
         self._ending = False
         self._open(period)
         self._thread = threading.Thread(
-            target=self._run, args=(period, after), name=f"write: {self._shown}", daemon=True
+            target=self._run, args=(period, after), name=f"write: {self._journal_name}", daemon=True
         )
         self._thread.start()
 
     def end(self) -> None:
         """Stop sending, wait for writes in flight, and raise the first unexpected error."""
-        with self._turn:
+        with self._wakeup:
             self._ending = True
-            self._turn.notify_all()
+            self._wakeup.notify_all()
         if self._thread is not None:
             self._thread.join()
             self._thread = None
@@ -156,36 +156,40 @@ class Writer:
             raise self.defect
 
     def _open(self, period: float) -> None:
-        self._times += 1
-        self._shown = self.name if self._times == 1 else f"{self.name} ({self._times})"
+        self._starts += 1
+        self._journal_name = self.name if self._starts == 1 else f"{self.name} ({self._starts})"
         self._recorder.record(
             ev.WriterStarted(
-                writer=self._shown, kind=self.kind, via=self.via, period=period, prefix=self._prefix
+                writer=self._journal_name,
+                kind=self.kind,
+                via=self.via,
+                period=period,
+                prefix=self._prefix,
             )
         )
 
     def _run(self, period: float, after: float) -> None:
         schedule = Schedule(self._clock.monotonic() + after, period, self._most)
-        with ThreadPoolExecutor(self._most, self._shown) as pool:
+        with ThreadPoolExecutor(self._most, self._journal_name) as pool:
             while not self._ending:
                 self._send_due(schedule, pool)
-            with self._turn:
+            with self._wakeup:
                 while schedule.under_way:
-                    self._clock.wait(self._turn, self._timeout)
+                    self._clock.wait(self._wakeup, self._timeout)
         self._record_missed(schedule.end())
-        self._recorder.record(ev.WriterStopped(writer=self._shown))
+        self._recorder.record(ev.WriterStopped(writer=self._journal_name))
 
     def _send_due(self, schedule: Schedule, pool: ThreadPoolExecutor) -> None:
         """Send the writes that are due, and wait until the next one is."""
-        with self._turn:
+        with self._wakeup:
             slots, missed = schedule.take(self._clock.monotonic())
         self._record_missed(missed)
         for slot in slots:
             pool.submit(self._send, schedule, slot)
-        with self._turn:
+        with self._wakeup:
             left = schedule.next - self._clock.monotonic()
             if left > 0 and not self._ending:
-                self._clock.wait(self._turn, left)
+                self._clock.wait(self._wakeup, left)
 
     def _send(self, schedule: Schedule, slot: float) -> None:
         try:
@@ -193,9 +197,9 @@ class Writer:
         except Exception as error:  # noqa: BLE001 - kept, and raised by `end`
             self.defect = self.defect or error
         finally:
-            with self._turn:
+            with self._wakeup:
                 schedule.done()
-                self._turn.notify_all()
+                self._wakeup.notify_all()
 
     def _write(self, slot: float) -> ev.WriteEnded | None:
         """Write once; a slot for which no key is free is skipped."""
@@ -204,40 +208,40 @@ class Writer:
             self._record_missed([Missed(slot, slot, 1, "every key was in use")])
             return None
         key, value = taken
-        done = self._client.write(self.via, self.kind, key, value, timeout=self._timeout)
+        result = self._client.write(self.via, self.kind, key, value, timeout=self._timeout)
         ended = self._recorder.record(
             ev.WriteEnded(
-                t=done.ended,
-                writer=self._shown,
+                t=result.ended,
+                writer=self._journal_name,
                 via=self.via,
                 key=key,
                 value=value,
-                sent=done.sent,
-                outcome=done.outcome,
+                sent=result.sent,
+                outcome=result.outcome,
                 intended=slot,
-                reason=done.reason,
-                legs=done.legs,
+                reason=result.reason,
+                legs=result.legs,
             )
         )
-        self.acknowledged += done.outcome == "ok"
+        self.acknowledged += result.outcome == "ok"
         self._on_ended(self.kind, ended)
-        self._keys.give_back(key, done.outcome)
+        self._keys.give_back(key, result.outcome)
         return ended
 
     def _record_missed(self, missed: list[Missed]) -> None:
-        for one in missed:
+        for slots in missed:
             self._recorder.record(
                 ev.WriteSkipped(
-                    writer=self._shown,
+                    writer=self._journal_name,
                     via=self.via,
-                    intended=one.intended,
-                    until=one.until,
-                    count=one.count,
-                    reason=one.reason,
+                    intended=slots.intended,
+                    until=slots.until,
+                    count=slots.count,
+                    reason=slots.reason,
                 )
             )
 
-    # --- one after another -------------------------------------------------------------------
+    # --- bursts ------------------------------------------------------------------------------
 
     def burst(self, count: int, stopping: Callable[[], bool]) -> int:
         """Send ``count`` writes one after another; return how many were acknowledged."""
@@ -248,5 +252,5 @@ class Writer:
                 break
             ended = self._write(self._clock.monotonic())
             acknowledged += ended is not None and ended.outcome == "ok"
-        self._recorder.record(ev.WriterStopped(writer=self._shown))
+        self._recorder.record(ev.WriterStopped(writer=self._journal_name))
         return acknowledged

@@ -101,7 +101,7 @@ def scene() -> Scene:
 def test_they_work_at_the_same_moments_and_give_back_what_they_hold(
     scene: Scene, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("raftfleet.workload.clients._LONGEST_TURN", 0.5)
+    monkeypatch.setattr("raftfleet.workload.clients._MAX_PERIOD", 0.5)
     clients, clock = scene.clients(), SystemClock()
     clients.begin()
     deadline = clock.monotonic() + 20

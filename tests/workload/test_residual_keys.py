@@ -106,7 +106,7 @@ def test_what_was_made_for_the_keys_goes_last(
     if isinstance(outcome, Ack):
         assert (len(stored), done.left.count) == (1, 0)
     else:
-        assert done.left.examples == ("what the writes needed: no answer",)
+        assert done.left.examples == ("objects created for the workload: no answer",)
 
 
 def test_keys_are_known_by_name_where_a_system_cannot_list_them(dead: Dead, tmp_path: Path) -> None:

@@ -31,14 +31,14 @@ def test_no_more_than_so_many_are_under_way_and_the_rest_is_missed() -> None:
     assert [round(slot, 1) for slot in sent] == [0.5]
     (told,) = missed
     assert (round(told.intended, 1), round(told.until, 1), told.count) == (0.2, 0.4, 3)
-    assert told.reason == "2 writes were under way"
+    assert told.reason == "2 writes were in flight"
 
 
 def test_what_stays_missed_is_told_every_second() -> None:
     schedule = Schedule(0.0, 0.5, most=1)
     schedule.take(0.0)
     assert schedule.take(1.0)[1] == []
-    assert schedule.take(1.5) == ([], [Missed(0.5, 1.5, 3, "1 writes were under way")])
+    assert schedule.take(1.5) == ([], [Missed(0.5, 1.5, 3, "1 writes were in flight")])
     assert schedule.take(2.0)[1] == []
-    assert schedule.end() == [Missed(2.0, 2.0, 1, "1 writes were under way")]
+    assert schedule.end() == [Missed(2.0, 2.0, 1, "1 writes were in flight")]
     assert schedule.end() == []

@@ -52,7 +52,7 @@ class NodeAccess:
         self.node = node
         self._ports = ports
         self._route = route or DirectRoute(node.identity.address)
-        self._questions = questions
+        self._queries = questions
         self._ports_on_host = frozenset(on_host)
         self._lock = threading.Lock()
         self._idle: dict[str, list[_Connection]] = {}
@@ -80,10 +80,10 @@ class NodeAccess:
         allow forwarding, and `CertificateError` if the node's certificate is not trusted.
         """
         if port in self._ports_on_host:
-            given = tuple((headers or {}).items())
-            question = HttpQuery(self._ports[port].number, path, method, body.decode(), given)
-            said = self._on_host.ask(question, timeout=timeout)
-            return Answer(said.status, {}, said.text.encode())
+            header_items = tuple((headers or {}).items())
+            query = HttpQuery(self._ports[port].number, path, method, body.decode(), header_items)
+            response = self._on_host.ask(query, timeout=timeout)
+            return Answer(response.status, {}, response.text.encode())
         until = time.monotonic() + timeout
         connection = self._take(port)
         try:
@@ -116,14 +116,14 @@ class NodeAccess:
 
     def renew(self) -> None:
         """Restart the client programs that query the node on its host."""
-        if self._questions is not None:
-            self._questions.renew()
+        if self._queries is not None:
+            self._queries.renew()
 
     @property
     def _on_host(self) -> HostQueries:
-        if self._questions is None:
-            raise UnsentError(f"nobody asks on the host of {self.node.name}")
-        return self._questions
+        if self._queries is None:
+            raise UnsentError(f"queries cannot be run on the host of {self.node.name}")
+        return self._queries
 
     def _take(self, port: str) -> _Connection:
         """Return an unused connection, or a new one."""
@@ -148,12 +148,15 @@ class NodeAccess:
     def close(self) -> None:
         """Close all connections. Requests in flight fail, and later requests reconnect."""
         with self._lock:
-            connections = [*self._in_use, *(one for idle in self._idle.values() for one in idle)]
+            connections = [
+                *self._in_use,
+                *(unused for idle in self._idle.values() for unused in idle),
+            ]
             self._idle.clear()
         for connection in connections:
             connection.close()
-        if self._questions is not None:
-            self._questions.close()
+        if self._queries is not None:
+            self._queries.close()
 
 
 class _Connection:
@@ -164,7 +167,7 @@ class _Connection:
         self._port = port
         self._tunnel: Tunnel | None = None
         self._sent = False
-        self._asked: tuple[object, ...] = ()
+        self._last_arguments: tuple[object, ...] = ()
         self._request = b""
         self._last: Exchanged | None = None
 
@@ -177,11 +180,11 @@ class _Connection:
     ) -> Answer:
         """Send a request and read the response before the monotonic time ``until``."""
         self._sent = False
-        if (method, path, headers, body) != self._asked:  # polls repeat the same request
+        if (method, path, headers, body) != self._last_arguments:  # polls repeat the same request
             name, number = self._route.authority(self._port)
             host = f"[{name}]:{number}" if ":" in name else f"{name}:{number}"
             self._request = request(host, method, path, headers, body)
-            self._asked = (method, path, dict(headers), body)
+            self._last_arguments = (method, path, dict(headers), body)
         tunnel = self._ready(until)
         self._sent = True
         self._last = exchange(tunnel, self._request, until, self._last)

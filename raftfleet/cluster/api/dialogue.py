@@ -35,26 +35,25 @@ __all__ = ["EVERY", "INSTALL_PYTHON", "NO_PYTHON", "Dialogue", "Watch", "program
 EVERY: Final = 0.05
 """Seconds between two repetitions of a `Watch` query."""
 
-NO_PYTHON: Final = "no python3 of version 3.6 or newer, which asks the node there"
-INSTALL_PYTHON: Final = "install it there, with `apt install python3` or `dnf install python3`"
+NO_PYTHON: Final = "no python3 of version 3.6 or newer, which raftfleet needs to query the node"
+INSTALL_PYTHON: Final = "install it on the host with `apt install python3` or `dnf install python3`"
 
 _START: Final = 20.0
 _PING: Final = 1.0
 _CLOSE: Final = 2.0
-_UNTAKEN: Final = 100
-_SOONER: Final = (
-    0.8  # the host gives up before we do, and so tells a silent node from its own silence
-)
-_SAYS_WHY: Final = 0.05  # seconds for the host to report its own timeout
-_MISSING: Final = 96
+_MAX_QUEUED_ROUNDS: Final = 100
+# The host times out before the controller, which distinguishes a hung node from a hung host.
+_HOST_TIMEOUT_SHARE: Final = 0.8
+_REPORT_MARGIN: Final = 0.05  # seconds for the host to report its own timeout
+_NO_PYTHON_STATUS: Final = 96
 _PYTHON: Final = f"""
 for one in /usr/bin/python3 python3; do
   command -v "$one" >/dev/null 2>&1 && exec "$one" -I -S -c 'import sys
-sys.version_info < (3, 6) and sys.exit({_MISSING})
+sys.version_info < (3, 6) and sys.exit({_NO_PYTHON_STATUS})
 source = sys.stdin.buffer.read(int(sys.stdin.buffer.readline()))
 exec(compile(source, "ask_node.py", "exec"))' raftfleet
 done
-exit {_MISSING}
+exit {_NO_PYTHON_STATUS}
 """
 
 _Message = dict[str, Any]
@@ -79,7 +78,7 @@ class _Clock:
 
     def ours(self, began: float, ended: float, received: float) -> tuple[float, float]:
         """Convert a host interval to controller time, capped at the time it was ``received``."""
-        assert self._known is not None  # the first ping reads the host's clock
+        assert self._known is not None  # noqa: S101 - the first ping reads the host's clock
         known = [self._known]
         first, last = combined(known, began) or known[0], combined(known, ended) or known[0]
         return min(first.sent, received), min(last.received, received)
@@ -96,14 +95,14 @@ class Watch:
     def next(self, timeout: float) -> Sequence[Response]:
         """Wait for the next round of responses. Raise `AccessError` if it failed or timed out."""
         try:
-            found = self._rounds.get(timeout=timeout)
+            responses = self._rounds.get(timeout=timeout)
         except queue.Empty:
-            raise AccessError(f"nothing was heard from its host for {timeout:.1f} s") from None
-        if isinstance(found, str) or found[0].error:
-            raise AccessError(found if isinstance(found, str) else found[0].error)
-        return found
+            raise AccessError(f"its host sent no response for {timeout:.1f} s") from None
+        if isinstance(responses, str) or responses[0].error:
+            raise AccessError(responses if isinstance(responses, str) else responses[0].error)
+        return responses
 
-    def hear(self, message: _Message, clock: _Clock, received: float) -> None:
+    def receive(self, message: _Message, clock: _Clock, received: float) -> None:
         """Process a message from the helper process."""
         if again := message.get("again") or message.get("before"):
             self._add(again, clock, received)
@@ -116,20 +115,20 @@ class Watch:
         self._put(
             [
                 Response(
-                    one.get("text", ""),
-                    one.get("status", 0),
+                    answer.get("text", ""),
+                    answer.get("status", 0),
                     *clock.ours(at["began"], at["ended"], received),
-                    one.get("error", ""),
+                    answer.get("error", ""),
                 )
-                for one, at in zip(self._answers, times, strict=True)
+                for answer, at in zip(self._answers, times, strict=True)
             ]
         )
 
-    def _put(self, found: Sequence[Response] | str) -> None:
-        if self._rounds.qsize() >= _UNTAKEN:
+    def _put(self, responses: Sequence[Response] | str) -> None:
+        if self._rounds.qsize() >= _MAX_QUEUED_ROUNDS:
             with suppress(queue.Empty):
                 self._rounds.get_nowait()
-        self._rounds.put(found)
+        self._rounds.put(responses)
 
     def end(self, reason: str) -> None:
         """End the subscription, so that `next` raises `AccessError` with this reason."""
@@ -174,14 +173,14 @@ class Dialogue:
         other
         failed query, and `RaftfleetError` if the host cannot run the helper.
         """
-        answer, sent, received = self.hear(question, timeout=timeout)
+        answer, sent, received = self.ask_raw(question, timeout=timeout)
         if "error" in answer:
             raise (UnsentError if answer["unsent"] else AccessError)(answer["error"])
         self._learn(sent, answer, received)
         times = self._clock.ours(answer["began"], answer["ended"], received)
         return Response(answer["text"], answer["status"], *times)
 
-    def hear(
+    def ask_raw(
         self, question: Mapping[str, object], *, timeout: float
     ) -> tuple[_Message, float, float]:
         """Run a query and return the helper's raw reply with the times it was sent and received.
@@ -197,7 +196,7 @@ class Dialogue:
         try:
             stream = self._ready(until)
             sent = time.monotonic()
-            within = until - sent - min(_SAYS_WHY, 0.1 * timeout)
+            within = until - sent - min(_REPORT_MARGIN, 0.1 * timeout)
             self._send(stream, {"ask": number, "question": question, "within": within}, until)
             message, received = answers.get(timeout=max(0.0, until - time.monotonic()))
         except queue.Empty:
@@ -219,7 +218,7 @@ class Dialogue:
             if self._end:
                 raise UnsentError(self._end)
             self._watches[number] = watch
-        within = _SOONER * timeout
+        within = _HOST_TIMEOUT_SHARE * timeout
         order = {"watch": number, "questions": questions, "every": EVERY, "within": within}
         self._send(stream, order, until)
         return watch
@@ -227,7 +226,9 @@ class Dialogue:
     def _ready(self, until: float) -> Stream:
         """Wait until the helper process has started, and return its stream."""
         if not self._begun.wait(max(0.0, until - time.monotonic())):
-            raise UnsentError(f"{self._transport.host} did not start what asks the node in time")
+            raise UnsentError(
+                f"{self._transport.host} did not start the helper process that queries the node in time"
+            )
         if self._failure is not None:
             raise self._failure
         if self._end or self._stream is None:
@@ -255,7 +256,7 @@ class Dialogue:
             with suppress(UnsentError):
                 self._send(self._stream, {"renew": True}, time.monotonic() + _PING)
 
-    # --- the thread that listens ---------------------------------------------------------------
+    # --- receiver thread -----------------------------------------------------------------------
 
     def _work(self) -> None:
         reason = "the connection to its host was closed"
@@ -283,8 +284,8 @@ class Dialogue:
             self._end = reason
             answers, watches = list(self._answers.values()), list(self._watches.values())
         self._begun.set()
-        for one in answers:
-            one.put(({"over": reason}, 0.0))
+        for replies in answers:
+            replies.put(({"over": reason}, 0.0))
         for watch in watches:
             watch.end(reason)
 
@@ -294,16 +295,16 @@ class Dialogue:
         while True:
             for line in stream.lines(timeout=_PING):
                 received = time.monotonic()
-                self._hear(json.loads(line), received)
+                self._dispatch(json.loads(line), received)
                 if received >= due:
                     due = received + _PING
                     self._ping(stream, received)
             outcome = stream.outcome(timeout=0.0)
-            if isinstance(outcome, Exited) and outcome.status == _MISSING:
+            if isinstance(outcome, Exited) and outcome.status == _NO_PYTHON_STATUS:
                 raise TaskError(f"{self._transport.host} has {NO_PYTHON}", hint=INSTALL_PYTHON)
             if not isinstance(outcome, TimedOut):
-                said = plain(outcome.err).strip().splitlines()
-                return said[-1] if said else "the connection to its host broke"
+                stderr_lines = plain(outcome.err).strip().splitlines()
+                return stderr_lines[-1] if stderr_lines else "the connection to its host broke"
             self._ping(stream, time.monotonic())
 
     def _ping(self, stream: Stream, now: float) -> None:
@@ -313,7 +314,7 @@ class Dialogue:
         with suppress(UnsentError):
             self._send(stream, {"ping": number}, now + _PING)
 
-    def _hear(self, message: _Message, received: float) -> None:
+    def _dispatch(self, message: _Message, received: float) -> None:
         if "ready" in message:
             return
         if "ping" in message:
@@ -325,7 +326,7 @@ class Dialogue:
             answers = self._answers.get(message.get("ask", 0))
             watch = self._watches.get(message.get("watch", 0))
             if watch:
-                watch.hear(message, self._clock, received)
+                watch.receive(message, self._clock, received)
         if answers:
             answers.put((message, received))
 

@@ -21,11 +21,11 @@ if TYPE_CHECKING:
 
 __all__ = ["AnswerError", "Exchanged", "exchange", "request"]
 
-_LARGEST = 64 * 1024 * 1024
-_PART = 64 * 1024
+_MAX_RESPONSE_SIZE = 64 * 1024 * 1024
+_READ_SIZE = 64 * 1024
 _WITHOUT_BODY: Final = frozenset({"GET", "HEAD", "DELETE"})
-_ENDS_A_WORD: Final = re.compile(r"[\x00-\x20\x7f]")
-_ENDS_A_LINE: Final = re.compile(r"[\r\n\x00]")
+_INVALID_IN_PATH: Final = re.compile(r"[\x00-\x20\x7f]")
+_INVALID_IN_HEADER: Final = re.compile(r"[\r\n\x00]")
 
 
 class AnswerError(Exception):
@@ -34,14 +34,14 @@ class AnswerError(Exception):
 
 def request(host: str, method: str, path: str, headers: Mapping[str, str], body: bytes) -> bytes:
     """Serialize an HTTP request. Raise `AnswerError` if the path or a header would break it."""
-    if _ENDS_A_WORD.search(path):
+    if _INVALID_IN_PATH.search(path):
         raise AnswerError(f"a path cannot have spaces or control characters: {path!r}")
-    said = {"Host": host, "Accept-Encoding": "identity"}
+    defaults = {"Host": host, "Accept-Encoding": "identity"}
     if body or method not in _WITHOUT_BODY:
-        said["Content-Length"] = str(len(body))
-    lines = [f"{name}: {value}" for name, value in {**said, **headers}.items()]
-    if wrong := [line for line in lines if _ENDS_A_LINE.search(line)]:
-        raise AnswerError(f"a header cannot have several lines: {wrong[0].partition(':')[0]}")
+        defaults["Content-Length"] = str(len(body))
+    lines = [f"{name}: {value}" for name, value in {**defaults, **headers}.items()]
+    if invalid := [line for line in lines if _INVALID_IN_HEADER.search(line)]:
+        raise AnswerError(f"a header cannot have several lines: {invalid[0].partition(':')[0]}")
     return "\r\n".join([f"{method} {path} HTTP/1.1", *lines, "", ""]).encode() + body
 
 
@@ -59,11 +59,11 @@ class Exchanged(NamedTuple):
 def exchange(tunnel: Tunnel, sent: bytes, until: float, before: Exchanged | None) -> Exchanged:
     """Send a request and return the response, reusing ``before`` if the bytes are identical."""
     tunnel.sendall(sent, timeout=left(until))
-    data = first = tunnel.recv(_PART, timeout=left(until))
+    data = first = tunnel.recv(_READ_SIZE, timeout=left(until))
     if before and first == before.whole:
         return before
-    heard = _Heard()
-    parser = httptools.HttpResponseParser(heard)
+    response = _PartialResponse()
+    parser = httptools.HttpResponseParser(response)
     whole: bytes | None = first
     while data:
         try:
@@ -71,20 +71,20 @@ def exchange(tunnel: Tunnel, sent: bytes, until: float, before: Exchanged | None
         except (httptools.HttpParserError, httptools.HttpParserUpgrade):
             line = first.partition(b"\n")[0].strip()[:100]
             raise AnswerError(f"bad answer: {line.decode(errors='replace')}") from None
-        if max(heard.size, heard.length or 0) > _LARGEST:
-            raise AnswerError(f"bad answer: larger than {_LARGEST} bytes")
-        if heard.complete:
+        if max(response.size, response.length or 0) > _MAX_RESPONSE_SIZE:
+            raise AnswerError(f"bad answer: larger than {_MAX_RESPONSE_SIZE} bytes")
+        if response.complete:
             break
-        data, whole = tunnel.recv(_PART, timeout=left(until)), None
+        data, whole = tunnel.recv(_READ_SIZE, timeout=left(until)), None
     else:
-        heard.ends()
-    closes = not heard.complete or heard.headers.get("connection", "").lower() == "close"
-    answer = Answer(parser.get_status_code(), heard.headers, b"".join(heard.body))
+        response.ends()
+    closes = not response.complete or response.headers.get("connection", "").lower() == "close"
+    answer = Answer(parser.get_status_code(), response.headers, b"".join(response.body))
     is_kept = parser.get_http_version() == "1.1" and not closes
     return Exchanged(answer, is_kept, whole)
 
 
-class _Heard:
+class _PartialResponse:
     """Collects the parts of a response from the callbacks of the `httptools` parser."""
 
     def __init__(self) -> None:

@@ -64,23 +64,23 @@ class HostQueries:
 
     def ask(self, question: Query, *, timeout: float) -> Response:
         """Run a query once and return the response. Raises the errors of `Dialogue.ask`."""
-        question = self._placed(question)
-        return self._dialogue([question]).ask(self._order(question), timeout=timeout)
+        question = self._in_container(question)
+        return self._dialogue([question]).ask(self._message(question), timeout=timeout)
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
         """Return the next responses to queries that the host repeats (see `Access.latest`)."""
         until = time.monotonic() + timeout
-        key = tuple(map(self._placed, questions))
+        key = tuple(map(self._in_container, questions))
         with self._lock:
             watch = self._watches.get(key)
         if watch is None or watch.over:
-            orders = [self._order(one) for one in key]
-            watch = self._dialogue(key).watch(orders, timeout=timeout)
+            messages = [self._message(query) for query in key]
+            watch = self._dialogue(key).watch(messages, timeout=timeout)
             with self._lock:
                 self._watches[key] = watch
         return watch.next(max(0.0, until - time.monotonic()))
 
-    def _placed(self, question: Query) -> Query:
+    def _in_container(self, question: Query) -> Query:
         """Wrap a program query so that it runs inside the node's container, if there is one."""
         if not isinstance(question, ProgramQuery) or not self._variables.get(_CONTAINER):
             return question
@@ -90,24 +90,26 @@ class HostQueries:
     def _dialogue(self, questions: Sequence[Query]) -> Dialogue:
         """Return the helper session that can run these queries, starting it if necessary."""
         users = {
-            one.user if isinstance(one, ProgramQuery) else "root"
-            for one in questions
-            if isinstance(one, ProgramQuery) or one.port in self._as_root
+            query.user if isinstance(query, ProgramQuery) else "root"
+            for query in questions
+            if isinstance(query, ProgramQuery) or query.port in self._as_root
         }
         if len(users) > 1:
             raise UsageError(
-                f"programs of one status are run by several users: {', '.join(sorted(users))}",
-                hint="in the description, give the ways of `status` the same user",
+                f"the status commands are configured to run as different users: {', '.join(sorted(users))}",
+                hint="in the system description, set the same `user` for all commands under `status`",
             )
         with self._lock:
-            live = {user: one for user, one in self._dialogues.items() if not one.over}
+            live = {
+                user: dialogue for user, dialogue in self._dialogues.items() if not dialogue.over
+            }
             user = next(iter(users or live), "")
             if user not in live:
                 live[user] = Dialogue(self._transport, user or None)
             self._dialogues = live
             return live[user]
 
-    def _order(self, question: Query) -> dict[str, object]:
+    def _message(self, question: Query) -> dict[str, object]:
         """Return a query in the message format of `on_host/ask_node.py`."""
         match question:
             case HttpQuery():
@@ -124,11 +126,11 @@ class HostQueries:
                 }
             case TcpQuery():
                 here = self._route.address(self._port(question.port))
-                first, *others = [(one, question.port) for one in question.hosts] or [here]
+                first, *fallbacks = [(host, question.port) for host in question.hosts] or [here]
                 return {
                     "way": "tcp",
                     "at": first,
-                    "or_at": others,
+                    "or_at": fallbacks,
                     "tls": self._tls.get(question.port),
                     "send": question.send,
                     "until": question.until,
@@ -151,13 +153,13 @@ class HostQueries:
         """Restart the client programs, because the node's process was replaced."""
         with self._lock:
             dialogues = [*self._dialogues.values()]
-        for one in dialogues:
-            one.renew()
+        for dialogue in dialogues:
+            dialogue.renew()
 
     def close(self) -> None:
         """End all helper processes on the host. A later query starts a new one."""
         with self._lock:
             dialogues, self._dialogues = self._dialogues, {}
             self._watches.clear()
-        for one in dialogues.values():
-            one.close()
+        for dialogue in dialogues.values():
+            dialogue.close()

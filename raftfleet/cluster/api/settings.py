@@ -83,7 +83,7 @@ class ApiSettings(Record, frozen=True):
         return frozenset(name for name in names if self.scheme.get(name, rest) == "https")
 
 
-_NAMES = tuple(f"{_PREFIX}{one}" for one in ApiSettings.__struct_fields__)
+_NAMES = tuple(f"{_PREFIX}{name}" for name in ApiSettings.__struct_fields__)
 
 
 def api_settings_of(node: Node, ports: Collection[str]) -> ApiSettings:
@@ -96,23 +96,23 @@ def api_settings_of(node: Node, ports: Collection[str]) -> ApiSettings:
         if name.startswith(_PREFIX) and name not in _NAMES and (close := nearest(name, _NAMES)):
             mark = variables.key_mark(name) if isinstance(variables, MarkedDict) else None
             raise _setting_error(
-                f"{node.name}: {name} is not a variable", mark, f"did you mean {close}?"
+                f"{node.name}: {name} is not a known variable", mark, f"did you mean {close}?"
             )
-    one = _Reader(node.name, variables, ports)
+    reader = _Reader(node.name, variables, ports)
     return ApiSettings(
-        via=one.word("api_via", _VIA, "direct"),
-        address=one.text("api_address"),
-        ports=one.numbers("api_ports"),
-        scheme=one.scheme("api_scheme"),
-        ca_file=one.text("api_ca_file"),
-        ca="" if one.text("api_ca_file") else one.text("api_ca"),
-        cert_file=one.text("api_cert_file"),
-        key_file=one.text("api_key_file"),
-        host_ca_file=one.text("api_host_ca_file"),
-        host_cert_file=one.text("api_host_cert_file"),
-        host_key_file=one.text("api_host_key_file"),
-        server_name=one.text("api_server_name"),
-        verify=one.switch("api_verify", default=True),
+        via=reader.word("api_via", _VIA, "direct"),
+        address=reader.text("api_address"),
+        ports=reader.numbers("api_ports"),
+        scheme=reader.scheme("api_scheme"),
+        ca_file=reader.text("api_ca_file"),
+        ca="" if reader.text("api_ca_file") else reader.text("api_ca"),
+        cert_file=reader.text("api_cert_file"),
+        key_file=reader.text("api_key_file"),
+        host_ca_file=reader.text("api_host_ca_file"),
+        host_cert_file=reader.text("api_host_cert_file"),
+        host_key_file=reader.text("api_host_key_file"),
+        server_name=reader.text("api_server_name"),
+        verify=reader.switch("api_verify", default=True),
     )
 
 
@@ -141,17 +141,15 @@ def access_to(node: Node, ports: Sequence[Port], transport: Transport) -> NodeAc
     tls = _tls_on_host(node, settings) if ports_under_tls else {}
     secured = {named[name].number: tls for name in ports_under_tls}
     as_root = secured.keys() if settings.asks_on_host else ()
-    questions = HostQueries(node, transport, route, ports, secured, as_root)
-    return NodeAccess(
-        node, named, route, questions, ports_under_tls if settings.asks_on_host else ()
-    )
+    queries = HostQueries(node, transport, route, ports, secured, as_root)
+    return NodeAccess(node, named, route, queries, ports_under_tls if settings.asks_on_host else ())
 
 
 def _tls_on_host(node: Node, settings: ApiSettings) -> dict[str, object]:
     """Return the TLS settings for queries from the node's host. The files are already validated."""
 
     def text(*names: str) -> str:
-        return "\n".join(Path(one).expanduser().read_text() for one in names if one)
+        return "\n".join(Path(path).expanduser().read_text() for path in names if path)
 
     name = _certified_name(node, settings)
     if settings.asks_on_host:
@@ -178,9 +176,8 @@ def route_to(node: Node, ports: Collection[str], transport: Transport) -> Route:
     """Create the route to a node's ports from its variables."""
     settings = api_settings_of(node, ports)
     route: Route
-    if settings.via == "ssh" or isinstance(
-        transport, UnreachableTransport
-    ):  # its requests fail at once, without a timeout
+    # Requests through an unreachable transport fail immediately instead of timing out.
+    if settings.via == "ssh" or isinstance(transport, UnreachableTransport):
         route = HostRoute(transport, settings.address or "127.0.0.1", settings.ports)
     else:
         route = DirectRoute(settings.address or node.identity.address, settings.ports)
@@ -204,17 +201,17 @@ def _context(node: Node, settings: ApiSettings) -> ssl.SSLContext:
         raise _setting_error(
             f"{node.name}: api_ca_file: {path} {why}",
             _value_mark(node.variables, "api_ca_file"),
-            "it wants a PEM file with the CA's certificate, on the controller",
+            "set it to a PEM file on the controller that contains the CA certificate",
         ) from None
     if not settings.verify:
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
     if settings.cert_file or settings.key_file:
-        _show_certificate(context, node, settings)
+        _load_client_certificate(context, node, settings)
     return context
 
 
-def _show_certificate(context: ssl.SSLContext, node: Node, settings: ApiSettings) -> None:
+def _load_client_certificate(context: ssl.SSLContext, node: Node, settings: ApiSettings) -> None:
     """Load the client certificate and its private key into the context."""
 
     def fail(name: str, problem: str, hint: str) -> UsageError:
@@ -224,8 +221,8 @@ def _show_certificate(context: ssl.SSLContext, node: Node, settings: ApiSettings
     def ask_passphrase() -> str:
         raise fail(
             "api_key_file" if settings.key_file else "api_cert_file",
-            "the key has a passphrase, and nobody is there to type it",
-            "openssl pkey -in KEY -out PLAIN writes it without one; keep that file to yourself",
+            "the key has a passphrase, which raftfleet cannot prompt for",
+            "create an unencrypted copy with `openssl pkey -in KEY -out PLAIN`, and restrict access to it",
         )
 
     if not settings.cert_file:
@@ -240,7 +237,7 @@ def _show_certificate(context: ssl.SSLContext, node: Node, settings: ApiSettings
             why = (
                 "does not exist on this machine" if missing else f"cannot be read: {error.strerror}"
             )
-            raise fail(name, f"{path} {why}", "it wants a PEM file, on the controller") from None
+            raise fail(name, f"{path} {why}", "set it to a PEM file on the controller") from None
     try:
         context.load_cert_chain(certificate, key, ask_passphrase)
     except ssl.SSLError as error:
@@ -248,8 +245,8 @@ def _show_certificate(context: ssl.SSLContext, node: Node, settings: ApiSettings
             raise fail("api_key_file", f"{key} is not the key of {certificate}", "") from None
         raise fail(
             "api_cert_file",
-            f"{certificate} and {key} hold no certificate with its key",
-            "both are PEM files: BEGIN CERTIFICATE, and BEGIN PRIVATE KEY in api_key_file or the same file",
+            f"{certificate} and {key} do not contain a certificate and its private key",
+            "use PEM files: api_cert_file needs BEGIN CERTIFICATE, and the same file or api_key_file needs BEGIN PRIVATE KEY",
         ) from None
 
 
@@ -261,10 +258,10 @@ class _Reader:
         self._variables = variables
         self._ports = ports
 
-    def _fails(self, name: str, wants: str, hint: str | None = None) -> UsageError:
+    def _invalid(self, name: str, expected: str, hint: str | None = None) -> UsageError:
         value = self._variables[name]
         return _setting_error(
-            f"{self._node}: {name} wants {wants}, not {value!r}",
+            f"{self._node}: {name} must be {expected}, not {value!r}",
             _value_mark(self._variables, name),
             hint,
         )
@@ -272,13 +269,13 @@ class _Reader:
     def text(self, name: str) -> str:
         value = self._variables.get(name)
         if value is not None and not isinstance(value, str):
-            raise self._fails(name, "a text")
+            raise self._invalid(name, "a string")
         return str(value or "")
 
     def word(self, name: str, known: Collection[str], default: str) -> str:
         value = self._variables.get(name, default)
         if value not in known:
-            raise self._fails(name, " or ".join(known), _suggestion(str(value), known))
+            raise self._invalid(name, " or ".join(known), _suggestion(str(value), known))
         return str(value)
 
     def switch(self, name: str, *, default: bool) -> bool:
@@ -287,13 +284,13 @@ class _Reader:
         if isinstance(value, str) and value.lower() in words:
             return words[value.lower()]
         if not isinstance(value, bool):
-            raise self._fails(name, "true or false")
+            raise self._invalid(name, "true or false")
         return value
 
     def _by_port(self, name: str) -> Mapping[str, object]:
         value = self._variables.get(name) or {}
         if not isinstance(value, dict):
-            raise self._fails(name, f"a mapping of ports ({', '.join(self._ports)})")
+            raise self._invalid(name, f"a mapping of ports ({', '.join(self._ports)})")
         for port in value:
             if port not in self._ports:
                 raise _setting_error(
@@ -304,14 +301,16 @@ class _Reader:
         return value
 
     def numbers(self, name: str) -> dict[str, int]:
-        found = {}
+        numbers = {}
         for port, number in self._by_port(name).items():
             if isinstance(number, bool) or not isinstance(number, int):
-                raise self._fails(name, f"a port number for {port}")
+                raise self._invalid(name, f"a mapping with a port number for {port}")
             if not 0 < number <= _HIGHEST_PORT:
-                raise self._fails(name, f"a port number from 1 to {_HIGHEST_PORT} for {port}")
-            found[str(port)] = number
-        return found
+                raise self._invalid(
+                    name, f"a mapping with a port number from 1 to {_HIGHEST_PORT} for {port}"
+                )
+            numbers[str(port)] = number
+        return numbers
 
     def scheme(self, name: str) -> dict[str, str]:
         if isinstance(self._variables.get(name), str):
@@ -319,7 +318,9 @@ class _Reader:
         given = {port: str(word) for port, word in self._by_port(name).items()}
         for word in given.values():
             if word not in _SCHEMES:
-                raise self._fails(name, "http or https for each port", _suggestion(word, _SCHEMES))
+                raise self._invalid(
+                    name, "http or https for each port", _suggestion(word, _SCHEMES)
+                )
         return given
 
 

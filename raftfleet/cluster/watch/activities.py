@@ -50,11 +50,11 @@ class ActivityWatcher:
             for marker, begins in zip(pair, (True, False), strict=True)
             if marker in markers
         ]
-        self._turn = threading.Condition()
+        self._wakeup = threading.Condition()
         self._stopping = False
         self._streams: dict[str, Stream] = {}
         self._problems: dict[str, str] = {}
-        self._taken: set[tuple[str, float, str, bool]] = set()
+        self._recorded: set[tuple[str, float, str, bool]] = set()
         self._threads: list[threading.Thread] = []
 
     def start(self) -> None:
@@ -62,12 +62,12 @@ class ActivityWatcher:
 
         Raises `TaskError` if a log cannot be followed.
         """
-        with self._turn:
+        with self._wakeup:
             if not self._threads:
                 self._begin()
             deadline = Deadline.after(_BEGIN, self._clock)
             while not (deadline.passed or self._streams.keys() == self._logs.keys()):
-                self._clock.wait(self._turn, deadline.left)
+                self._clock.wait(self._wakeup, deadline.left)
             for node in self._logs.keys() - self._streams.keys():
                 why = self._problems.get(node, "its host does not answer")
                 raise TaskError(f"the log of {node} cannot be followed: {why}")
@@ -83,9 +83,9 @@ class ActivityWatcher:
 
     def stop(self) -> None:
         """Stop following the logs, which ends the commands on the hosts."""
-        with self._turn:
+        with self._wakeup:
             self._stopping = True
-            self._turn.notify_all()
+            self._wakeup.notify_all()
             streams, threads = list(self._streams.values()), self._threads
             self._threads = []
         for stream in streams:
@@ -100,31 +100,31 @@ class ActivityWatcher:
                     self._read(node, stream)
             except RaftfleetError as error:
                 self._problems[node] = error.message
-            with self._turn:
+            with self._wakeup:
                 self._streams.pop(node, None)
                 if not self._stopping:
-                    self._clock.wait(self._turn, _RETRY_AFTER)
+                    self._clock.wait(self._wakeup, _RETRY_AFTER)
 
     def _read(self, node: str, stream: Stream) -> None:
         for line in stream.lines(timeout=_READ_TIMEOUT):
             if self._stopping:
                 return
             if line == b"following":
-                with self._turn:
+                with self._wakeup:
                     self._streams[node] = stream
-                    self._turn.notify_all()
+                    self._wakeup.notify_all()
             elif line:
-                self._take(node, line)
+                self._record_line(node, line)
 
-    def _take(self, node: str, line: bytes) -> None:
+    def _record_line(self, node: str, line: bytes) -> None:
         """Record the activities in a log line. Duplicates are ignored: the host may resend a line."""
         now = self._clock.monotonic()
-        for stamp, at, message in self._logs[node].said(line):
+        for stamp, at, message in self._logs[node].messages_in(line):
             written = Interval(min(at.lo, now), min(at.hi, now)) if at else Interval(0.0, now)
             for text, activity, begins in self._lines:
                 known = (node, stamp, activity, begins)
-                if text in message and known not in self._taken:
-                    self._taken.add(known)
+                if text in message and known not in self._recorded:
+                    self._recorded.add(known)
                     self._recorder.record(
                         NodeActivity(node=node, activity=activity, begins=begins, at=written)
                     )

@@ -40,7 +40,7 @@ class CpuTimeSampler:
         self._shells = shells
         self._recorder = recorder
         self._clock = clock
-        self._turn = threading.Condition()
+        self._wakeup = threading.Condition()
         self._stopping = False
         self._streams: dict[str, Stream] = {}
         self._threads: list[threading.Thread] = []
@@ -57,10 +57,10 @@ class CpuTimeSampler:
 
     def stop(self) -> None:
         """Stop sampling, which ends the commands on the hosts."""
-        with self._turn:
+        with self._wakeup:
             self._stopping = True
             streams = list(self._streams.values())
-            self._turn.notify_all()
+            self._wakeup.notify_all()
         for stream in streams:
             stream.close()
         for thread in self._threads:
@@ -75,9 +75,9 @@ class CpuTimeSampler:
                     self._read_samples(shell.node.name, stream)
             except RaftfleetError:
                 pass  # the observer records unreachable hosts
-            with self._turn:
+            with self._wakeup:
                 if not self._stopping:
-                    self._clock.wait(self._turn, _RETRY_AFTER)
+                    self._clock.wait(self._wakeup, _RETRY_AFTER)
 
     def _read_samples(self, node: str, stream: Stream) -> None:
         hertz, before = 100.0, None

@@ -39,8 +39,8 @@ class NodeListWatcher:
         self._recorder = recorder
         self._clock = clock
         self._period = period
-        self._names = {one.node.identity.id: name for name, one in accesses.items()}
-        self._turn = threading.Condition()
+        self._names = {access.node.identity.id: name for name, access in accesses.items()}
+        self._wakeup = threading.Condition()
         self._stopping = False
         self._error: Exception | None = None
         self._threads: list[threading.Thread] = []
@@ -57,9 +57,9 @@ class NodeListWatcher:
 
     def stop(self) -> None:
         """Stop reading; raise the error of a thread, if any."""
-        with self._turn:
+        with self._wakeup:
             self._stopping = True
-            self._turn.notify_all()
+            self._wakeup.notify_all()
         for thread in self._threads:
             thread.join(_JOIN)
         self._threads = []
@@ -74,9 +74,9 @@ class NodeListWatcher:
                 sent = self._clock.monotonic()
                 last = self._read(name, last, last_sent)
                 last_sent = sent
-                with self._turn:
+                with self._wakeup:
                     if not self._stopping:
-                        self._clock.wait(self._turn, self._period)
+                        self._clock.wait(self._wakeup, self._period)
         except Exception as error:  # noqa: BLE001 - kept, and raised by `stop`
             self._error = error
 
@@ -90,7 +90,7 @@ class NodeListWatcher:
             if last is not None and not self._stopping:
                 self._recorder.record(ReadMissed(node=name, what="peers", reason=str(error)))
             return None
-        peers = tuple(sorted(self._names.get(one, f"#{one}") for one in ids))
+        peers = tuple(sorted(self._names.get(node_id, f"#{node_id}") for node_id in ids))
         if peers != last:
             self._recorder.record(PeersRead(node=name, since=since, peers=peers))
         return peers

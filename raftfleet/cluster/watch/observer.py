@@ -68,7 +68,7 @@ class Observer:
         self._observing = threading.Lock()  # held until `stop`; the cheapest object to sleep on
         self._stopping = True
         self._suspects: dict[str, float] = {}
-        self._defects: list[tuple[str, Exception]] = []
+        self._errors: list[tuple[str, Exception]] = []
         status_recorder = recorder.status_recorder()
         self._pollers = {
             name: Poller(
@@ -126,19 +126,21 @@ class Observer:
 
     def check(self) -> None:
         """Raise the error of a failed observer thread, if there is one."""
-        found = self._defects + [
+        errors = self._errors + [
             (poller.name, poller.defect) for poller in self._pollers.values() if poller.defect
         ]
-        for where, error in found:
+        for where, error in errors:
             if isinstance(error, RaftfleetError):
                 raise error
-            raise RuntimeError(f"watching {where} went wrong: {error!r}") from error
+            raise RuntimeError(f"observing {where} failed: {error!r}") from error
 
     def look_again(self) -> None:
         """Wait until every responsive node has responded to a poll sent after this call."""
         called = self._clock.monotonic()
         deadline = called + 2 * self._timeout  # a poll may already be in flight
-        while not all(one.missing or one.answered_since(called) for one in self._pollers.values()):
+        while not all(
+            poller.missing or poller.answered_since(called) for poller in self._pollers.values()
+        ):
             now = self._clock.monotonic()
             if now > deadline or not self._sleep_until(now + _LOOK):
                 break
@@ -151,7 +153,7 @@ class Observer:
             try:
                 body()
             except Exception as error:  # noqa: BLE001 - kept, and raised by `check`
-                self._defects.append((name, error))
+                self._errors.append((name, error))
                 self._recorder.wake()
 
         thread = threading.Thread(target=guarded, name=f"observe: {name}", daemon=True)
@@ -166,7 +168,7 @@ class Observer:
         return True
 
     def _poll(self, poller: Poller) -> None:
-        _keep_to_one_processor()
+        _pin_to_one_cpu()
         due = self._clock.monotonic()
         while self._sleep_until(due):
             due = poller.poll()
@@ -241,7 +243,7 @@ class Observer:
                 del self._suspects[name]
 
 
-def _keep_to_one_processor() -> None:
+def _pin_to_one_cpu() -> None:
     """Pin this thread to the same CPU as the other pollers.
 
     Python runs one thread at a time. Waking threads on different CPUs accounts for a quarter of the

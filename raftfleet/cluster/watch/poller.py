@@ -26,7 +26,7 @@ _SLOWEST = 0.25
 _DOWN = 0.05
 _LONG_DOWN = 0.1
 _LONG = 2.0
-_OFTEN = 0.25  # how often a host reports an unchanged status
+_HOST_REPORT_PERIOD = 0.25  # how often a host reports an unchanged status
 _RENEW = 1.0
 """Seconds between restarts of a client program that gets no response from a restarted node."""
 _PASSWORD_PAUSE = 30.0
@@ -36,11 +36,11 @@ _PASSWORD_PAUSE = 30.0
 def with_node_names(status: GroupStatus, names: Mapping[str, str]) -> GroupStatus:
     """Return a status with node names instead of ids; an unknown id becomes ``#9``."""
 
-    def name(one: str) -> str:
-        return names.get(one, f"#{one}")
+    def name(node_id: str) -> str:
+        return names.get(node_id, f"#{node_id}")
 
     def sorted_names(ids: tuple[str, ...]) -> tuple[str, ...]:
-        return tuple(sorted(name(one) for one in ids))
+        return tuple(sorted(name(node_id) for node_id in ids))
 
     return msgspec.structs.replace(
         status,
@@ -116,14 +116,14 @@ class Poller:
         self._last_request = 0.0
         self._last_answer = clock.monotonic()
         self._missing_since: float | None = None
-        self._pace = 0.0
+        self._mean_latency = 0.0
         self._password_rejected = False
-        self._told = False
+        self._polled_by_host = False
         self._process = recorder.cluster_state.node(self.name).incarnation
         self._renewed = 0.0
         self._settled = True
-        self._said: Mapping[str, GroupStatus] = {}
-        self._named: Mapping[str, GroupStatus] = {}
+        self._last_groups: Mapping[str, GroupStatus] = {}
+        self._last_named_groups: Mapping[str, GroupStatus] = {}
 
     @property
     def missing(self) -> bool:
@@ -161,7 +161,7 @@ class Poller:
             self._record_miss(began, error.message)
         except Exception as error:  # noqa: BLE001 - kept, and raised by `Observer.check`
             self.defect = self.defect or error
-            self._record_miss(began, f"defect in the adapter: {error!r}")
+            self._record_miss(began, f"internal error in the adapter: {error!r}")
         else:
             self._record_answer(seen)
         return self._next(began)
@@ -181,26 +181,28 @@ class Poller:
 
     def _ask(self, began: float) -> SeenStatus:
         """Return the next status that the node's host reports, or else query the node directly."""
-        if self._period <= _OFTEN:
-            told = self._system.latest_status(self._access, timeout=self._timeout)
-            if told is not None:
-                self._told = True
-                return told
+        if self._period <= _HOST_REPORT_PERIOD:
+            reported = self._system.latest_status(self._access, timeout=self._timeout)
+            if reported is not None:
+                self._polled_by_host = True
+                return reported
         groups = self._system.status(self._access, timeout=self._timeout)
         return SeenStatus(groups, began, self._clock.monotonic())
 
     def _record_answer(self, seen: SeenStatus) -> None:
-        if seen.groups != self._said:
-            self._said = dict(seen.groups)
-            self._named = {
-                name: with_node_names(one, self._names) for name, one in seen.groups.items()
+        if seen.groups != self._last_groups:
+            self._last_groups = dict(seen.groups)
+            self._last_named_groups = {
+                name: with_node_names(status, self._names) for name, status in seen.groups.items()
             }
-        self._status_recorder.saw(self.name, self._named, self._since(seen.asked), seen.answered)
+        self._status_recorder.saw(
+            self.name, self._last_named_groups, self._since(seen.asked), seen.answered
+        )
         self._last_request, self._last_answer = seen.asked, seen.answered
         self._missing_since = None
-        self._settled = self._settled or any(one.role for one in seen.groups.values())
+        self._settled = self._settled or any(status.role for status in seen.groups.values())
         self._password_rejected = False
-        self._pace += 0.2 * (seen.answered - seen.asked - self._pace)
+        self._mean_latency += 0.2 * (seen.answered - seen.asked - self._mean_latency)
         self.tally.count(seen.answered, answered=True)
 
     def _since(self, began: float) -> float:
@@ -230,7 +232,7 @@ class Poller:
         """
         interval = self._interval()
         now = self._clock.monotonic()
-        if self._told and not self.missing:
+        if self._polled_by_host and not self.missing:
             self._due = now
             return now
         if interval != self._period:
@@ -248,6 +250,6 @@ class Poller:
         if self._missing_since is not None:
             long = self._clock.monotonic() - self._missing_since > _LONG
             return max(self._period, _LONG_DOWN if long else _DOWN)
-        if self._pace > self._period:
-            return min(2 * self._pace, max(_SLOWEST, self._period))
+        if self._mean_latency > self._period:
+            return min(2 * self._mean_latency, max(_SLOWEST, self._period))
         return self._period

@@ -320,7 +320,7 @@ def test_an_answer_that_is_none_says_why(serve: Serve, said: bytes, reason: str)
 def test_an_answer_without_end_is_cut_off(
     serve: Serve, monkeypatch: pytest.MonkeyPatch, length: bytes
 ) -> None:
-    monkeypatch.setattr("raftfleet.cluster.api.exchange._LARGEST", 10)
+    monkeypatch.setattr("raftfleet.cluster.api.exchange._MAX_RESPONSE_SIZE", 10)
 
     def talk(peer: Peer, connection: socket.socket) -> None:
         peer.read(connection)

@@ -471,7 +471,7 @@ def test_all_is_gone_when_nothing_is_heard_of_the_controller() -> None:
 
 
 def test_a_host_without_python_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(dialogue, "_PYTHON", f"exit {dialogue._MISSING}")
+    monkeypatch.setattr(dialogue, "_PYTHON", f"exit {dialogue._NO_PYTHON_STATUS}")
     node = asking(make_transport("h1", LocalOptions()))
     with pytest.raises(TaskError, match="h1 has no python3") as caught:
         node.latest([said("pid")], timeout=TIMEOUT)

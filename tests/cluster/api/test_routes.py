@@ -302,7 +302,7 @@ def test_a_node_that_does_not_accept_our_certificate_is_named(
             "api_key_file: .* does not exist",
         ),
         ({"api_key_file": "key.pem"}, "no certificate for this key"),
-        ({"api_cert_file": "ca.pem"}, "hold no certificate with its key"),
+        ({"api_cert_file": "ca.pem"}, "do not contain a certificate"),
         ({"api_cert_file": "ca.pem", "api_key_file": "other/key.pem"}, "is not the key of"),
         ({"api_cert_file": "ca.pem", "api_key_file": "locked.pem"}, "the key has a passphrase"),
     ],

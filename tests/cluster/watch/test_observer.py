@@ -231,10 +231,10 @@ def test_a_defect_of_the_adapter_is_recorded_and_surfaces(bench: Bench) -> None:
     watcher = observer(bench, system)
     watcher.start()
     until(lambda: bench.all(StatusMissed), "the miss")
-    with pytest.raises(RuntimeError, match="watching n1 went wrong: KeyError"):
+    with pytest.raises(RuntimeError, match="observing n1 failed: KeyError"):
         watcher.check()
     watcher.stop()
-    assert "defect in the adapter" in bench.only(StatusMissed).reason
+    assert "internal error in the adapter" in bench.only(StatusMissed).reason
 
 
 def test_a_defect_beside_the_polls_surfaces(bench: Bench) -> None:
@@ -247,7 +247,7 @@ def test_a_defect_beside_the_polls_surfaces(bench: Bench) -> None:
     watcher = observer(bench, system, reconcile)
     bench.recorder.record(NodeFound(node="n1", incarnation=None))
     watcher.start()
-    with pytest.raises(RuntimeError, match="watching processes went wrong: ZeroDivisionError"):
+    with pytest.raises(RuntimeError, match="observing processes failed: ZeroDivisionError"):
         until(watcher.check, "the defect")
     watcher.stop()
 

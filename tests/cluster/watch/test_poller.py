@@ -226,7 +226,7 @@ def test_a_defect_of_the_adapter_is_a_miss_and_is_kept(watched: Watched) -> None
     watched.error = KeyError("no such field")
     watched.polls(2)
     (missed,) = watched.all(StatusMissed)
-    assert "defect in the adapter: KeyError" in missed.reason
+    assert "internal error in the adapter: KeyError" in missed.reason
     assert isinstance(watched.poller.defect, KeyError)
     watched.error = None
     watched.polls(1)
