@@ -1,4 +1,4 @@
-"""Nodes, an access with prepared answers, and recorded answers of real nodes."""
+"""Fixtures for adapter tests: nodes, fake connections and responses recorded from real nodes."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def as_answer(sample: Mapping[str, object]) -> Answer:
         return Answer(status, headers, str(sample["body"]).encode())
     frames, trailer = sample["frames_hex"], str(sample["trailer"]).encode()
     assert isinstance(frames, list)
-    payloads = [(0, bytes.fromhex(one)) for one in frames] + [(0x80, trailer)]
+    payloads = [(0, bytes.fromhex(frame)) for frame in frames] + [(0x80, trailer)]
     body = b"".join(bytes([flag]) + len(data).to_bytes(4, "big") + data for flag, data in payloads)
     return Answer(status, headers, body)
 

@@ -1,4 +1,4 @@
-"""Adapters of installed packages: found by name, and refused by the package's name."""
+"""Loading adapters from installed packages, and reporting broken packages by name."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ def test_the_adapter_of_a_package_is_found_by_its_name(install: Install) -> None
         ("robustmq", "somebodys_adapters:Good", "raftfleet has a built-in adapter with this name"),
     ],
 )
-def test_a_package_that_brings_no_adapter_is_named_when_it_is_asked_for(
+def test_an_invalid_adapter_is_reported_with_its_package(
     install: Install, tmp_path: Path, name: str, value: str, words: str
 ) -> None:
     install(**{name: value})
@@ -97,8 +97,8 @@ def test_a_package_that_brings_no_adapter_is_named_when_it_is_asked_for(
     assert caught.value.message.startswith(f"raftfleet.systems: {name} of their-package: ")
     assert words in caught.value.message
     assert caught.value.hint
-    for one in {*SYSTEMS} - {name}:
-        assert system_named(one).name == one
+    for other in {*SYSTEMS} - {name}:
+        assert system_named(other).name == other
     if name not in SYSTEMS:
         assert read_recording(make_recording(tmp_path / "recording")).id == "made"
 
@@ -112,9 +112,7 @@ def test_two_packages_with_the_same_system_are_both_named(install: Install) -> N
     assert "second-package" in caught.value.message
 
 
-def test_a_recording_that_nobody_knows_names_the_packages_that_are_broken(
-    install: Install, tmp_path: Path
-) -> None:
+def test_an_unknown_recording_error_lists_broken_packages(install: Install, tmp_path: Path) -> None:
     install(gone="not_there_at_all:X")
     with pytest.raises(UsageError, match="not a recording in a supported format") as caught:
         read_recording(tmp_path)

@@ -1,4 +1,4 @@
-"""Log rules are read whole, or refused at the word that is wrong."""
+"""Reading log rules, and reporting the location of invalid values."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def test_a_single_word_stands_for_a_list(tmp_path: Path) -> None:
     assert (rule.levels, rule.during) == (("WARN",), (LogWindow.START,))
 
 
-def test_limits_of_older_files_are_read_and_leave_the_rule_as_it_is(tmp_path: Path) -> None:
+def test_obsolete_keys_are_ignored(tmp_path: Path) -> None:
     limits = "before: 1, after: 3.5, after_cut: 30, by: leader, most: 60"
     rule = "- {name: a, judge: benign, target: x, during: peer-away"
     assert read(tmp_path, f"{rule}, {limits}}}\n") == read(tmp_path, f"{rule}}}\n")
@@ -77,7 +77,7 @@ def test_limits_of_older_files_are_read_and_leave_the_rule_as_it_is(tmp_path: Pa
         ("- {name: a\n", "1:3", "never closed"),
     ],
 )
-def test_a_wrong_rule_is_refused_where_it_stands(
+def test_an_invalid_rule_is_reported_with_its_location(
     tmp_path: Path, text: str, place: str, words: str
 ) -> None:
     with pytest.raises(SourceError) as caught:
@@ -87,15 +87,17 @@ def test_a_wrong_rule_is_refused_where_it_stands(
 
 
 @pytest.mark.parametrize("system", SYSTEMS)
-def test_the_rules_that_ship_are_right_and_tell_all_three_verdicts(system: str) -> None:
+def test_the_built_in_rules_are_valid_and_use_all_three_verdicts(system: str) -> None:
     rules = load_log_rules(system)
     assert {rule.judge for rule in rules} == set(LogVerdict)
 
 
-def test_raft_that_ends_last_in_a_shutdown_is_no_defect_and_any_other_end_of_it_is() -> None:
+def test_a_raft_core_exit_is_benign_only_during_shutdown() -> None:
     applying = "quit RaftCore::main on error error=when Write Apply(LogId { index: 8256 }): "
     for reason, judge in (("channel closed", LogVerdict.BENIGN), ("io", LogVerdict.PROBLEM)):
         line = Line(1.0, "ERROR", "openraft::core::raft_core", applying + reason)
         (found,) = tally("n1", [line], load_log_rules("robustmq"), ())
-        (rule,) = (one for one in load_log_rules("robustmq") if one.name == found.rule)
+        (rule,) = (
+            candidate for candidate in load_log_rules("robustmq") if candidate.name == found.rule
+        )
         assert rule.judge is judge

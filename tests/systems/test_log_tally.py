@@ -1,4 +1,4 @@
-"""Lines are counted by rule and template, with the times at which they came."""
+"""Counting log lines by rule and template, with their time ranges."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ def lines(*times: float, message: str = "no answer, target=2") -> list[Line]:
     return [Line(t, "WARN", "raft::core", message) for t in times]
 
 
-def test_lines_close_together_are_one_spell() -> None:
-    (one,) = tally("n1", lines(1, 2, 3.9, 10, 11), RULES, NODES)
-    assert one.spells == (LineBurst(1, 3.9, 3), LineBurst(10, 11, 2))
-    assert (one.node, one.rule, one.peer, one.count) == ("n1", "to-peer", "n2", 5)
-    assert one.examples == ("no answer, target=2",) * 3
+def test_lines_close_together_form_one_burst() -> None:
+    (counted,) = tally("n1", lines(1, 2, 3.9, 10, 11), RULES, NODES)
+    assert counted.spells == (LineBurst(1, 3.9, 3), LineBurst(10, 11, 2))
+    assert (counted.node, counted.rule, counted.peer, counted.count) == ("n1", "to-peer", "n2", 5)
+    assert counted.examples == ("no answer, target=2",) * 3
 
 
 def test_the_order_of_the_lines_does_not_matter() -> None:
@@ -33,17 +33,17 @@ def test_the_order_of_the_lines_does_not_matter() -> None:
 
 
 def test_a_peer_is_named_by_id_by_address_and_by_address_with_port() -> None:
-    for said in ("3", "10.0.0.3", "10.0.0.3:1228"):
-        (one,) = tally("n1", lines(1, message=f"target={said}"), RULES, NODES)
-        assert one.peer == "n3"
-    (one,) = tally("n1", lines(1, message="target=elsewhere"), RULES, NODES)
-    assert one.peer == ""
+    for reference in ("3", "10.0.0.3", "10.0.0.3:1228"):
+        (counted,) = tally("n1", lines(1, message=f"target={reference}"), RULES, NODES)
+        assert counted.peer == "n3"
+    (counted,) = tally("n1", lines(1, message="target=elsewhere"), RULES, NODES)
+    assert counted.peer == ""
 
 
-def test_an_address_that_several_nodes_share_names_nobody() -> None:
+def test_a_shared_address_identifies_no_peer() -> None:
     same = [NodeIdentity(f"n{i}", str(i), "127.0.0.1", "m") for i in (1, 2)]
-    (one,) = tally("n1", lines(1, message="target=127.0.0.1:1228"), RULES, same)
-    assert one.peer == ""
+    (counted,) = tally("n1", lines(1, message="target=127.0.0.1:1228"), RULES, same)
+    assert counted.peer == ""
 
 
 def test_the_first_rule_that_fits_names_a_line_and_none_leaves_it_unnamed() -> None:
@@ -54,16 +54,16 @@ def test_the_first_rule_that_fits_names_a_line_and_none_leaves_it_unnamed() -> N
     }
 
 
-def test_quiet_lines_that_no_rule_knows_are_one_spell_without_examples() -> None:
+def test_unmatched_routine_lines_form_one_burst_without_examples() -> None:
     told = [Line(t, "INFO", "other", "tick") for t in (1.0, 100.0)]
-    (one,) = tally("n1", told, RULES, NODES)
-    assert (one.spells, one.examples) == ((LineBurst(1, 100, 2),), ())
+    (counted,) = tally("n1", told, RULES, NODES)
+    assert (counted.spells, counted.examples) == ((LineBurst(1, 100, 2),), ())
 
 
-def test_a_stamp_that_could_not_be_placed_is_kept_apart() -> None:
+def test_a_line_without_a_usable_time_is_counted_separately() -> None:
     told = [*lines(1), Line(None, "WARN", "raft::core", "no answer, target=2")]
-    (one,) = tally("n1", told, RULES, NODES)
-    assert one.spells == (LineBurst(-1, -1, 1), LineBurst(1, 1, 1))
+    (counted,) = tally("n1", told, RULES, NODES)
+    assert counted.spells == (LineBurst(-1, -1, 1), LineBurst(1, 1, 1))
 
 
 def test_one_line_among_very_many_is_listed() -> None:
@@ -75,7 +75,7 @@ def test_one_line_among_very_many_is_listed() -> None:
     }
 
 
-def test_templates_mask_what_differs_from_line_to_line() -> None:
+def test_templates_mask_variable_parts() -> None:
     assert template_of("peer 3 at 10.0.0.3:1228 took 5.1s") == "peer # at # took #"
     assert template_of("tenant \"a b\" of 'c'") == "tenant '*' of '*'"
     assert template_of("shard dc28brqjueqs4uns6iig-0/0") == template_of("shard dc28cdqjueqs-1/7")

@@ -20,12 +20,12 @@ def test_a_misspelt_system_is_refused_with_the_nearest_name() -> None:
     assert caught.value.hint == "did you mean robustmq?"
 
 
-def test_a_strange_system_is_refused_with_all_names() -> None:
+def test_an_unknown_system_is_refused_with_all_names() -> None:
     with pytest.raises(UsageError) as caught:
         system_named("consul")
     assert caught.value.hint == f"known: {', '.join(system_names())}"
 
 
-def test_the_room_exports_what_it_lists_in_order() -> None:
+def test_the_package_exports_a_sorted_list_of_names() -> None:
     assert room.__all__ == sorted(room.__all__, key=lambda n: (not n.isupper(), n[0].islower(), n))
     assert all(hasattr(room, name) for name in room.__all__)

@@ -215,14 +215,14 @@ class NodeClient:
         if denial := self._match_denial(ask, response.text):
             raise denial
 
-    def _match_denial(self, ask: Ask, answer: str) -> AuthenticationError | None:
+    def _match_denial(self, ask: Ask, text: str) -> AuthenticationError | None:
         for pattern, hint in ask.way.denied.items():
-            if re.search(pattern, answer):
-                return self._denied(answer, self._render(hint))
+            if re.search(pattern, text):
+                return self._denied(text, self._render(hint))
         return None
 
-    def _denied(self, answer: str, hint: str) -> AuthenticationError:
-        excerpt = " ".join(answer.split())[:_MAX_SHOWN]
+    def _denied(self, text: str, hint: str) -> AuthenticationError:
+        excerpt = " ".join(text.split())[:_MAX_SHOWN]
         return AuthenticationError(f"{self.at.node.name}: access denied: {excerpt}", hint=hint)
 
     def send(self, ask: Ask, values: Values | None = None, *, timeout: float) -> Expressions:

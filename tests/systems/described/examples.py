@@ -1,4 +1,4 @@
-"""A described system for tests, and nodes that answer as told."""
+"""An example system description, and fake nodes with scripted responses."""
 
 from __future__ import annotations
 
@@ -51,10 +51,10 @@ def saying(
 ) -> RecordedAccess:
     """Return a node that gives this answer to everything."""
 
-    def said(question: Query) -> Response:
+    def respond(question: Query) -> Response:
         if isinstance(answer, Exception):
             raise answer
         text = answer if isinstance(answer, str) else answer(question)
         return Response(text, status, 1.0, 2.0)
 
-    return RecordedAccess(who, {}, said=said)
+    return RecordedAccess(who, {}, said=respond)

@@ -1,4 +1,4 @@
-"""A described system is watched and written to as one with an adapter of its own."""
+"""The adapter for described systems: status, writes, settings, timing and logs."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ LEADER = "# info\r\nrole:master\r\nepoch:7\r\noffset:0/3000148\r\n"
 FOLLOWER = "role:slave\nepoch:7\noffset:12\nmaster:10.0.0.1\n"
 
 
-def test_nodes_tell_their_role_term_position_and_leader() -> None:
+def test_status_has_role_term_position_and_leader() -> None:
     system = described()
     nodes = [node(name) for name in ("n1", "n2")]
     system.check(nodes)
@@ -35,7 +35,7 @@ def test_nodes_tell_their_role_term_position_and_leader() -> None:
     }
 
 
-def test_nodes_tell_who_could_take_over() -> None:
+def test_status_has_failover_candidates() -> None:
     system = described(STORE.replace("writes:\n", "  sees: fields.replicas.split()\nwrites:\n"))
     system.check([node("n1"), node("n2")])
 
@@ -47,9 +47,9 @@ def test_nodes_tell_who_could_take_over() -> None:
     assert sees("") is None
 
 
-def test_what_a_node_does_not_say_is_not_known() -> None:
-    said = described().status(saying(node("n1"), "not serving requests"), timeout=1)
-    assert said == {"store": GroupStatus()}
+def test_unreported_status_fields_are_none() -> None:
+    result = described().status(saying(node("n1"), "not serving requests"), timeout=1)
+    assert result == {"store": GroupStatus()}
 
 
 def test_the_latest_status_has_the_times_of_the_host() -> None:
@@ -58,13 +58,13 @@ def test_the_latest_status_has_the_times_of_the_host() -> None:
     assert (seen.asked, seen.answered) == (1.0, 2.0)
 
 
-def test_an_answer_that_makes_no_sense_names_the_line() -> None:
+def test_an_unexpected_response_error_names_the_line() -> None:
     system = described(STORE.replace("fields.epoch", "json.epoch"))
     with pytest.raises(AccessError, match=r"not JSON.*store\.yml:11"):
         system.status(saying(node("n1"), LEADER), timeout=1)
 
 
-def test_without_terms_leaders_are_numbered_as_they_come() -> None:
+def test_without_terms_leaders_are_numbered_in_order_of_observation() -> None:
     text = STORE.replace("  term: fields.epoch\n", "").replace("  follows: fields.master\n", "")
     system = described(text)
     assert {"terms", "voters", "log ends"} < {*system.inapplicable}
@@ -109,7 +109,7 @@ def test_values_are_read_from_the_node_that_is_asked() -> None:
     assert writes.read(at, ["a", "b"], timeout=1) == {"a": "5", "b": None}
 
 
-def test_the_store_is_prepared_once_through_the_leader() -> None:
+def test_prepare_runs_once_on_the_leader() -> None:
     system = described(STORE.replace("writes:\n", "writes:\n  prepare: {cli: CREATE}\n"))
     leader, follower = (
         saying(node("n1"), lambda asked: LEADER if "INFO" in repr(asked) else "OK"),
@@ -118,15 +118,15 @@ def test_the_store_is_prepared_once_through_the_leader() -> None:
     system.status(leader, timeout=1)
     writes = system.writes
     assert writes
-    said = writes.write(follower, "register", "k", "1", timeout=1)
-    assert said == Refused("prepare must first run on the leader", "n1")
+    result = writes.write(follower, "register", "k", "1", timeout=1)
+    assert result == Refused("prepare must first run on the leader", "n1")
     for at in (leader, follower, leader):
         assert writes.write(at, "register", "k", "1", timeout=1) == Ack()
-    asked = [getattr(one, "send", "") for one in (*leader.questions, *follower.questions)]
+    asked = [getattr(query, "send", "") for query in (*leader.questions, *follower.questions)]
     assert asked == ["INFO", "CREATE", 'SET "k" "1"', 'SET "k" "1"', 'SET "k" "1"']
 
 
-def test_what_was_prepared_is_taken_back_and_prepared_again_when_needed() -> None:
+def test_prepare_runs_again_after_clean_up() -> None:
     parts = (
         "  prepare: {cli: CREATE}\n  clean_up: {ask: {cli: DROP}, acknowledged: answer == 'OK'}\n"
     )
@@ -136,15 +136,15 @@ def test_what_was_prepared_is_taken_back_and_prepared_again_when_needed() -> Non
     assert system.writes
     for _ in range(2):
         assert system.writes.write(leader, "register", "k", "1", timeout=1) == Ack()
-    said = system.clean_up(saying(node("n2"), "OK"), timeout=1)
-    assert said == Refused("clean_up must run on the leader", "n1")
+    result = system.clean_up(saying(node("n2"), "OK"), timeout=1)
+    assert result == Refused("clean_up must run on the leader", "n1")
     assert system.clean_up(leader, timeout=1) == Ack()
     assert system.writes.write(leader, "register", "k", "1", timeout=1) == Ack()
-    asked = [getattr(one, "send", "") for one in leader.questions]
-    assert [one for one in asked if "SET" not in one] == ["INFO", "CREATE", "DROP", "CREATE"]
+    asked = [getattr(query, "send", "") for query in leader.questions]
+    assert [query for query in asked if "SET" not in query] == ["INFO", "CREATE", "DROP", "CREATE"]
 
 
-def test_a_node_tells_its_settings() -> None:
+def test_settings_are_read_from_a_node() -> None:
     told = "settings:\n  ask: {cli: CONFIG}\n  store_timeout: fields.timeout\n  store_port: fields.port\n"
     system = described(STORE.replace("status:\n", f"{told}status:\n"))
     assert system.own_settings(saying(node("n1"), "timeout: 9"), timeout=1) == {
@@ -153,7 +153,7 @@ def test_a_node_tells_its_settings() -> None:
     assert described().own_settings(saying(node("n1"), "timeout: 9"), timeout=1) == {}
 
 
-def test_a_question_without_an_answer_costs_only_what_it_would_tell() -> None:
+def test_a_failed_also_query_omits_only_its_variables() -> None:
     told = "settings:\n  ask: {cli: A}\n  also: {b: {cli: B}}\n  store_timeout: answer\n  store_port: b.answer\n"
     system = described(STORE.replace("status:\n", f"{told}status:\n"))
 
@@ -165,7 +165,7 @@ def test_a_question_without_an_answer_costs_only_what_it_would_tell() -> None:
     assert system.own_settings(saying(node("n1"), say), timeout=1) == {"store_timeout": "9"}
 
 
-def test_the_folder_with_the_data_follows_from_the_settings() -> None:
+def test_the_data_directory_is_rendered_from_the_settings() -> None:
     system = described(STORE.replace("status:\n", 'data: "{{ store_timeout }}"\nstatus:\n'))
     assert system.data_folder(node("n1", store_timeout="/srv/data/")) == "/srv/data"
     assert system.data_folder(node("n1", store_timeout="")) == described().data_folder(node("n1"))
@@ -185,7 +185,7 @@ def test_settings_come_from_the_inventory_or_else_from_the_description() -> None
 
 
 @pytest.mark.parametrize(
-    ("said", "number"),
+    ("given", "number"),
     [
         (None, None),
         ("", None),
@@ -196,11 +196,11 @@ def test_settings_come_from_the_inventory_or_else_from_the_description() -> None
         ("A/00000010", (10 << 32) + 16),
     ],
 )
-def test_positions_are_numbers_in_several_spellings(said: object, number: int | None) -> None:
-    assert number_of(said) == number
+def test_positions_are_numbers_in_several_spellings(given: object, number: int | None) -> None:
+    assert number_of(given) == number
 
 
-def test_what_is_no_position_is_said() -> None:
+def test_an_invalid_position_is_an_error() -> None:
     with pytest.raises(ValueError, match="'x' is neither"):
         number_of("x")
 
@@ -211,7 +211,7 @@ stop: {within: store_timeout, status: 143, signal: QUIT}
 """
 
 
-def test_the_settings_promise_times() -> None:
+def test_expected_times_are_derived_from_the_settings() -> None:
     system = described(STORE + TIMES)
     timing = system.timing
     assert timing
@@ -229,7 +229,7 @@ def test_the_settings_promise_times() -> None:
 
 
 @pytest.mark.parametrize(
-    ("said", "found"),
+    ("given", "found"),
     [
         ("\"'it is asynchronous' if store_timeout > 1 else ''\"", MayLose("it is asynchronous")),
         ("\"'always' if store_timeout > 5 else none\"", None),
@@ -237,13 +237,13 @@ def test_the_settings_promise_times() -> None:
         ("{why: \"'always'\", seconds: none}", MayLose("always")),
     ],
 )
-def test_the_settings_say_what_may_be_lost(said: str, found: MayLose | None) -> None:
-    system = described(STORE.replace("writes:\n", f"writes:\n  may_lose: {said}\n"))
+def test_may_lose_is_derived_from_the_settings(given: str, found: MayLose | None) -> None:
+    system = described(STORE.replace("writes:\n", f"writes:\n  may_lose: {given}\n"))
     assert system.may_lose(node("n1")) == found
 
 
 @pytest.mark.parametrize(
-    ("said", "found"),
+    ("given", "found"),
     [
         ("{}", Votes()),
         ("{chosen_by: store}", Votes(Chooser.STORE)),
@@ -253,12 +253,12 @@ def test_the_settings_say_what_may_be_lost(said: str, found: MayLose | None) -> 
         ("{failsafe: store_timeout > 9}", Votes(failsafe=False)),
     ],
 )
-def test_the_settings_say_who_votes(said: str, found: Votes) -> None:
-    system = described(STORE.replace("writes:\n", f"votes: {said}\nwrites:\n"))
+def test_votes_are_derived_from_the_settings(given: str, found: Votes) -> None:
+    system = described(STORE.replace("writes:\n", f"votes: {given}\nwrites:\n"))
     assert system.votes(node("n1")) == found
 
 
-def test_a_number_of_replicas_is_one() -> None:
+def test_replicas_must_be_an_integer() -> None:
     system = described(STORE.replace("writes:\n", "votes: {replicas: store_timeout}\nwrites:\n"))
     with pytest.raises(
         UsageError, match=r"n1: votes\.replicas must be a non-negative integer, not 'two'"

@@ -1,4 +1,4 @@
-"""The description of MariaDB Galera understands what servers of version 10.11 answered."""
+"""The Galera description, tested against responses recorded from MariaDB 10.11."""
 
 from __future__ import annotations
 
@@ -51,19 +51,19 @@ def test_a_synced_node_takes_writes() -> None:
         {"wsrep_cluster_status": "non-Primary", "wsrep_ready": "OFF"},
     ],
 )
-def test_one_that_is_not_ready_takes_none(changed: dict[str, str]) -> None:
+def test_a_node_that_is_not_ready_accepts_no_writes(changed: dict[str, str]) -> None:
     assert status(**changed).role is Role.WAITING
 
 
 @pytest.mark.parametrize(("saved", "position"), [((142, 1), 143), ((-1, 1), 0), ((142, 0), None)])
-def test_the_node_that_went_down_last_can_begin(
+def test_the_node_that_stopped_last_can_bootstrap(
     saved: tuple[int, int], position: int | None
 ) -> None:
     at = saying(node("n1"), SAVED.format(*saved))
     assert system_named("galera").may_begin(at, timeout=1) == position
 
 
-def test_it_begins_by_a_command_of_its_own() -> None:
+def test_bootstrap_uses_a_dedicated_command() -> None:
     begins = system_named("galera").begin_command(node("n1"), "mariadb.service")
     assert begins == "galera_new_cluster mariadb.service"
 
@@ -80,7 +80,7 @@ def test_it_begins_by_a_command_of_its_own() -> None:
         ),
     ],
 )
-def test_only_what_certainly_changed_nothing_is_refused(answer: str, outcome: WriteOutcome) -> None:
+def test_only_definite_failures_count_as_refused(answer: str, outcome: WriteOutcome) -> None:
     writes = system_named("galera").writes
     assert writes
     assert writes.write(saying(node("n1"), answer), "register", "k", "v", timeout=1) == outcome

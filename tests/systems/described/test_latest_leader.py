@@ -1,11 +1,11 @@
-"""Who leads is known of nodes that do not say it, also when the lead goes back to an earlier term."""
+"""Tracking the latest leader, including when leadership returns to an earlier term."""
 
 from __future__ import annotations
 
 from raftfleet.systems.described.latest_leader import LatestLeader
 
 
-def test_the_leader_of_the_latest_term_counts_until_it_gives_up() -> None:
+def test_the_leader_of_the_latest_term_counts_until_it_steps_down() -> None:
     latest = LatestLeader()
     latest.leads("n1", 4)
     latest.leads("n2", 5)

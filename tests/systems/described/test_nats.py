@@ -1,4 +1,4 @@
-"""The description of NATS understands what version 2.9 answered."""
+"""The NATS description, tested against responses recorded from version 2.9."""
 
 from __future__ import annotations
 
@@ -30,12 +30,14 @@ MISSING = "HMSG _INBOX.1 1 34 34\r\nNATS/1.0 404 Message Not Found\r\n\r\n\r\n"
 def shown(*streams: dict[str, Any]) -> str:
     state = {"last_seq": 7}
     details = [{"name": "orders", "cluster": {"leader": "n3", "replicas": []}, "state": state}]
-    details += [{"name": "raftfleet", "cluster": one, "state": state} for one in streams]
+    details += [
+        {"name": "raftfleet", "cluster": cluster_info, "state": state} for cluster_info in streams
+    ]
     return json.dumps({"account_details": [{"name": "$G", "stream_detail": details}]})
 
 
 @pytest.mark.parametrize(
-    ("said", "role", "leader"),
+    ("response", "role", "leader"),
     [
         (shown({"leader": "n1", "replicas": [{"name": "n2"}]}), Role.LEADER, "n1"),
         (shown({"leader": "n2", "replicas": [{"name": "n2"}]}), Role.FOLLOWER, "n2"),
@@ -44,21 +46,23 @@ def shown(*streams: dict[str, Any]) -> str:
         (json.dumps({"account_details": [{"name": "$G"}]}), None, None),
     ],
 )
-def test_servers_say_who_leads_the_stream(said: str, role: Role | None, leader: str | None) -> None:
+def test_status_reports_the_stream_leader(
+    response: str, role: Role | None, leader: str | None
+) -> None:
     nats = system_named("nats")
     nats.check([node("n1"), node("n2"), node("n3")])
-    found = nats.status(saying(node("n1"), said), timeout=1)["nats"]
+    found = nats.status(saying(node("n1"), response), timeout=1)["nats"]
     assert (found.role, found.leader) == (role, leader)
 
 
 @pytest.mark.parametrize(
-    ("said", "outcome"),
+    ("response", "outcome"),
     [(ACK, Ack), (FAILED, Unknown), (NOBODY, Refused), ("-ERR 'Slow'\r\n", Unknown)],
 )
-def test_answers_to_writes_are_told_apart(said: str, outcome: type[WriteOutcome]) -> None:
+def test_write_responses_are_classified(response: str, outcome: type[WriteOutcome]) -> None:
     writes = system_named("nats").writes
     assert writes
-    at = saying(node("n1"), INFO + said)
+    at = saying(node("n1"), INFO + response)
     assert isinstance(writes.write(at, "register", "k", 'a "b"', timeout=1), outcome)
     (question,) = at.questions
     assert isinstance(question, TcpQuery)
@@ -66,7 +70,7 @@ def test_answers_to_writes_are_told_apart(said: str, outcome: type[WriteOutcome]
     assert re.fullmatch(sent, question.send)
 
 
-def test_a_late_answer_counts_for_no_other_write() -> None:
+def test_a_late_response_is_not_attributed_to_another_write() -> None:
     writes = system_named("nats").writes
     assert writes
     at = saying(node("n1"), ACK)
@@ -88,11 +92,11 @@ def test_servers_are_known_by_the_names_that_they_give_themselves() -> None:
 def test_the_stream_may_be_in_any_account() -> None:
     nats = system_named("nats")
     own = json.loads(shown({"leader": "n1", "replicas": [{"name": "n2"}]}))["account_details"]
-    said = json.dumps({"account_details": [{"name": "$SYS"}, {"stream_detail": []}, *own]})
-    assert nats.status(saying(node("n1"), said), timeout=1)["nats"].leader == "n1"
+    response = json.dumps({"account_details": [{"name": "$SYS"}, {"stream_detail": []}, *own]})
+    assert nats.status(saying(node("n1"), response), timeout=1)["nats"].leader == "n1"
 
 
-def test_nobody_who_answers_is_no_empty_value() -> None:
+def test_no_responders_is_not_an_empty_value() -> None:
     writes = system_named("nats").writes
     assert writes
     with pytest.raises(AccessError, match="503"):
@@ -106,7 +110,7 @@ def test_values_are_read() -> None:
     assert writes.read(saying(node("n1"), MISSING), ["k"], timeout=1) == {"k": None}
 
 
-def test_the_promise_is_that_of_its_constants() -> None:
+def test_the_expected_failover_range_matches_the_raft_constants() -> None:
     timing = system_named("nats").timing
     assert timing
     promised = timing.elections(node("n1"))

@@ -1,4 +1,4 @@
-"""The description of Patroni understands what version 3.0 and PostgreSQL 15 answered."""
+"""The Patroni description, tested against responses from Patroni 3.0 and PostgreSQL 15."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ SPOKE = 1_797_780_900
     ],
     ids=["asynchronous", "no standby", "unconfirmed", "confirmed", "not allowed", "a replica"],
 )
-def test_a_leader_sees_nobody_until_its_standby_is_confirmed(
+def test_a_leader_lists_no_candidates_until_its_standby_is_confirmed(
     since: str, status: int, sees: tuple[str, ...] | None
 ) -> None:
     patroni = system_named("patroni")
@@ -43,7 +43,7 @@ def test_a_leader_sees_nobody_until_its_standby_is_confirmed(
 
 
 @pytest.mark.parametrize(
-    ("said", "no_failover", "cannot_lead"),
+    ("response", "no_failover", "cannot_lead"),
     [
         ({}, None, None),
         ({"pause": True}, "paused, until `patronictl resume`", None),
@@ -54,12 +54,12 @@ def test_a_leader_sees_nobody_until_its_standby_is_confirmed(
         ({"watchdog_failed": True}, None, "its watchdog does not work"),
     ],
 )
-def test_a_replica_says_what_is_in_the_way_of_a_failover(
-    said: dict[str, object], no_failover: str | None, cannot_lead: str | None
+def test_a_replica_reports_what_prevents_a_failover(
+    response: dict[str, object], no_failover: str | None, cannot_lead: str | None
 ) -> None:
     patroni = system_named("patroni")
     patroni.check([node("n1"), node("n2")])
-    own = {"role": "replica", "state": "running", "timeline": 2, **said}
+    own = {"role": "replica", "state": "running", "timeline": 2, **response}
     at = saying(
         node("n2"), lambda asked: json.dumps(own) if isinstance(asked, HttpQuery) else "0", 503
     )
@@ -67,7 +67,7 @@ def test_a_replica_says_what_is_in_the_way_of_a_failover(
     assert (seen.no_failover, seen.cannot_lead) == (no_failover, cannot_lead)
 
 
-def test_patroni_tells_which_store_it_uses() -> None:
+def test_the_dcs_is_discovered() -> None:
     patroni = system_named("patroni")
     answer = "etcd3 10.0.0.8:2379\netcd3 10.0.0.9:2379\netcd3 10.0.0.8:2379\n"
     assert patroni.chosen_on(saying(node("n1"), answer), timeout=1) == {
@@ -88,7 +88,7 @@ def test_patroni_tells_which_store_it_uses() -> None:
         "watchprefix failed: ProtocolError()",
     ],
 )
-def test_what_patroni_logs_without_its_store_is_known(line: str) -> None:
+def test_log_lines_during_a_dcs_outage_match_a_rule(line: str) -> None:
     logs = system_named("patroni").logs
     assert logs
     judged = {rule.judge for rule in logs.rules() if re.search(rule.message, line)}

@@ -1,4 +1,4 @@
-"""Mistakes in a description are refused where they stand, with a way out."""
+"""Errors in a description are reported with their location and a hint."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def test_a_whole_description_is_read() -> None:
         ("ways:\n", "failover: {from: 1}\nways:\n", "5:11", "failover is missing to", ""),
     ],
 )
-def test_a_mistake_is_refused_where_it_stands(
+def test_an_error_is_reported_with_its_location(
     before: str, after: str, place: str, message: str, hint: str
 ) -> None:
     assert before in STORE
@@ -77,7 +77,7 @@ def test_a_description_in_the_inventory_needs_a_name() -> None:
         described(f"name: other{STORE}")
 
 
-def test_flags_of_until_count_for_the_whole_of_it() -> None:
+def test_regex_flags_of_until_apply_to_the_whole_pattern() -> None:
     text = STORE.replace("ways:\n", "ways:\n  lines: {tcp: client, until: '(?s)A.*B$'}\n")
     text = text.replace("ask: {cli: INFO}", "ask: {lines: INFO}")
     way = described(text).description.status.ask.way

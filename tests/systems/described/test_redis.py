@@ -1,4 +1,4 @@
-"""The description of Redis understands what servers and Sentinels of version 7.0 answered."""
+"""The Redis description, tested against responses from servers and Sentinels of version 7.0."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ SERVER = (
 def listed(**fields: str) -> str:
     """Return what a Sentinel says of one server."""
     words = [word for field in fields.items() for word in field]
-    return f"*{len(words)}\r\n" + "".join(f"${len(one)}\r\n{one}\r\n" for one in words)
+    return f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
 
 
 def replica(address: str, flags: str = "slave") -> str:
@@ -55,7 +55,7 @@ def status(
     return redis.status(saying(node("n2"), answer), timeout=1)["redis"]
 
 
-def test_while_no_sentinel_answers_the_word_of_a_server_counts() -> None:
+def test_without_a_sentinel_the_servers_own_role_counts() -> None:
     redis = system_named("redis")
     redis.check([node("n1"), node("n2")])
 
@@ -69,7 +69,7 @@ def test_while_no_sentinel_answers_the_word_of_a_server_counts() -> None:
     assert status.no_failover == "no Sentinel answers: start them"
 
 
-def test_sentinels_elsewhere_are_asked_there() -> None:
+def test_sentinels_on_separate_hosts_are_queried_there() -> None:
     redis = system_named("redis")
     asked: list[Query] = []
     apart = node("n1", redis_sentinels=["10.0.0.8", "10.0.0.9"])
@@ -81,26 +81,28 @@ def test_sentinels_elsewhere_are_asked_there() -> None:
 
     with suppress(AccessError):  # which makes no sense of it
         redis.status(saying(apart, answer), timeout=1)
-    hosts = {one.hosts for one in asked if isinstance(one, TcpQuery) and "SENTINEL" in one.send}
+    hosts = {
+        query.hosts for query in asked if isinstance(query, TcpQuery) and "SENTINEL" in query.send
+    }
     assert hosts == {("10.0.0.8", "10.0.0.9")}
     with pytest.raises(UsageError, match=r"must be a list of addresses, not '10\.0\.0\.8'"):
         redis.votes(node("n1", redis_sentinels="10.0.0.8"))
 
 
-def test_the_first_sentinel_that_is_up_stands_for_all() -> None:
+def test_the_first_running_sentinel_counts_as_leader() -> None:
     sentinels = system_named("redis-sentinel")
     sentinels.check([node("n1"), node("n2"), node("n3")])
 
     def other(address: str, flags: str) -> str:
         return listed(name="aa", ip=address, port="26379", runid="aa", flags=flags)
 
-    def said(flags: str) -> GroupStatus:
+    def status_with(flags: str) -> GroupStatus:
         answer = f"*2\r\n{other('10.0.0.1', flags)}{other('10.0.0.3', 'sentinel')}+PONG\r\n"
         return sentinels.status(saying(node("n2"), answer), timeout=1)["redis-sentinel"]
 
-    assert (said("sentinel").role, said("sentinel").leader) == (Role.FOLLOWER, "n1")
-    assert said("s_down,sentinel").role is Role.LEADER
-    assert said("sentinel").voters == (("n1", "n2", "n3"),)
+    assert (status_with("sentinel").role, status_with("sentinel").leader) == (Role.FOLLOWER, "n1")
+    assert status_with("s_down,sentinel").role is Role.LEADER
+    assert status_with("sentinel").voters == (("n1", "n2", "n3"),)
 
 
 def cannot_lead(line: str, leader: str = "master") -> str | None:
@@ -149,7 +151,8 @@ def test_settings_are_those_of_servers_and_sentinels() -> None:
     }
     redis = system_named("redis")
     at = saying(
-        node("n1"), lambda asked: next(answers[one] for one in answers if one in repr(asked))
+        node("n1"),
+        lambda asked: next(answers[command] for command in answers if command in repr(asked)),
     )
     told = redis.own_settings(at, timeout=1)
     assert told == {
@@ -171,7 +174,7 @@ def test_settings_are_those_of_servers_and_sentinels() -> None:
     assert timing.elections(4) == 1, "the Sentinels count elections of the other cluster too"
 
 
-def test_the_new_leaders_sentinel_may_hear_of_it_two_seconds_late() -> None:
+def test_the_expected_range_allows_for_a_late_sentinel_announcement() -> None:
     """As Valkey 8.0.1 logged it: promoted 3.2 s after the leader was killed, and known there after 5.3 s."""
     timing = system_named("redis").timing
     assert timing
@@ -182,24 +185,24 @@ def test_the_new_leaders_sentinel_may_hear_of_it_two_seconds_late() -> None:
 
 
 @pytest.mark.parametrize(
-    "said", ["-LOADING Redis is loading the dataset in memory", "-MASTERDOWN Link"]
+    "response", ["-LOADING Redis is loading the dataset in memory", "-MASTERDOWN Link"]
 )
-def test_an_error_is_no_value(said: str) -> None:
+def test_an_error_response_is_not_a_value(response: str) -> None:
     writes = system_named("redis").writes
     assert writes
     assert writes.read(saying(node("n1"), "$1\r\nv\r\n"), ["k"], timeout=1) == {"k": "v"}
     assert writes.read(saying(node("n1"), "$-1\r\n"), ["k"], timeout=1) == {"k": None}
-    with pytest.raises(AccessError, match=said[:8]):
-        writes.read(saying(node("n1"), f"{said}\r\n"), ["k"], timeout=1)
+    with pytest.raises(AccessError, match=response[:8]):
+        writes.read(saying(node("n1"), f"{response}\r\n"), ["k"], timeout=1)
 
 
-def test_valkey_is_redis() -> None:
+def test_valkey_uses_the_redis_description() -> None:
     discovery = system_named("redis").discovery
     assert discovery
     assert "valkey-server" in discovery.programs
 
 
-def test_what_is_in_the_way_of_a_failover_is_said() -> None:
+def test_obstacles_to_a_failover_are_reported() -> None:
     assert (status().no_failover, status().cannot_lead) == (None, None)
     lost = status(quorum="-NOQUORUM 1 usable Sentinels. Not enough\r\n")
     assert lost.no_failover == "too few Sentinels are up (1): start the others"

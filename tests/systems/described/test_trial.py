@@ -1,4 +1,4 @@
-"""A description is tried on nodes that run, and the line that does not fit them is named."""
+"""`check-system` tests a description on running nodes and reports the line that fails."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def store_of_two() -> dict[str, RecordedAccess]:
     def answer(name: str, question: Query) -> str:
         assert isinstance(question, ProgramQuery)
         word, *quoted = re.findall(r'^\w+|"(?:[^"\\]|\\.)*"|\S+', question.send)
-        values = [ast.literal_eval(one) if one[0] == '"' else one for one in quoted]
+        values = [ast.literal_eval(word) if word[0] == '"' else word for word in quoted]
         if word == "INFO":
             return f"role:{'master' if name == 'n1' else 'slave'}\nepoch:3\noffset:0/3000148\nmaster:10.0.0.1"
         if word == "GET":
@@ -59,8 +59,8 @@ def tried(text: str = STORE) -> list[Tried]:
     return [*try_status(system, accesses), *try_writes(system, accesses, "key")]
 
 
-def test_what_is_understood_is_said() -> None:
-    assert [one.understood for one in tried()] == [
+def test_working_sections_are_summarised() -> None:
+    assert [result.understood for result in tried()] == [
         "n1: leader, term 3, position 0/3000148",
         "n2: follower of n1, term 3, position 0/3000148",
         "n1 acknowledges a write",
@@ -72,7 +72,7 @@ def test_what_is_understood_is_said() -> None:
 
 
 @pytest.mark.parametrize("acknowledged", ["(nil)", "OK"])
-def test_what_was_prepared_is_taken_back(acknowledged: str) -> None:
+def test_clean_up_is_tested(acknowledged: str) -> None:
     part = f"  clean_up: {{ask: {{cli: GET none}}, acknowledged: answer == '{acknowledged}'}}\n"
     last = tried(STORE + part)[-1]
     if acknowledged == "(nil)":
@@ -97,15 +97,15 @@ def test_what_was_prepared_is_taken_back(acknowledged: str) -> None:
         ("'^[01]$'", "'^2$'", 17, "could not be removed"),
     ],
 )
-def test_the_line_that_does_not_fit_is_named(
+def test_the_failing_line_is_reported(
     monkeypatch: pytest.MonkeyPatch, before: str, after: str, line: int, problem: str
 ) -> None:
     monkeypatch.setattr(trial, "_REPLICATION_TIMEOUT", 0.1)
     assert before in STORE
-    problems = [one.problem for one in tried(STORE.replace(before, after)) if one.problem]
+    problems = [result.problem for result in tried(STORE.replace(before, after)) if result.problem]
     assert problems
-    found = [one for one in problems if problem in one.message]
-    assert found, [one.message for one in problems]
+    found = [error for error in problems if problem in error.message]
+    assert found, [error.message for error in problems]
     assert isinstance(found[0], SourceError)
     assert found[0].mark
     assert found[0].mark.line == line
@@ -114,8 +114,8 @@ def test_the_line_that_does_not_fit_is_named(
 def test_logs_and_times_are_tried_too() -> None:
     text = STORE + "logs: {line: '(?P<time>[^ ]+) (?P<message>.*)'}\nfailover: {from: 1, to: 2}\n"
     system = described(text)
-    said = try_logs(system, "n1", b"2026-01-02T03:04:05Z hello\n").understood
-    assert said == "n1: 1 of 1 lines, the last: 2026-01-02 03:04:05 UTC INFO 'hello'"
+    summary = try_logs(system, "n1", b"2026-01-02T03:04:05Z hello\n").understood
+    assert summary == "n1: 1 of 1 lines, the last: 2026-01-02 03:04:05 UTC INFO 'hello'"
     problem = try_logs(system, "n1", b"hello\n").problem
     assert problem
     assert problem.message == "n1: none of 1 lines could be parsed"
@@ -125,14 +125,14 @@ def test_logs_and_times_are_tried_too() -> None:
     assert next(try_timing(system, node("n1"))).understood.endswith("after 1 to 2 s")
 
 
-def test_settings_that_nodes_tell_are_shown() -> None:
+def test_settings_read_from_nodes_are_shown() -> None:
     part = "settings: {ask: {cli: INFO}, store_timeout: fields.epoch, store_port: json.port}\n"
     wrong = described(STORE + part)
     (first, _) = try_settings(wrong, store_of_two())
     assert first.problem
     assert "not JSON" in first.problem.message
     right = described(STORE + part.replace("json.port", "fields.port"))
-    assert [one.understood for one in try_settings(right, store_of_two())] == [
+    assert [result.understood for result in try_settings(right, store_of_two())] == [
         "n1: store_timeout 3",
         "n2: store_timeout 3",
     ]

@@ -1,4 +1,4 @@
-"""Users' keys and values stay data in every kind of question."""
+"""Keys and values are quoted correctly in every kind of query."""
 
 from __future__ import annotations
 
@@ -44,11 +44,11 @@ READ: dict[str, Callable[[str], object]] = {
 
 
 @pytest.mark.parametrize("quotes", QUOTES)
-def test_what_is_written_in_quotes_is_read_as_it_was(quotes: str) -> None:
+def test_quoted_values_round_trip(quotes: str) -> None:
     assert READ[quotes](QUOTES[quotes](VALUE)) == VALUE
 
 
-def test_a_value_stays_one_word_of_a_program_s_question() -> None:
+def test_a_value_stays_one_word_in_a_program_query() -> None:
     at = saying(node("n1"), "OK")
     writes = described().writes
     assert writes
@@ -92,7 +92,7 @@ TWO_LINES = r"answer.split('\r\n') == ['1', 'OK\.']"
 
 
 @pytest.mark.parametrize("expression", [TWO_LINES, TWO_LINES.replace(r"\r\n", "\r\n")])
-def test_line_ends_are_sent_and_understood_as_they_are_written(expression: str) -> None:
+def test_line_endings_are_preserved(expression: str) -> None:
     at = saying(node("n1"), "1\r\nOK\\.\r\n")
     writes = described(COUNTED % json.dumps(expression)).writes
     assert writes

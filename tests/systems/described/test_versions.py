@@ -1,4 +1,4 @@
-"""Nodes of described systems tell the version of their program."""
+"""Reading the product version from the nodes of described systems."""
 
 from __future__ import annotations
 
@@ -19,17 +19,17 @@ ANSWERS = {
 }
 
 
-@pytest.mark.parametrize(("name", "said", "version"), [(k, *v) for k, v in ANSWERS.items()])
-def test_systems_that_ship_tell_it(name: str, said: str, version: str) -> None:
-    assert system_named(name).version(saying(node("n1"), said), timeout=1) == version
+@pytest.mark.parametrize(("name", "response", "version"), [(k, *v) for k, v in ANSWERS.items()])
+def test_built_in_descriptions_read_the_version(name: str, response: str, version: str) -> None:
+    assert system_named(name).version(saying(node("n1"), response), timeout=1) == version
 
 
-def test_a_valkey_is_not_taken_for_the_redis_that_it_is_like() -> None:
-    said = "# Server\r\nredis_version:7.2.4\r\nvalkey_version:8.0.1\r\n"
-    assert system_named("redis").version(saying(node("n1"), said), timeout=1) == "8.0.1"
+def test_valkey_reports_its_own_version() -> None:
+    response = "# Server\r\nredis_version:7.2.4\r\nvalkey_version:8.0.1\r\n"
+    assert system_named("redis").version(saying(node("n1"), response), timeout=1) == "8.0.1"
 
 
-def test_without_the_part_nobody_is_asked() -> None:
+def test_without_a_version_section_no_query_is_sent() -> None:
     described = {"name": "kv", "ports": {"api": 80}, "ways": {"api": {"http": "api"}}}
     described["status"] = {"ask": {"api": "/"}, "leader": "json.leads"}
     at = saying(node("n1"), "{}")

@@ -1,4 +1,4 @@
-"""The description of ZooKeeper understands what version 3.8 answered, and promises what its settings say."""
+"""The ZooKeeper description, tested against responses recorded from version 3.8."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ HASH = "200000080: 118421817000\n200000100: 261905793985\n\n"
 
 
 @pytest.mark.parametrize(
-    ("said", "epoch", "status"),
+    ("text", "epoch", "status"),
     [
         (SRVR % "leader", 2, GroupStatus(2, Role.LEADER, "n1", None, 0x20000012E)),
         (SRVR % "follower", 2, GroupStatus(2, Role.FOLLOWER, None, None, 0x20000012E)),
@@ -38,9 +38,9 @@ HASH = "200000080: 118421817000\n200000100: 261905793985\n\n"
         ("This ZooKeeper instance is not currently serving requests\n", 2, GroupStatus(2)),
     ],
 )
-def test_servers_say_their_role_and_epoch(said: str, epoch: int, status: GroupStatus) -> None:
+def test_status_has_role_and_epoch(text: str, epoch: int, status: GroupStatus) -> None:
     def say(question: Query) -> str:
-        return said if "srvr" in repr(question) else f"{epoch}\n"
+        return text if "srvr" in repr(question) else f"{epoch}\n"
 
     found = system_named("zookeeper").status(saying(node("n1"), say), timeout=1)["zookeeper"]
     assert (found.term, found.role, found.leader) == (status.term, status.role, status.leader)
@@ -65,12 +65,12 @@ def test_an_observer_has_no_vote() -> None:
     assert status(3, "follower").voters == (("n1", "n2", "n3", "n4"),), "it was given a vote"
 
 
-def test_the_answers_of_its_client_are_told_apart() -> None:
+def test_client_responses_are_classified() -> None:
     writes = system_named("zookeeper").writes
     assert writes
     acknowledged = f"Creating [/k] node (mode: 0)\n[/k]: rc = -110\n/k: rc = 0 Stat:\n{STAT}"
-    for said, outcome in ((acknowledged, Ack), (LOST, Unknown), (MISSING, Unknown)):
-        at = saying(node("n1"), said)
+    for text, outcome in ((acknowledged, Ack), (LOST, Unknown), (MISSING, Unknown)):
+        at = saying(node("n1"), text)
         assert isinstance(writes.write(at, "register", "k", "v", timeout=1), outcome)
     assert writes.read(saying(node("n1"), GET), ["k"], timeout=1) == {"k": '1 "a'}
     assert writes.read(saying(node("n1"), MISSING), ["k"], timeout=1) == {"k": None}
@@ -80,7 +80,7 @@ def test_the_answers_of_its_client_are_told_apart() -> None:
         writes.read(saying(node("n1"), LOST), ["k"], timeout=1)
 
 
-def test_stores_are_compared_where_servers_show_their_digests() -> None:
+def test_digests_are_read_if_the_server_allows_it() -> None:
     digests = system_named("zookeeper").digests
     assert digests
     at = saying(node("n1"), HASH)
@@ -92,7 +92,7 @@ def test_stores_are_compared_where_servers_show_their_digests() -> None:
     assert digests.reached(saying(node("n1"), hidden), timeout=1) == 0
 
 
-def test_a_leader_that_falls_silent_is_missed_later_than_one_that_ends() -> None:
+def test_an_unresponsive_leader_is_detected_later_than_a_crashed_leader() -> None:
     timing = system_named("zookeeper").timing
     assert timing
     promised = timing.elections(node("n1"))
@@ -102,7 +102,7 @@ def test_a_leader_that_falls_silent_is_missed_later_than_one_that_ends() -> None
     assert timing.exits(node("n1")).status == 143
 
 
-def test_digests_that_differ_are_a_problem_unless_the_server_only_reads_its_log() -> None:
+def test_a_digest_mismatch_is_a_problem_except_during_log_replay() -> None:
     logs = system_named("zookeeper").logs
     assert logs
     problems = [rule.message for rule in logs.rules() if rule.judge is LogVerdict.PROBLEM]
@@ -110,5 +110,5 @@ def test_digests_that_differ_are_a_problem_unless_the_server_only_reads_its_log(
     while_reading = line % "main"  # of what systemd collects, lines that do not parse count whole
     assert logs.parse(while_reading.encode()) == []
     assert not any(re.search(problem, while_reading) for problem in problems)
-    ((*_, said),) = logs.parse((line % "SyncThread:1").encode())
-    assert any(re.search(problem, said) for problem in problems)
+    ((*_, text),) = logs.parse((line % "SyncThread:1").encode())
+    assert any(re.search(problem, text) for problem in problems)

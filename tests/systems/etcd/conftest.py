@@ -1,4 +1,4 @@
-"""Recorded answers of etcd 3.4.23 and 3.6.17: clusters of e1, e2 and e3, and the learner e4."""
+"""Responses recorded from etcd 3.4.23 and 3.6.17, with members e1 to e3 and the learner e4."""
 
 from __future__ import annotations
 
@@ -45,7 +45,9 @@ def at(fake_access: type[RecordedAccess], recorded_by: Recorded) -> At:
             port = "peer" if call.startswith("/members") else "client"
             key = (port, call if call.startswith("/") else f"/v3/{call}")
             found[key] = (
-                [recorded_by(one) for one in name] if isinstance(name, list) else recorded_by(name)
+                [recorded_by(item) for item in name]
+                if isinstance(name, list)
+                else recorded_by(name)
             )
         return fake_access(etcd_node(), found)
 

@@ -1,15 +1,15 @@
-"""An etcd 3.6 with defects that no released one has, to see drills find them.
+"""Builds etcd 3.6 with planted defects, to verify that drills detect them.
 
-The variable ``PLANTED_DEFECT`` of its environment chooses one:
+The variable ``PLANTED_DEFECT`` in its environment selects the defect:
 
 ``early-acks``
     A leader acknowledges a write as soon as it has proposed it, before a majority has it.
 ``stale-reads``
-    A leader answers reads without asking whether it still leads, and does not notice when it has
-    lost the others.
+    A leader serves reads without confirming its leadership, and does not notice when it has
+    lost its quorum.
 
-With either, a node that was frozen hears its clients half a second earlier than the other nodes. Else it
-nearly always learns of its successor first, and no defect shows.
+With either defect, a node that was paused receives client requests half a second before messages
+from its peers. Otherwise it would nearly always learn of its successor first, and hide the defect.
 """
 
 from __future__ import annotations

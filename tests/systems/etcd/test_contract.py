@@ -1,4 +1,4 @@
-"""Both versions of etcd keep the contract of adapters, and so does the short adapter in docs/examples."""
+"""Runs the adapter contract against both etcd versions, and against the example adapter."""
 
 from __future__ import annotations
 

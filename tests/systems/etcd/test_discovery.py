@@ -1,4 +1,4 @@
-"""How a member is set up that others deployed."""
+"""Discovering the settings of an externally managed etcd member."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def test_debians_unit_sets_name_and_data_and_listens_on_loopback() -> None:
     }
 
 
-def test_the_command_line_counts_more_than_the_environment() -> None:
+def test_the_command_line_overrides_the_environment() -> None:
     line = "--name n1 --pre-vote -election-timeout=500 --heartbeat-interval 50 --data-dir data"
     seen = found(line, DEBIAN | {"ETCD_ELECTION_TIMEOUT": "900"})
     assert (seen["raft_node_id"], seen["etcd_election_timeout"]) == ("n1", 500)
@@ -72,11 +72,11 @@ def test_data_lie_in_the_working_directory_of_the_process(given: str, folder: st
         ),
     ],
 )
-def test_the_ca_of_its_clients_is_named(given: str, files: dict[str, str]) -> None:
+def test_the_client_ca_is_discovered(given: str, files: dict[str, str]) -> None:
     assert found(given, **files)["api_ca_file"] == "/etc/ca.pem"
 
 
-def test_its_own_certificate_is_one_that_it_accepts() -> None:
+def test_the_server_certificate_is_used_as_client_certificate() -> None:
     seen = found("--trusted-ca-file ca.pem --cert-file /pki/server.crt --key-file /pki/server.key")
     assert {name: path for name, path in seen.items() if name.startswith("api_host")} == {
         "api_host_ca_file": "ca.pem",
@@ -114,17 +114,17 @@ def test_a_file_replaces_everything_else(given: str) -> None:
     }
 
 
-def test_what_our_login_may_not_read_is_not_guessed() -> None:
+def test_unreadable_settings_are_not_guessed() -> None:
     assert found("--config-file /etcd.yml") == {}
     assert found("--heartbeat-interval 50", {}) == {"etcd_heartbeat_interval": 50}
 
 
-def test_a_file_that_is_no_yaml_is_named() -> None:
+def test_invalid_yaml_is_reported() -> None:
     with pytest.raises(UsageError, match=r"configuration file .*/etcd.yml"):
         found("--config-file /etcd.yml", etcd="a: [")
 
 
-def test_all_addresses_need_no_special_way() -> None:
+def test_a_wildcard_listen_address_needs_no_access_variables() -> None:
     for host in ("0.0.0.0", "[::]"):
         seen = found(f"--listen-client-urls http://{host}:2379,unix://x")
         assert not [name for name in seen if name.startswith("api_")]

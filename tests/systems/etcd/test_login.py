@@ -1,4 +1,4 @@
-"""Calls as a user: when raftfleet logs in, when again, and what becomes of a wrong password."""
+"""etcd authentication: logging in, renewing tokens and reporting rejected credentials."""
 
 from __future__ import annotations
 
@@ -50,8 +50,12 @@ def test_one_login_serves_until_its_token_is_refused(at: FakeAccess) -> None:
     at.answers = {LOGIN: [granted("one.1"), granted("two.2")], PUT: [OK, OK, EXPIRED, OK]}
     assert [put(at, "k", "v", timeout=1) for _ in range(3)] == [Ack()] * 3
     assert tokens(at) == [
-        *(("authenticate", ""), ("put", "one.1"), ("put", "one.1")),
-        *(("put", "one.1"), ("authenticate", ""), ("put", "two.2")),
+        ("authenticate", ""),
+        ("put", "one.1"),
+        ("put", "one.1"),
+        ("put", "one.1"),
+        ("authenticate", ""),
+        ("put", "two.2"),
     ]
 
 
@@ -93,7 +97,7 @@ def test_a_learner_is_called_with_a_token_of_another_member(fake_access: type[Fa
     assert tokens(learner)[-1] == ("status", "two.2")
 
 
-def test_what_the_user_may_not_do_is_named(at: FakeAccess) -> None:
+def test_a_denied_operation_is_reported(at: FakeAccess) -> None:
     at.answers = {LOGIN: granted("one.1"), PUT: Answer(403, {}, refused("permission denied").body)}
     with pytest.raises(AuthenticationError, match="denied kv/put to user 'drills'"):
         put(at, "k", "v", timeout=1)
@@ -106,7 +110,7 @@ def test_a_certificate_that_etcd_refuses_for_its_name_is_explained(at: FakeAcces
         stored_keys(at, "k", timeout=1)
 
 
-def test_a_password_that_is_no_text_is_not_shown() -> None:
+def test_a_password_that_is_not_a_string_is_not_shown() -> None:
     with pytest.raises(UsageError, match="etcd_password must be a string") as caught:
         read_variables("e1", {"etcd_password": 55005500})
     assert "5500" not in str(caught.value)

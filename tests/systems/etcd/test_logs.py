@@ -1,4 +1,4 @@
-"""Lines that clusters of both versions printed, in every format, and what the rules make of them."""
+"""Parsing and classifying real logs of both etcd versions, in every format."""
 
 from __future__ import annotations
 
@@ -28,19 +28,19 @@ def rules_of(text: bytes) -> dict[str, str]:
     """Return the rule of each message that is a warning or an error."""
     lines = [Line(*record) for record in parse_log(text)]
     return {
-        one.examples[0]: one.rule
-        for one in tally("e1", lines, Logs().rules(), [etcd_node(2).identity])
-        if one.level in {"WARN", "ERROR"}
+        count.examples[0]: count.rule
+        for count in tally("e1", lines, Logs().rules(), [etcd_node(2).identity])
+        if count.level in {"WARN", "ERROR"}
     }
 
 
 def test_every_marker_is_found_in_every_format(sample: bytes) -> None:
     messages = [message for *_, message in parse_log(sample)]
-    found = {name for name, text in MARKERS.items() if any(text in one for one in messages)}
+    found = {name for name, text in MARKERS.items() if any(text in message for message in messages)}
     assert found == {*MARKERS}
 
 
-def test_a_rule_knows_every_warning_of_a_healthy_cluster(sample: bytes) -> None:
+def test_every_warning_of_a_healthy_cluster_matches_a_rule(sample: bytes) -> None:
     ruled = rules_of(sample)
     assert len(ruled) > 10
     assert [message for message, rule in ruled.items() if not rule] == []
@@ -117,7 +117,7 @@ def test_a_crash_of_the_process_is_an_error_with_the_time_of_the_line_before() -
         ),
     ],
 )
-def test_what_harms_a_cluster_has_a_rule(line: str, rule: str) -> None:
+def test_harmful_lines_match_a_rule(line: str, rule: str) -> None:
     (found,) = rules_of(f"2026-12-20 01:42:11.461138 {line}".encode()).values()
     assert found == rule
 
@@ -138,7 +138,7 @@ def test_what_harms_a_cluster_has_a_rule(line: str, rule: str) -> None:
         '2026-12-20T01:42:11.5Z\tinfo\tembed/config.go:1207\tx\t{"to": {"a": 1}',
     ],
 )
-def test_what_is_no_record_is_left_out(line: str) -> None:
+def test_unparsable_lines_are_skipped(line: str) -> None:
     assert parse_log(line.encode()) == []
 
 

@@ -1,4 +1,4 @@
-"""Members are named by their numbers in requests, and a refusal is told from an unknown outcome."""
+"""Membership changes use member IDs, and distinguish refusals from unknown outcomes."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def test_a_member_is_found_by_its_name_and_before_its_first_start_by_its_url(at:
         (AccessError("no answer within 1 s"), Unknown("no answer within 1 s")),
     ],
 )
-def test_only_what_certainly_changed_nothing_is_refused(
+def test_only_definite_failures_count_as_refused(
     at: At, answer: Answer | AccessError, outcome: object
 ) -> None:
     node = at({LIST: "members"})
@@ -70,7 +70,7 @@ def test_only_what_certainly_changed_nothing_is_refused(
     assert MEMBERS.remove(node, etcd_node(2), timeout=1) == outcome
 
 
-def test_a_member_that_never_ran_is_called_by_the_node_that_has_its_url(at: At) -> None:
+def test_an_unstarted_member_is_named_by_the_node_with_its_url(at: At) -> None:
     adapter = Adapter()
     shown = {"maintenance/status": "status-e1", "/debug/vars": "vars-e1"}
     node = at({**shown, LIST: "members-learner-unnamed"})

@@ -1,4 +1,4 @@
-"""Variables and options: what is written, and what is refused."""
+"""Validating etcd variables and options, and rendering the environment file."""
 
 from __future__ import annotations
 
@@ -85,9 +85,12 @@ def test_nodes_on_one_machine_need_their_own_ports_and_directories() -> None:
     )
 
 
-def test_nodes_that_others_deployed_share_a_machine_as_they_like() -> None:
+def test_externally_managed_nodes_skip_the_directory_check() -> None:
     Adapter().check(
-        [etcd_node(one, machine="h1", home="/", raft_port_offset=1000 * one) for one in (1, 2)]
+        [
+            etcd_node(number, machine="h1", home="/", raft_port_offset=1000 * number)
+            for number in (1, 2)
+        ]
     )
 
 
@@ -137,7 +140,7 @@ def test_the_program_is_the_hosts_own_unless_one_is_named(tmp_path: Path) -> Non
     (tmp_path / "etcd").write_text("#!/bin/sh\n")
     assert deploy.artifacts(own) == ()
     assert deploy.command(own).line.endswith("exec etcd")
-    assert [str(one.target) for one in deploy.artifacts(brought)] == ["bin/etcd"]
+    assert [str(artifact.target) for artifact in deploy.artifacts(brought)] == ["bin/etcd"]
     assert deploy.command(brought).line.endswith("exec ./bin/etcd")
     (problem,) = deploy.judge_host(own, "range 1 2\nreserved\nend\n")
     assert problem.message == "e1: etcd is not installed on its host"

@@ -1,4 +1,4 @@
-"""A node's own view, with recorded answers of both versions."""
+"""Reading a member's local view from the recorded responses of both etcd versions."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 STATUS, MEMBERS, VARIABLES = "maintenance/status", "cluster/member/list", "/debug/vars"
 
 
-def test_a_node_tells_leader_term_indices_and_members(at: At) -> None:
+def test_status_has_leader_term_indices_and_members(at: At) -> None:
     (view,) = (
         Adapter()
         .status(at({STATUS: "status-e1", VARIABLES: "vars-e1", MEMBERS: "members"}), timeout=1)
@@ -30,7 +30,7 @@ def test_a_node_tells_leader_term_indices_and_members(at: At) -> None:
     assert (view.term, view.last_log, view.last_applied) == (2, 8, 8)
 
 
-def test_a_node_without_a_quorum_still_tells_what_it_knows(at: At) -> None:
+def test_status_works_without_a_quorum(at: At) -> None:
     node = at({STATUS: "status-alone", VARIABLES: "vars-alone", MEMBERS: "members-alone"})
     view = Adapter().status(node, timeout=1)["raft"]
     assert (view.role, view.leader) == (Role.CANDIDATE, None)
@@ -38,7 +38,7 @@ def test_a_node_without_a_quorum_still_tells_what_it_knows(at: At) -> None:
     assert json.loads(node.requests[2][3]) == {"linearizable": False}
 
 
-def test_a_node_tells_its_alarms(at: At) -> None:
+def test_status_has_alarms(at: At) -> None:
     node = at({STATUS: "status-alarm", VARIABLES: "vars-e1", MEMBERS: "members"})
     seen = Adapter().status(node, timeout=1)["raft"]
     assert seen.alarms == ("NOSPACE",)
@@ -73,7 +73,7 @@ def test_a_learner_with_a_closed_peer_port_names_its_leader_all_the_same(at: At)
     assert view.voters is None
 
 
-def test_in_peace_one_request_is_enough(at: At) -> None:
+def test_a_stable_cluster_needs_one_request_per_status(at: At) -> None:
     """Members are read again after an entry was applied, the term while there is no leader."""
     adapter = Adapter()
     node = at(
@@ -145,7 +145,7 @@ def test_an_index_that_was_applied_while_etcd_answered_is_in_its_log(at: At) -> 
 
 
 @pytest.mark.parametrize("body", [b"", b"Not Found\n", b"<html>", b'{"header": 1}'])
-def test_another_server_on_the_port_is_no_node(at: At, body: bytes) -> None:
+def test_another_server_on_the_port_is_an_error(at: At, body: bytes) -> None:
     node = at({})
     node.answers = {("client", f"/v3/{STATUS}"): Answer(200, {}, body)}
     with pytest.raises(AccessError, match="maintenance/status returned HTTP status 200 with"):

@@ -1,4 +1,4 @@
-"""Writes and their three outcomes, and reads of a node's own store."""
+"""The three outcomes of an etcd write, and reads of a member's local data."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 PUT, RANGE = "kv/put", "kv/range"
 
 
-def test_an_answer_is_an_acknowledgement(at: At) -> None:
+def test_a_successful_response_is_an_acknowledgement(at: At) -> None:
     node = at({PUT: "put", "kv/deleterange": ["delete", "delete-none"]})
     assert put(node, "rf-1", "1", timeout=1) == Ack()
     assert json.loads(node.requests[0][3]) == {"key": "cmYtMQ==", "value": "MQ=="}
@@ -57,7 +57,7 @@ def test_a_request_that_was_never_sent_is_refused_and_a_lost_answer_unknown(at: 
     assert put(node, "k", "v", timeout=1) == Unknown("no answer within 1 s")
 
 
-def test_a_node_reads_its_own_store_without_a_quorum(at: At) -> None:
+def test_a_local_read_works_without_a_quorum(at: At) -> None:
     node = at({RANGE: ["range-alone", "range-none"]})
     assert Adapter().writes.read(node, ["rf-2", "rf-9"], timeout=1) == {"rf-2": "2", "rf-9": None}
     assert all(json.loads(body)["serializable"] for _, _, _, body in node.requests)
@@ -68,7 +68,7 @@ def test_the_keys_with_a_prefix_are_listed(at: At) -> None:
     assert Adapter().store.keys(node, "rf-", timeout=1) == ["rf-1", "rf-2"]
     asked = json.loads(node.requests[0][3])
     assert (asked["key"], asked["range_end"]) == tuple(
-        b64encode(one).decode() for one in (b"rf-", b"rf.")
+        b64encode(key).decode() for key in (b"rf-", b"rf.")
     )
 
 

@@ -1,4 +1,4 @@
-"""The programs the other tests run are those they say, and one of them is built only once."""
+"""The etcd binaries for the tests have the expected versions, and 3.6 is built only once."""
 
 from __future__ import annotations
 
@@ -17,11 +17,13 @@ if TYPE_CHECKING:
 @pytest.mark.parametrize("version", versions.VERSIONS)
 def test_each_program_is_of_its_version(version: str) -> None:
     command = [str(versions.program(version)), "--version"]
-    said = subprocess.run(command, check=True, capture_output=True, text=True).stdout
-    assert said.startswith(f"etcd Version: {version}.")
+    output = subprocess.run(command, check=True, capture_output=True, text=True).stdout
+    assert output.startswith(f"etcd Version: {version}.")
 
 
-def test_several_at_once_build_one_program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_concurrent_callers_share_one_build(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     go = tmp_path / "bin/go"
     go.parent.mkdir()
     go.write_text(
@@ -35,7 +37,9 @@ def test_several_at_once_build_one_program(tmp_path: Path, monkeypatch: pytest.M
     assert (tmp_path / "builds").read_text() == "built\n"
 
 
-def test_without_go_the_reason_is_told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_missing_go_toolchain_is_reported(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
     with pytest.raises(pytest.skip.Exception, match="built with Go, which is not installed"):
         versions.built(tmp_path / "cache")

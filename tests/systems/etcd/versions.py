@@ -1,4 +1,4 @@
-"""Both versions of etcd that the adapter is tested with: Debian's, and 3.6 built from its module.
+"""The etcd versions for the tests: Debian's package, and 3.6 built from its Go module.
 
 The program of 3.6 is built when a test first asks for it, and kept in the user's cache folder.
 """

@@ -76,7 +76,7 @@ def _write(t: float, node: int, *, ok: bool) -> dict[str, Any]:
 
 
 def _compared() -> dict[str, Any]:
-    one = {
+    status = {
         "store": 9,
         "cache": 9,
         "acked": 8,
@@ -86,7 +86,7 @@ def _compared() -> dict[str, Any]:
         "store_minus_cache": [],
         "cache_minus_store": [],
     }
-    return {str(n): dict(one) for n in (1, 2, 3)}
+    return {str(n): dict(status) for n in (1, 2, 3)}
 
 
 def _statuses() -> list[dict[str, Any]]:
@@ -107,7 +107,7 @@ def _statuses() -> list[dict[str, Any]]:
 
 
 def _line(t: float, node: int, term: int, *, leader: int, applied: int) -> dict[str, Any]:
-    one = {
+    status = {
         "id": node,
         "current_term": term,
         "state": "Leader" if node == leader else "Follower",
@@ -119,7 +119,7 @@ def _line(t: float, node: int, term: int, *, leader: int, applied: int) -> dict[
             "membership": {"configs": [[1, 2, 3]], "nodes": {"1": {}, "2": {}, "3": {}}}
         },
     }
-    status = dict.fromkeys(GROUPS, one)
+    status = dict.fromkeys(GROUPS, status)
     return {"node": node, "t1": t - 0.001, "t2": t, "prev_t1": t - 0.05, "status": status}
 
 

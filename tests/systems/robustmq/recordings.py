@@ -26,7 +26,7 @@ def differences(expected: dict[str, Any], judgement: dict[str, Any]) -> Iterator
     """Yield every difference between a recording's `expect.json` and a judgement."""
     if judgement["verdict"] != expected["verdict"]:
         yield f"the verdict is {judgement['verdict']}, expected {expected['verdict']}"
-    violations = said(judgement, "violation")
+    violations = findings_of(judgement, "violation")
     violated = {check for check, _ in violations}
     for violation in expected["violations"]:
         check, node = violation["check"], violation["node"]
@@ -63,7 +63,7 @@ def judged(folder: Path) -> dict[str, Any]:
     return json.loads(json.dumps(judgement_json(judge(recorder.journal()))))  # type: ignore[no-any-return]
 
 
-def said(judgement: dict[str, Any], severity: str) -> set[tuple[str, str | None]]:
+def findings_of(judgement: dict[str, Any], severity: str) -> set[tuple[str, str | None]]:
     """Return the checks with findings of this severity, each with its node."""
     return {(f["check"], f["node"]) for f in judgement["findings"] if f["severity"] == severity}
 
@@ -129,10 +129,10 @@ def _renumbered(value: Any, numbers: dict[int, int], key: str = "") -> Any:
     if isinstance(value, list):
         if key in {"configs", "list"}:
             return [
-                [numbers[n] for n in one] if isinstance(one, list) else numbers[one]
-                for one in value
+                [numbers[n] for n in item] if isinstance(item, list) else numbers[item]
+                for item in value
             ]
-        return [_renumbered(one, numbers) for one in value]
+        return [_renumbered(item, numbers) for item in value]
     return value
 
 

@@ -1,4 +1,4 @@
-"""The adapter as a whole, as the rest of raftfleet uses it."""
+"""The RobustMQ adapter, tested through its public interface."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def test_the_simulator_is_told_its_timing(
     assert command.env == {"RAFTFLEET_SIMULATOR_PRESET": preset}
 
 
-def test_a_simulated_node_promises_what_its_host_starts_it_with(
+def test_a_simulated_node_has_the_timing_of_its_start_environment(
     system: System, make_node: MakeNode
 ) -> None:
     simulated = make_node(robustmq_binary="simulator", robustmq_era="fast")
@@ -74,7 +74,7 @@ def test_the_simulator_is_told_its_defects_and_the_broker_is_not(
     assert system.deploy.command(make_node(robustmq_simulator_defects=named)).env == {}
 
 
-def test_a_defect_that_does_not_exist_is_refused_with_the_nearest_that_does(
+def test_an_unknown_defect_is_refused_with_a_suggestion(
     system: System, make_node: MakeNode
 ) -> None:
     with pytest.raises(UsageError) as caught:

@@ -1,4 +1,4 @@
-"""The admin API: logging in, and what its answers mean, as a real broker once gave them."""
+"""The admin API client, tested against responses recorded from a real broker."""
 
 from __future__ import annotations
 
@@ -87,14 +87,14 @@ def bearers(at: RecordedAccess) -> list[str | None]:
 # --- logging in ----------------------------------------------------------------------------------
 
 
-def test_over_loopback_nobody_logs_in(ask: Ask) -> None:
+def test_no_login_over_loopback(ask: Ask) -> None:
     admin, at = ask({INFO: sample("info-n2")}, over_loopback=True)
     assert admin.info(timeout=5).version == "0.4.3"
     assert [path for _, _, path, _ in at.requests] == ["/api/info"]
     assert bearers(at) == [None]
 
 
-def test_from_elsewhere_it_logs_in_once_before_it_asks(ask: Ask) -> None:
+def test_a_remote_client_logs_in_once(ask: Ask) -> None:
     admin, at = ask({INFO: sample("info-n2"), LOGIN: sample("login-n1")})
     admin.info(timeout=5)
     admin.info(timeout=5)
@@ -105,7 +105,7 @@ def test_from_elsewhere_it_logs_in_once_before_it_asks(ask: Ask) -> None:
     assert at.headers[0]["content-type"] == "application/json"
 
 
-def test_a_token_is_not_used_to_its_very_end(ask: Ask, now: Now) -> None:
+def test_a_token_is_renewed_before_it_expires(ask: Ask, now: Now) -> None:
     logins = [granted("first", 100), granted("second", 100)]
     admin, at = ask({INFO: sample("info-n2"), LOGIN: logins})
     admin.info(timeout=5)
@@ -138,7 +138,7 @@ def test_a_node_that_wants_a_token_even_over_loopback_gets_one(ask: Ask) -> None
     assert bearers(at) == [None, None, "Bearer made"]
 
 
-def test_a_wrong_password_is_said_by_name_and_not_shown(ask: Ask) -> None:
+def test_a_wrong_password_is_reported_but_not_shown(ask: Ask) -> None:
     admin, _ = ask({INFO: sample("info-n2"), LOGIN: sample("login-wrong-n1")})
     with pytest.raises(AuthenticationError, match=r"n1: .* rejected the password of user 'admin'"):
         admin.info(timeout=5)
@@ -157,7 +157,7 @@ def test_a_wrong_password_is_said_by_name_and_not_shown(ask: Ask) -> None:
         granted(""),
     ],
 )
-def test_what_is_no_token_is_not_shown_either(ask: Ask, answer: Answer) -> None:
+def test_an_invalid_token_is_not_shown(ask: Ask, answer: Answer) -> None:
     admin, _ = ask({INFO: sample("info-n2"), LOGIN: answer})
     with pytest.raises(AccessError) as caught:
         admin.info(timeout=5)
@@ -170,13 +170,13 @@ def test_secrets_stand_in_no_error_no_log_and_no_repr(
     caplog.set_level(logging.DEBUG)
     answers: Answers = {LOGIN: granted("the-token"), INFO: failed("no"), CREATE: failed("no")}
     admin, _ = ask(answers)
-    said = [repr(admin), repr(vars(admin)), str(admin)]
+    texts = [repr(admin), repr(vars(admin)), str(admin)]
     with pytest.raises(AdminError) as caught:
         admin.info(timeout=5)
-    said += traceback.format_exception(caught.value)
-    said.append(repr(admin.create_tenant("t", timeout=5)))
-    said += [caplog.text, *capsys.readouterr()]
-    shown = "".join(said)
+    texts += traceback.format_exception(caught.value)
+    texts.append(repr(admin.create_tenant("t", timeout=5)))
+    texts += [caplog.text, *capsys.readouterr()]
+    shown = "".join(texts)
     assert "AdminError" in shown
     assert PASSWORD not in shown
     assert "the-token" not in shown
@@ -242,7 +242,7 @@ def test_every_tenant_is_listed(ask: Ask) -> None:
     assert at.requests[0][1] == "GET"
 
 
-def test_a_list_that_is_cut_is_no_list(ask: Ask) -> None:
+def test_a_truncated_list_is_an_error(ask: Ask) -> None:
     """Ten of many would look like lost tenants."""
     admin, _ = ask({LIST: sample("list-default-n1")}, over_loopback=True)
     with pytest.raises(AccessError, match=r"10 of \d+ tenants"):

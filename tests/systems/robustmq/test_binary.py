@@ -1,4 +1,4 @@
-"""The program: what Linux can run, what is refused, and what a release holds."""
+"""Validating the broker binary, and extracting it from a release tarball."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def artifact_error(variables: Variables) -> UsageError:
         (b"#!/usr/bin/env python3\n", None),
     ],
 )
-def test_a_program_tells_its_architecture(
+def test_the_architecture_is_read_from_the_binary(
     program: bytes, machine: str | None, tmp_path: Path
 ) -> None:
     path = tmp_path / "program"

@@ -68,7 +68,7 @@ def test_a_machine_that_is_full_up_to_the_last_port_offers_no_offset(make_node: 
     assert check_error(fits).hint == "set raft_port_offset: 1000 for n2"
 
 
-def test_nodes_of_other_machines_do_not_narrow_the_choice(make_node: MakeNode) -> None:
+def test_nodes_on_other_machines_do_not_restrict_the_offset(make_node: MakeNode) -> None:
     nodes = [*on_one_machine(make_node, (0, 0)), make_node(3, raft_port_offset=1000)]
     assert check_error(nodes).hint == "set raft_port_offset: 1000 for n2"
 
@@ -195,7 +195,7 @@ def test_a_loopback_address_is_fine_on_one_machine(make_node: MakeNode) -> None:
 
 
 @pytest.mark.parametrize("address", ["0.0.0.0", ""])
-def test_an_address_nobody_can_reach_is_refused(make_node: MakeNode, address: str) -> None:
+def test_an_unspecified_address_is_refused(make_node: MakeNode, address: str) -> None:
     error = check_error([readdressed(make_node(1), address, "a:22")])
     assert "cannot connect to it at" in error.message
 

@@ -1,4 +1,4 @@
-"""The host check: what it reads on this machine, and what its words mean."""
+"""The host check: running its script on this machine, and interpreting its output."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def settings(make_node: MakeNode) -> Settings:
     return settings_of(make_node())
 
 
-def said(settings: Settings, old: str = "", new: str = "", **kwargs: Any) -> list[str]:
+def messages_for(settings: Settings, old: str = "", new: str = "", **kwargs: Any) -> list[str]:
     """The problems of a host that says what a good one says but for one change."""
     assert old in FINE
     found = problems_of(
@@ -59,83 +59,89 @@ def said(settings: Settings, old: str = "", new: str = "", **kwargs: Any) -> lis
 
 
 def test_a_good_host_has_no_problems(settings: Settings) -> None:
-    assert said(settings) == []
+    assert messages_for(settings) == []
 
 
 def test_a_program_for_another_machine_is_named_first(settings: Settings) -> None:
-    messages = said(settings, "machine x86_64", "machine aarch64\nforeign /opt/robustmq")
+    messages = messages_for(settings, "machine x86_64", "machine aarch64\nforeign /opt/robustmq")
     assert messages[0] == "n1: the binary is built for x86_64, but its host is aarch64"
     assert len(messages) == 2
 
 
 def test_a_script_needs_its_interpreter_and_no_machine(settings: Settings) -> None:
-    assert said(settings, "machine x86_64", "machine riscv64", program=program(None)) == []
-    assert "no python3" in said(settings, "tool python3\n", program=program(None))[0]
-    assert said(settings, "tool python3\n") == []
+    assert messages_for(settings, "machine x86_64", "machine riscv64", program=program(None)) == []
+    assert "no python3" in messages_for(settings, "tool python3\n", program=program(None))[0]
+    assert messages_for(settings, "tool python3\n") == []
 
 
 def test_a_certificate_needs_openssl_unless_there_is_one_or_none_is_needed(
     make_node: MakeNode, settings: Settings
 ) -> None:
-    assert "no openssl" in said(settings, "tool openssl\n")[0]
+    assert "no openssl" in messages_for(settings, "tool openssl\n")[0]
     for variables in (
         {"robustmq_binary": "simulator"},
         {"robustmq_tls_cert": "/c", "robustmq_tls_key": "/k"},
         {"robustmq_config": {"roles": ["meta", "engine"]}},
     ):
-        assert said(settings_of(make_node(**variables)), "tool openssl\n") == []
+        assert messages_for(settings_of(make_node(**variables)), "tool openssl\n") == []
 
 
 @pytest.mark.parametrize("word", ["absent", "ours", "empty"])
-def test_a_directory_that_is_or_can_be_ours_is_fine(settings: Settings, word: str) -> None:
-    assert said(settings, "absent /opt/robustmq\n", f"{word} /opt/robustmq\n") == []
+def test_an_absent_empty_or_marked_directory_is_accepted(settings: Settings, word: str) -> None:
+    assert messages_for(settings, "absent /opt/robustmq\n", f"{word} /opt/robustmq\n") == []
 
 
-def test_a_directory_of_somebody_else_is_refused(settings: Settings) -> None:
-    (message,) = said(settings, "absent /opt/robustmq/data/meta", "foreign /opt/robustmq/data/meta")
+def test_an_unmarked_directory_with_content_is_refused(settings: Settings) -> None:
+    (message,) = messages_for(
+        settings, "absent /opt/robustmq/data/meta", "foreign /opt/robustmq/data/meta"
+    )
     assert (
         "/opt/robustmq/data/meta exists, is not empty and was not created by raftfleet" in message
     )
 
 
 def test_a_place_we_may_not_write_to_is_refused(settings: Settings) -> None:
-    (message,) = said(settings, "free", "readonly /opt\nfree")
+    (message,) = messages_for(settings, "free", "readonly /opt\nfree")
     assert message == "n1: no permission to write to /opt, where /opt/robustmq would be created"
 
 
 def test_a_port_that_is_taken_is_named_with_its_key(settings: Settings) -> None:
-    (message,) = said(settings, "held tcp 0016", "held tcp 2384")
+    (message,) = messages_for(settings, "held tcp 0016", "held tcp 2384")
     assert message == "n1: ports already in use on its host: tcp 9092 (kafka_runtime.tcp_port)"
 
 
 def test_a_running_node_rightly_holds_its_ports(settings: Settings) -> None:
-    assert said(settings, "held tcp 0016", "held tcp 2384", running=True) == []
+    assert messages_for(settings, "held tcp 0016", "held tcp 2384", running=True) == []
 
 
 def test_udp_and_tcp_are_told_apart(settings: Settings) -> None:
-    assert said(settings, "held tcp 0016", "held tcp 237B") == []
+    assert messages_for(settings, "held tcp 0016", "held tcp 237B") == []
     assert (
         "udp 9083 (mqtt_runtime.server.quic_port)"
-        in said(settings, "held udp 0044", "held udp 237B")[0]
+        in messages_for(settings, "held udp 0044", "held udp 237B")[0]
     )
 
 
 def test_a_full_disk_is_refused(settings: Settings) -> None:
-    (message,) = said(settings, "free 1048576", "free 17000", program=program(size=2_000_000))
+    (message,) = messages_for(
+        settings, "free 1048576", "free 17000", program=program(size=2_000_000)
+    )
     assert message.startswith("n1: / on its host is full: 17000 KiB are free")
     assert (
-        said(settings, "free 1048576", "installed\nfree 17000", program=program(size=2_000_000))
+        messages_for(
+            settings, "free 1048576", "installed\nfree 17000", program=program(size=2_000_000)
+        )
         == []
     )
 
 
 def test_without_a_program_only_what_a_start_needs_is_judged(settings: Settings) -> None:
-    assert said(settings, "machine x86_64\n", "machine mips\n", program=None) == []
-    assert len(said(settings, "held tcp 0016", "held tcp 2384", program=None)) == 1
+    assert messages_for(settings, "machine x86_64\n", "machine mips\n", program=None) == []
+    assert len(messages_for(settings, "held tcp 0016", "held tcp 2384", program=None)) == 1
 
 
 @pytest.mark.parametrize("output", ["", "machine x86_64\n", "sh: 1: not found\n"])
-def test_a_check_that_broke_off_is_no_clean_bill(settings: Settings, output: str) -> None:
+def test_an_interrupted_check_is_a_problem(settings: Settings, output: str) -> None:
     (problem,) = problems_of(settings, output, None, running=False)
     assert "was interrupted" in problem.message
 
@@ -152,14 +158,14 @@ def test_ports_in_the_ephemeral_range_are_named_with_the_way_out(make_node: Make
     assert problems_of(settings, reserved, None, running=False) == []
 
 
-def test_a_host_that_tells_no_range_of_ports_is_no_good_host(settings: Settings) -> None:
-    (message,) = said(settings, "range 32768 60999", "range")
+def test_a_missing_ephemeral_port_range_is_a_problem(settings: Settings) -> None:
+    (message,) = messages_for(settings, "range 32768 60999", "range")
     assert message == "n1: cannot read the host's ephemeral port range (invalid port range: '')"
 
 
-def test_a_host_full_of_another_cluster_is_one_problem(settings: Settings) -> None:
+def test_several_used_ports_are_reported_as_one_problem(settings: Settings) -> None:
     held = "".join(f"held tcp {port.number:04X}\n" for _, port in settings.ports())
-    (message,) = said(settings, "held tcp 0016\n", held)
+    (message,) = messages_for(settings, "held tcp 0016\n", held)
     assert message.count("tcp ") == len([p for _, p in settings.ports() if p.protocol == "tcp"])
 
 
@@ -208,7 +214,7 @@ def test_the_command_reads_this_machine(make_node: MakeNode, tmp_path: Path) -> 
     assert any("data/meta exists, is not empty" in m for m in messages)
 
 
-def test_the_command_asks_the_nearest_directory_for_room(
+def test_free_space_is_read_from_the_nearest_existing_directory(
     make_node: MakeNode, tmp_path: Path
 ) -> None:
     settings = settings_of(make_node(home=str(tmp_path / "not" / "yet" / "there")))

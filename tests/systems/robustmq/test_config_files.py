@@ -1,4 +1,4 @@
-"""The rendered files: what a TOML parser reads back, and that they are canonical."""
+"""The rendered configuration files are valid TOML and deterministic."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def test_server_toml_reads_back_as_the_settings(make_node: MakeNode) -> None:
     assert tomllib.loads(text) == nested(dict(settings.values))
 
 
-def test_a_node_is_told_who_it_is_and_who_the_others_are(make_node: MakeNode) -> None:
+def test_server_toml_has_the_node_id_and_its_peers(make_node: MakeNode) -> None:
     server = rendered(make_node, "server.toml")
     assert (server["broker_id"], server["broker_ip"]) == (1, "10.77.0.11")
     assert server["meta_addrs"] == {
@@ -77,10 +77,10 @@ def test_the_logger_writes_everything_into_one_file_and_nothing_to_the_console(
 
 
 def test_the_same_settings_give_the_same_bytes(make_node: MakeNode) -> None:
-    one = {"admin": {"username": "a"}, "http_port": 1}
+    overlay = {"admin": {"username": "a"}, "http_port": 1}
     other = {"http_port": 1, "admin": {"username": "a"}}
     texts = [
-        files_of(settings_of(make_node(robustmq_config=config)), "") for config in (one, other)
+        files_of(settings_of(make_node(robustmq_config=config)), "") for config in (overlay, other)
     ]
     assert texts[0] == texts[1]
     names = ["cluster_name", "broker_id", "broker_ip", "roles", "grpc_port", "http_port"]

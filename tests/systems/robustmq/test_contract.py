@@ -1,4 +1,4 @@
-"""The simulator keeps the contract of adapters, and so does what the real broker once answered."""
+"""Runs the adapter contract against the simulator and against recorded broker responses."""
 
 from __future__ import annotations
 
@@ -63,8 +63,8 @@ def recorded_cluster(
     for number, answer in sorted(answers.items()):
         identity = NodeIdentity(f"n{number}", str(number), f"10.77.0.1{number}", f"n{number}")
         node = Node(identity, PurePosixPath("/opt/robustmq"), {"robustmq_binary": "simulator"})
-        said = {("grpc", f"{SERVICE}ClusterStatus"): as_answer(answer)}
-        accesses.append(RecordedAccess(node, said))
+        responses = {("grpc", f"{SERVICE}ClusterStatus"): as_answer(answer)}
+        accesses.append(RecordedAccess(node, responses))
     return recorded(system_named("robustmq"), accesses)
 
 

@@ -1,4 +1,4 @@
-"""What a node reads is enough to know its settings, whoever wrote its server.toml."""
+"""Discovering a node's settings from its server.toml."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def test_a_node_that_raftfleet_deployed_is_read_back_as_it_was() -> None:
     assert settings_of(again, [again]).values == settings.values
 
 
-def test_what_is_not_written_has_the_brokers_default_and_not_raftfleets() -> None:
+def test_omitted_keys_have_the_brokers_default() -> None:
     path = "/opt/mq/config/server.toml"
     process = RunningProcess(("broker-server", f"--conf={path}"), {}, {path: "broker_id = 2"})
     found = Discovery().variables(process)
@@ -65,7 +65,7 @@ def test_a_file_that_is_hidden_or_broken() -> None:
         Discovery().variables(broken)
 
 
-def test_what_runs_a_node_is_known_before_its_id_is(make_node: MakeNode) -> None:
+def test_the_binary_is_known_before_the_node_id_is_discovered(make_node: MakeNode) -> None:
     commands = {"start": "start-mq", "pid": "/run/mq.pid"}
     node = make_node(raft_commands=commands)
     unread = replace(node, identity=replace_id(node.identity, id=node.name))

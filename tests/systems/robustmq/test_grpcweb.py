@@ -1,4 +1,4 @@
-"""gRPC-web: recorded frames, errors in headers and trailers, and every way a body can be cut."""
+"""The gRPC-web codec: recorded frames, errors in headers and trailers, and truncated bodies."""
 
 from __future__ import annotations
 
@@ -109,7 +109,7 @@ def test_a_broken_body_is_refused(body: bytes, words: str) -> None:
     assert words in str(caught.value)
 
 
-def test_every_cut_of_a_recorded_answer_is_noticed(
+def test_every_truncation_of_a_recorded_response_is_detected(
     recorded_answer: Callable[[str], Answer],
 ) -> None:
     whole = recorded_answer("cluster-status-n2.json")

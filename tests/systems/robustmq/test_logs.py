@@ -1,4 +1,4 @@
-"""The log: recorded excerpts with their colours, every marker, and what is masked."""
+"""Parsing recorded broker logs: colour codes, markers and masking of secrets."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ def marked(text: bytes) -> list[str]:
         ("snapshot-and-spans.log", ["snapshot_receiving", "snapshot_empty"]),
     ],
 )
-def test_a_recorded_log_says_what_happened(
+def test_a_recorded_log_has_the_expected_markers(
     recorded_bytes: Recorded, name: str, markers: list[str]
 ) -> None:
     assert marked(recorded_bytes(name)) == markers
@@ -98,7 +98,7 @@ def test_every_marker_is_seen_in_some_record() -> None:
     assert recorded == set(MARKERS)
 
 
-def test_a_record_is_taken_apart(recorded_bytes: Recorded) -> None:
+def test_a_record_is_parsed_into_its_fields(recorded_bytes: Recorded) -> None:
     first = parse_log(recorded_bytes("exit-graceful.log"))[0]
     assert first == (
         1795458487.748287,
@@ -142,7 +142,7 @@ def test_the_banner_and_the_configuration_dump_are_no_records(recorded_bytes: Re
 
 
 @pytest.mark.parametrize("text", [b"", b"\n", b"\xff\xfe\x00", b"2026-11-23T18:28:07Z INFO a: b\n"])
-def test_what_is_no_record_is_left_out(text: bytes) -> None:
+def test_unparsable_lines_are_skipped(text: bytes) -> None:
     assert parse_log(text) == []
 
 

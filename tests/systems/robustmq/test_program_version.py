@@ -1,4 +1,4 @@
-"""The version of the program is asked for where it is compiled in, and tells the timing."""
+"""Reading the broker's compiled-in version, which determines its election timing."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def told(version: str) -> Answer:
     return Answer(200, {"content-type": "application/json"}, body.encode())
 
 
-def test_a_node_tells_its_version_and_with_it_its_timing(
+def test_the_reported_version_selects_the_timing(
     make_node: MakeNode, fake_access: type[RecordedAccess]
 ) -> None:
     at = fake_access(make_node(), {MCP: told("0.4.11")}, over_loopback=False)
@@ -41,7 +41,7 @@ def test_a_node_tells_its_version_and_with_it_its_timing(
     "answer",
     [Answer(404, {}, b""), Answer(200, {}, b"<html>"), Answer(200, {}, b"{}"), told("0.5.0")],
 )
-def test_a_node_that_does_not_tell_it_has_no_timing(
+def test_a_node_without_a_version_has_no_timing(
     make_node: MakeNode, fake_access: type[RecordedAccess], answer: Answer
 ) -> None:
     assert SYSTEM.own_settings(fake_access(make_node(), {MCP: answer}), timeout=1) == {}

@@ -1,4 +1,4 @@
-"""Recordings become journals that are judged as they must be, also when they are doctored."""
+"""Imported recordings get the expected verdicts, also after defects are planted in them."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from raftfleet.errors import SourceError, UsageError
 from raftfleet.systems import read_recording
 
 from .made import make_recording
-from .recordings import NAMES, REAL, ModifiedRecording, differences, judged, said
+from .recordings import NAMES, REAL, ModifiedRecording, differences, findings_of, judged
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -37,10 +37,10 @@ def test_a_real_recording_is_judged_as_its_recorder_says(name: str) -> None:
 def test_another_node_may_be_the_victim(name: str, tmp_path: Path) -> None:
     modified = ModifiedRecording.at(REAL / name, tmp_path / "turned").renumbered(TURNED)
     want = json.loads((REAL / name / "expect.json").read_text())
-    for one in [*want["violations"], *want["exits"]]:
-        one["node"] = one["node"] and TURNED[one["node"]]
-    for one in want["failovers"]:
-        one["new_leader"] = TURNED[one["new_leader"]]
+    for entry in [*want["violations"], *want["exits"]]:
+        entry["node"] = entry["node"] and TURNED[entry["node"]]
+    for entry in want["failovers"]:
+        entry["new_leader"] = TURNED[entry["new_leader"]]
     assert list(differences(want, modified.judged())) == []
 
 
@@ -58,7 +58,7 @@ def test_the_expectation_of_another_recording_does_not_match() -> None:
         assert kind in text
 
 
-def test_late_harm_is_measured_and_put_down_to_the_fault() -> None:
+def test_delayed_effects_are_measured_and_attributed_to_the_fault() -> None:
     found = judged(REAL / "follower-partitioned")
     overall = [outage for outage in found["outages"] if outage["via"] is None]
     assert [(round(o["seconds"]), o["cause"]) for o in overall] == [
@@ -76,15 +76,15 @@ def test_late_harm_is_measured_and_put_down_to_the_fault() -> None:
 def test_failovers_of_an_isolated_leader_are_measured(name: str, cause: str) -> None:
     found = judged(REAL / name)["failovers"]
     assert {f["group"] for f in found} == {"data_0", "metadata_0", "offset_0"}
-    for one in found:
-        assert (one["cause"], one["counted_from"], one["place"]) == (
+    for entry in found:
+        assert (entry["cause"], entry["counted_from"], entry["place"]) == (
             cause,
             "last contact",
             "inside",
         )
 
 
-def test_unknown_writes_that_came_true_are_recovered() -> None:
+def test_unknown_writes_that_were_applied_count_as_recovered() -> None:
     notes = [f["message"] for f in judged(REAL / "quorum-loss")["findings"]]
     assert "8 writes had an unknown outcome, which is followed up: 8 recovered" in notes
 
@@ -95,15 +95,15 @@ def test_unknown_writes_that_came_true_are_recovered() -> None:
 def test_the_log_rules_let_pass_what_a_healthy_product_writes(name: str, tmp_path: Path) -> None:
     modified = ModifiedRecording.at(REAL / name, tmp_path / "r").expects("logs-clean")
     found = modified.judged()
-    assert said(found, "violation") | said(found, "gap") == set()
+    assert findings_of(found, "violation") | findings_of(found, "gap") == set()
 
 
 def test_the_log_rules_find_the_empty_snapshot(tmp_path: Path) -> None:
     modified = ModifiedRecording.at(REAL / "snapshot-rejoin", tmp_path / "r").expects("logs-clean")
-    assert said(modified.judged(), "violation") == {("logs-clean", "n3")}
+    assert findings_of(modified.judged(), "violation") == {("logs-clean", "n3")}
 
 
-# --- a made one, whole --------------------------------------------------------------------------
+# --- the generated recording --------------------------------------------------------------------
 
 
 def test_a_recording_in_which_all_is_well_passes_every_check(tmp_path: Path) -> None:
@@ -116,7 +116,7 @@ def test_a_recording_in_which_all_is_well_passes_every_check(tmp_path: Path) -> 
     assert [(e["node"], e["class"]) for e in found["exits"]] == [("n1", "graceful")]
 
 
-# --- the made one, doctored ---------------------------------------------------------------------
+# --- the generated recording, modified ----------------------------------------------------------
 
 
 def no_compare(modified: ModifiedRecording) -> None:
@@ -164,7 +164,7 @@ def test_what_is_missing_leaves_its_checks_without_evidence(
     change(modified)
     found = modified.judged()
     assert found["verdict"] == "inconclusive"
-    assert {check for check, _ in said(found, "gap")} == gaps
+    assert {check for check, _ in findings_of(found, "gap")} == gaps
 
 
 def lost_write(modified: ModifiedRecording) -> None:
@@ -235,8 +235,8 @@ def late_failover(modified: ModifiedRecording) -> None:
     for line in modified.statuses:
         if isinstance(line["status"], dict) and 53 <= line["t2"] < 62:
             line["status"] = {
-                group: {**one, "current_term": 1, "current_leader": 1, "state": "Follower"}
-                for group, one in line["status"].items()
+                group: {**entry, "current_term": 1, "current_leader": 1, "state": "Follower"}
+                for group, entry in line["status"].items()
             }
 
 
@@ -283,7 +283,7 @@ def test_a_planted_defect_is_found_in_its_node(
     change(modified)
     found = modified.judged()
     assert found["verdict"] == "fail"
-    assert (check, node) in said(found, "violation")
+    assert (check, node) in findings_of(found, "violation")
 
 
 @pytest.mark.parametrize("name", ["drill.json", "events.jsonl", "status.jsonl.gz"])
@@ -303,7 +303,7 @@ def test_a_recording_that_an_editor_saved_again_reads_the_same(
     assert judged(folder) == whole
 
 
-def test_ids_and_statuses_may_be_written_with_a_point(tmp_path: Path) -> None:
+def test_integers_may_be_written_as_floats(tmp_path: Path) -> None:
     folder = make_recording(tmp_path / "r")
     whole = judged(folder)
     file = folder / "events.jsonl"
@@ -320,19 +320,19 @@ def test_a_leader_that_is_back_too_soon_was_not_exercised(tmp_path: Path) -> Non
             node = line["node"]
             role = "Leader" if node == 1 else "Follower"
             line["status"] = {
-                group: {**one, "current_term": 1, "current_leader": 1, "state": role}
-                for group, one in line["status"].items()
+                group: {**entry, "current_term": 1, "current_leader": 1, "state": role}
+                for group, entry in line["status"].items()
             }
     found = modified.judged()
     assert found["verdict"] == "inconclusive"
-    assert ("leader-moves", "n1") in said(found, "gap")
+    assert ("leader-moves", "n1") in findings_of(found, "gap")
     assert found["failovers"] == []
 
 
 def test_an_unanswered_read_of_one_node_is_a_gap_of_that_node(tmp_path: Path) -> None:
     modified = ModifiedRecording.at(make_recording(tmp_path / "r"), tmp_path / "with_changes")
     modified.of("compare")[0]["result"]["2"] = "TimeoutError: timed out"
-    assert ("stores-equal", "n2") in said(modified.judged(), "gap")
+    assert ("stores-equal", "n2") in findings_of(modified.judged(), "gap")
 
 
 def test_the_recorders_own_conclusions_change_nothing(tmp_path: Path) -> None:
@@ -350,7 +350,7 @@ def test_the_recorders_own_conclusions_change_nothing(tmp_path: Path) -> None:
 # --- what cannot be read ------------------------------------------------------------------------
 
 
-def test_what_is_no_recording_is_refused(tmp_path: Path) -> None:
+def test_a_directory_without_a_recording_is_refused(tmp_path: Path) -> None:
     with pytest.raises(UsageError, match="does not exist"):
         read_recording(tmp_path / "nowhere")
     with pytest.raises(UsageError, match="not a recording in a supported format"):
@@ -402,7 +402,7 @@ def test_a_line_that_is_no_json_is_named(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("kind", "key"), [("signal", "sig"), ("exited", "rc"), ("write", "name"), ("compare", "result")]
 )
-def test_an_event_that_lacks_something_is_named_with_its_line(
+def test_an_event_with_a_missing_field_is_reported_with_its_line(
     tmp_path: Path, kind: str, key: str
 ) -> None:
     modified = ModifiedRecording.at(make_recording(tmp_path / "r"), tmp_path / "with_changes")

@@ -1,4 +1,4 @@
-"""The role and its playbooks: that they can be read, and what they run on a host of a real broker."""
+"""The RobustMQ role and its playbooks parse, and run the expected commands on a host."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ RAFT: dict[str, dict[str, Argument]] = {
 }
 MODULES: dict[str, Module] = {
     **{name: Stub(name, arguments) for name, arguments in RAFT.items()},
-    **{one.name: one for one in (Command(), Copy(), Debug(), File(), Shell())},
+    **{module.name: module for module in (Command(), Copy(), Debug(), File(), Shell())},
 }
 
 
@@ -98,7 +98,7 @@ def test_every_file_of_tasks_can_be_read_and_is_used() -> None:
     assert sorted(used) == names
 
 
-def test_the_self_signed_pair_is_one(tmp_path: Path) -> None:
+def test_the_self_signed_certificate_matches_its_key(tmp_path: Path) -> None:
     need("openssl")
     task = yaml.safe_load((TASKS / "self-signed.yml").read_text())[-1]
     line = task["shell"]["cmd"].replace("{{ inventory_hostname }}", "n1")

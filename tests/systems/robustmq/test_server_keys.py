@@ -1,4 +1,4 @@
-"""The list of keys against the configuration a real broker dumped, and the kinds of values."""
+"""The server.toml schema matches a real broker's configuration dump, and validates values."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""One node's settings: the overlay, what is refused in it, and what follows from it."""
+"""Merging and validating `robustmq_config`, and the resulting ports and paths."""
 
 from __future__ import annotations
 
@@ -147,7 +147,7 @@ def test_relative_paths_lie_below_the_home_and_absolute_ones_do_not(make_node: M
     assert str(settings.log_path) == "/opt/log"
 
 
-def test_every_node_is_told_of_all_in_the_brokers_order(make_node: MakeNode) -> None:
+def test_meta_addrs_lists_all_nodes_in_the_brokers_order(make_node: MakeNode) -> None:
     nodes = [make_node(1), make_node(2, raft_port_offset=10), make_node(3)]
     told = settings_of(nodes[0], nodes).values["meta_addrs"]
     assert told == {"1": "10.77.0.11:1228", "2": "10.77.0.12:1238", "3": "10.77.0.13:1228"}

@@ -1,4 +1,4 @@
-"""The adapter against three real processes: the bundled simulator, installed as the role does."""
+"""The adapter against three simulator processes, installed in the same way as by the role."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ class LocalAccess:
         raise AccessError(f"{question} is not asked here within {timeout} s")
 
     def latest(self, questions: Sequence[Query], *, timeout: float) -> Sequence[Response]:
-        return [self.ask(one, timeout=timeout) for one in questions]
+        return [self.ask(query, timeout=timeout) for query in questions]
 
 
 def free_offset() -> int:
@@ -80,9 +80,9 @@ def free_offset() -> int:
 
 def is_free(port: Port) -> bool:
     kind = socket.SOCK_DGRAM if port.protocol == "udp" else socket.SOCK_STREAM
-    with socket.socket(type=kind) as one:
+    with socket.socket(type=kind) as probe:
         try:
-            one.bind((HERE, port.number))
+            probe.bind((HERE, port.number))
         except OSError:
             return False
     return True
@@ -183,14 +183,14 @@ def has_joined(node: Node) -> bool:
 
 def views(nodes: list[Node], group: str) -> list[tuple[object, ...]]:
     found = [SYSTEM.status(LocalAccess(node), timeout=2)[group] for node in nodes]
-    return [(one.term, one.leader, one.voters, one.learners) for one in found]
+    return [(status.term, status.leader, status.voters, status.learners) for status in found]
 
 
 def all_listen(node: Node) -> bool:
     return not any(is_free(port) for port in SYSTEM.ports(node))
 
 
-def test_three_nodes_live_fail_over_and_exit_as_the_adapter_says(
+def test_three_nodes_start_fail_over_and_exit(
     cluster: tuple[list[Node], list[subprocess.Popen[bytes]]],
 ) -> None:
     nodes, processes = cluster
@@ -236,7 +236,7 @@ def test_three_nodes_live_fail_over_and_exit_as_the_adapter_says(
 
 def new_leader(survivors: list[Node], group: str) -> bool:
     found = [SYSTEM.status(LocalAccess(node), timeout=2)[group] for node in survivors]
-    return any(one.role is Role.LEADER and (one.term or 0) > 1 for one in found)
+    return any(status.role is Role.LEADER and (status.term or 0) > 1 for status in found)
 
 
 class Elsewhere(LocalAccess):
@@ -257,7 +257,9 @@ def test_the_admin_api_is_logged_in_to_written_and_read(
     assert admin.create_tenant(name, timeout=10) == Ack(), "at its first use it counts"
     assert isinstance(admin.create_tenant(name, first_use=False, timeout=10), Unknown)
     assert isinstance(admin.create_tenant("", timeout=10), Refused)
-    assert [one.desc for one in admin.tenants(timeout=10) if one.tenant_name == name] == ["x"]
+    assert [tenant.desc for tenant in admin.tenants(timeout=10) if tenant.tenant_name == name] == [
+        "x"
+    ]
     assert admin.tenants(containing="b/", timeout=10)
     assert admin.delete_tenant(name, timeout=10) == Ack()
     until(lambda: not admin.tenants(containing="b/", timeout=10), "the tenant is gone")
@@ -276,9 +278,9 @@ def test_a_host_with_a_running_simulator_has_its_ports_and_directories(
     nodes, _ = cluster
     until(lambda: all_listen(nodes[2]), "n3 listens everywhere")
     command = SYSTEM.deploy.host_check(nodes[2])
-    said = subprocess.run(["sh", "-c", command.line], capture_output=True, text=True, check=True)
-    assert list(SYSTEM.deploy.judge_host(nodes[2], said.stdout, running=True)) == []
-    (problem,) = SYSTEM.deploy.judge_host(nodes[2], said.stdout)
+    result = subprocess.run(["sh", "-c", command.line], capture_output=True, text=True, check=True)
+    assert list(SYSTEM.deploy.judge_host(nodes[2], result.stdout, running=True)) == []
+    (problem,) = SYSTEM.deploy.judge_host(nodes[2], result.stdout)
     assert "already in use on its host" in problem.message
     for port in SYSTEM.ports(nodes[2]):
         assert f"{port.protocol} {port.number} (" in problem.message

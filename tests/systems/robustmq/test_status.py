@@ -1,4 +1,4 @@
-"""A node's own view: what recorded answers mean, and what is not believed."""
+"""Reading a node's local view from recorded responses, and rejecting invalid responses."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def ask(make_node: MakeNode, fake_access: type[RecordedAccess]) -> Ask:
     return read
 
 
-def test_the_recorded_leader_says_this_of_itself(ask: Ask, recorded_answer: Recorded) -> None:
+def test_status_of_the_recorded_leader(ask: Ask, recorded_answer: Recorded) -> None:
     common: dict[str, Any] = {
         "term": 1,
         "role": Role.LEADER,
@@ -73,9 +73,7 @@ def test_the_recorded_leader_says_this_of_itself(ask: Ask, recorded_answer: Reco
 
 
 @pytest.mark.parametrize("number", [2, 3])
-def test_the_recorded_followers_say_this_of_themselves(
-    ask: Ask, recorded_answer: Recorded, number: int
-) -> None:
+def test_status_of_the_recorded_followers(ask: Ask, recorded_answer: Recorded, number: int) -> None:
     common: dict[str, Any] = {
         "term": 1,
         "role": Role.FOLLOWER,
@@ -111,7 +109,7 @@ def test_the_recorded_followers_say_this_of_themselves(
         ),
     ],
 )
-def test_recorded_states_off_the_beaten_track(
+def test_status_of_unusual_recorded_states(
     ask: Ask,
     recorded_json: Callable[[str], dict[str, object]],
     name: str,
@@ -127,7 +125,7 @@ def test_a_recorded_candidate_names_no_leader(
 ) -> None:
     sample: dict[str, Any] = recorded_json("status-candidate.json")
     groups = ask(sample["node"], {STATUS: wire(sample["status"])}).values()
-    assert [one.leader for one in groups if one.role is Role.CANDIDATE] == [None]
+    assert [status.leader for status in groups if status.role is Role.CANDIDATE] == [None]
 
 
 def one_group(**changes: object) -> dict[str, object]:
@@ -166,16 +164,16 @@ def test_a_group_whose_core_has_ended_is_stopped(ask: Ask, changes: dict[str, ob
         (b"", "cannot parse"),
     ],
 )
-def test_an_answer_that_makes_no_sense_is_no_view(ask: Ask, status: object, words: str) -> None:
+def test_an_invalid_response_is_an_error(ask: Ask, status: object, words: str) -> None:
     with pytest.raises(AccessError) as caught:
         ask(1, {STATUS: wire(status)})
     assert words in str(caught.value)
 
 
 def test_two_messages_are_no_cluster_status(ask: Ask, recorded_answer: Recorded) -> None:
-    one = recorded_answer("cluster-status-n1.json")
+    response = recorded_answer("cluster-status-n1.json")
     with pytest.raises(AccessError, match=r"one message .* received 2"):
-        ask(1, {STATUS: Answer(200, one.headers, frame() + one.body)})
+        ask(1, {STATUS: Answer(200, response.headers, frame() + response.body)})
 
 
 def test_metrics_give_indices_and_nothing_else_when_grpc_is_silent(
@@ -209,11 +207,11 @@ def test_info_counts_for_the_node_whose_id_it_carries(recorded_answer: Recorded)
         Answer(503, {}, b"<html>"),
     ],
 )
-def test_info_that_tells_nothing_is_no_view(answer: Answer) -> None:
+def test_info_without_raft_state_is_ignored(answer: Answer) -> None:
     assert info_view(answer, "1") is None
 
 
-def test_info_is_asked_only_of_a_node_that_lacks_cluster_status(
+def test_info_is_queried_only_without_cluster_status(
     make_node: MakeNode, fake_access: type[RecordedAccess], recorded_answer: Recorded
 ) -> None:
     answers = {STATUS: Answer(404, {}, b""), INFO: recorded_answer("info-n1.json")}
@@ -225,9 +223,7 @@ def test_info_is_asked_only_of_a_node_that_lacks_cluster_status(
     assert ("http", "GET", "/api/info", b"") not in silent.requests
 
 
-def test_anothers_info_gives_way_to_the_nodes_own_metrics(
-    ask: Ask, recorded_answer: Recorded
-) -> None:
+def test_metrics_are_preferred_to_another_nodes_info(ask: Ask, recorded_answer: Recorded) -> None:
     answers = {
         STATUS: Answer(404, {}, b""),
         INFO: recorded_answer("info-n3.json"),
@@ -236,7 +232,7 @@ def test_anothers_info_gives_way_to_the_nodes_own_metrics(
     assert ask(3, answers)["metadata_0"] == GroupStatus(last_log=151, last_applied=150)
 
 
-def test_a_dead_node_says_what_came_of_each_source(ask: Ask) -> None:
+def test_the_error_for_a_dead_node_covers_every_source(ask: Ask) -> None:
     with pytest.raises(AccessError, match=r"connection to grpc refused; then connection to http"):
         ask(1, {})
 

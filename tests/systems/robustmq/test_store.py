@@ -1,4 +1,4 @@
-"""Registers and stored tenants over gRPC-web: what is refused, what is unknown, what is there."""
+"""Writing registers and listing stored tenants over gRPC-web."""
 
 from __future__ import annotations
 
@@ -81,14 +81,14 @@ def test_only_proof_that_nothing_was_written_is_a_refusal(
     access: Callable[..., RecordedAccess], answer: Answer | Exception, outcome: Any
 ) -> None:
     node = access("Set", answer)
-    said: WriteOutcome = set_register(node, "k", "v", timeout=2.0)
+    result: WriteOutcome = set_register(node, "k", "v", timeout=2.0)
     if isinstance(outcome, str):
-        assert isinstance(said, Refused)
-        assert said.leader == outcome
+        assert isinstance(result, Refused)
+        assert result.leader == outcome
     elif outcome is Unknown:
-        assert isinstance(said, Unknown)
+        assert isinstance(result, Unknown)
     else:
-        assert said == outcome
+        assert result == outcome
     assert node.requests == [("grpc", "POST", f"{SERVICE}Set", frame(b"\x0a\x01k\x12\x01v"))]
 
 
@@ -113,7 +113,7 @@ def test_the_deadline_holds_for_all_registers_together(
         read_registers(access("Get", grpc(b"")), ["a", "b"], timeout=0.0)
 
 
-def test_tenants_of_the_store_are_told_by_name(access: Callable[..., RecordedAccess]) -> None:
+def test_stored_tenants_are_listed_by_name(access: Callable[..., RecordedAccess]) -> None:
     stream = [field(bincode(name)) for name in ("default", "x-2", "x-1")]
     assert stored_tenants(access("ListTenant", grpc(*stream)), "x-", timeout=2.0) == ["x-1", "x-2"]
     assert stored_tenants(access("ListTenant", grpc()), "x-", timeout=2.0) == []
@@ -127,7 +127,7 @@ def test_a_name_may_have_128_characters_however_many_bytes_they_take(
     assert stored_tenants(access("ListTenant", grpc(*stream)), "", timeout=2.0) == names
 
 
-def test_what_is_no_tenant_is_refused(access: Callable[..., RecordedAccess]) -> None:
+def test_a_malformed_tenant_is_an_error(access: Callable[..., RecordedAccess]) -> None:
     with pytest.raises(AccessError, match="malformed tenant"):
         stored_tenants(access("ListTenant", grpc(field(b"\xff" * 20))), "", timeout=2.0)
 

@@ -1,4 +1,4 @@
-"""What the inventory promises about elections and exits."""
+"""Election and shutdown times, derived from presets and inventory variables."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def test_every_preset_of_the_simulator_is_an_era_with_its_figures(name: str) -> 
     assert preset.drain[1] + 2 * preset.poll < era.exit_bound < era.watchdog
 
 
-def test_nothing_is_promised_of_an_unknown_build(make_node: MakeNode) -> None:
+def test_an_unknown_build_has_no_timing(make_node: MakeNode) -> None:
     assert timing_of(make_node(robustmq_binary="/srv/broker-server")) is None
 
 
@@ -76,7 +76,7 @@ def test_a_timeout_may_be_fixed_instead_of_drawn(make_node: MakeNode) -> None:
     assert timing.election_min == timing.election_max == 1.0
 
 
-def test_figures_stand_alone_or_over_an_era(make_node: MakeNode) -> None:
+def test_explicit_values_work_alone_or_override_a_preset(make_node: MakeNode) -> None:
     given = {"heartbeat": 0.05, "election_min": 0.15, "election_max": 0.3}
     alone = Timing("openraft-0.9", 0.05, 0.15, 0.3, leader_lease=0.3, tick=0.075, longer_log=0.6)
     assert timing_of(make_node(robustmq_timing=given)) == alone
@@ -106,7 +106,7 @@ def test_figures_stand_alone_or_over_an_era(make_node: MakeNode) -> None:
         ),
     ],
 )
-def test_a_promise_that_cannot_be_is_refused(
+def test_invalid_timing_is_refused(
     make_node: MakeNode, variables: dict[str, Any], words: str
 ) -> None:
     with pytest.raises(UsageError) as caught:
@@ -124,7 +124,7 @@ def test_exits_are_bound_by_the_era_or_by_the_inventory(make_node: MakeNode) -> 
     assert of(robustmq_era="head", robustmq_exit_bound=0.5, robustmq_watchdog=30) == (0.5, 30.0)
 
 
-def test_a_library_without_openrafts_rule_for_longer_logs_is_promised_without_it() -> None:
+def test_timing_without_openrafts_longer_log_rule() -> None:
     other = Timing("other", 0.1, 1.0, 2.0, longer_log=0.0)
     assert other.predict(survivors_behind=True) == other.predict()
     recorded_before = Timing("openraft-0.9", 0.1, 1.0, 2.0)

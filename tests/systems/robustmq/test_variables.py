@@ -1,4 +1,4 @@
-"""The inventory variables: what is refused, and that the role documents what the adapter does."""
+"""Validating the inventory variables, and keeping the role's defaults in sync."""
 
 from __future__ import annotations
 
@@ -75,9 +75,7 @@ def test_a_wrong_variable_is_refused(name: str, value: object, message: str, hin
         ({"RUST_BACKTRACE": ["1"]}, "RUST_BACKTRACE must be a string"),
     ],
 )
-def test_an_environment_that_cannot_be_is_refused(
-    environment: dict[str, object], message: str
-) -> None:
+def test_an_invalid_environment_is_refused(environment: dict[str, object], message: str) -> None:
     with pytest.raises(UsageError) as caught:
         read_variables("n1", {"robustmq_environment": environment})
     assert message in caught.value.message

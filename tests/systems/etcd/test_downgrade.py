@@ -1,4 +1,4 @@
-"""A cluster goes back to an older version of etcd only where it lets members of that one in."""
+"""Downgrading an etcd cluster, which is possible only from version 3.6."""
 
 from __future__ import annotations
 
@@ -29,9 +29,7 @@ if TYPE_CHECKING:
         ("3.4.23", "", ""),
     ],
 )
-def test_only_from_3_6_on_a_minor_version_can_be_taken_back(
-    old: str, new: str, refused: str
-) -> None:
+def test_only_3_6_can_be_downgraded_by_a_minor_version(old: str, new: str, refused: str) -> None:
     assert Adapter().no_way_back(old, new) == refused
 
 
@@ -39,7 +37,7 @@ def answer(**values: object) -> Answer:
     return Answer(200, {}, json.dumps(values).encode())
 
 
-def test_the_downgrade_is_enabled_until_the_data_are_those_of_the_old_version(at: At) -> None:
+def test_a_downgrade_waits_for_the_old_storage_version(at: At) -> None:
     node, etcd = at({}), Adapter()
 
     def lacks(cluster: str, stored: str, *, enabled: bool, refused: str = "") -> str:
@@ -64,13 +62,13 @@ def test_the_downgrade_is_enabled_until_the_data_are_those_of_the_old_version(at
 
 
 @pytest.mark.parametrize("before", ["3.4.23", "3.4.16"])
-def test_the_same_minor_version_is_let_in_without_being_asked_for(at: At, before: str) -> None:
+def test_a_patch_downgrade_needs_no_preparation(at: At, before: str) -> None:
     node = at({})
     node.answers = {("client", "/version"): answer(etcdserver="3.4.23", etcdcluster="3.4.0")}
     assert Adapter().allow_way_back(node, before, timeout=1) == ""
 
 
-def test_what_this_machine_cannot_run_has_no_version(tmp_path: Path) -> None:
+def test_a_binary_that_cannot_run_has_no_version(tmp_path: Path) -> None:
     assert program_version(str(tmp_path / "missing")) == ""
     program = tmp_path / "etcd"
     program.write_text("#!/bin/sh\necho usage\n")
