@@ -118,6 +118,7 @@ def get(one: NodeAccess) -> bytes:
     return one.request("status", "GET", "/x", timeout=TIMEOUT).body
 
 
+@pytest.mark.needs("ssh", "sshd")
 def test_a_port_is_reached_through_ssh_and_again_after_the_connection_died(tmp_path: Path) -> None:
     with Sshd(tmp_path) as sshd, server() as port:
         transport = make_transport("n1", sshd.options())
@@ -137,6 +138,7 @@ def test_a_port_is_reached_through_ssh_and_again_after_the_connection_died(tmp_p
         transport.close()
 
 
+@pytest.mark.needs("ssh", "sshd")
 def test_a_port_that_nobody_listens_on_is_a_miss(tmp_path: Path) -> None:
     with Sshd(tmp_path) as sshd:
         transport = make_transport("n1", sshd.options())
@@ -146,6 +148,7 @@ def test_a_port_that_nobody_listens_on_is_a_miss(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("rule", ["AllowTcpForwarding no\n", "PermitOpen 127.0.0.1:2\n"])
+@pytest.mark.needs("ssh", "sshd")
 def test_an_sshd_that_does_not_forward_is_named(tmp_path: Path, rule: str) -> None:
     with Sshd(tmp_path, environment=f"SetEnv SHLVL=3\n{rule}") as sshd, server() as port:
         transport = make_transport("n1", sshd.options())
@@ -195,6 +198,7 @@ def test_tls_may_begin_after_a_greeting(tmp_path: Path) -> None:
         thread.join()
 
 
+@pytest.mark.needs("ssh", "sshd")
 def test_tls_over_a_real_ssh_channel_says_whom_it_is_for(tmp_path: Path) -> None:
     heard: list[bytes] = []
     context = certificate(tmp_path, DNS("meta.example"))
