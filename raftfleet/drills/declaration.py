@@ -86,9 +86,9 @@ def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
     expects = _names(value, "expects", CHECKS)
     if not expects:
         raise SourceError(
-            f"drill {name} expects nothing, so it could only pass",
+            f"drill {name} has no checks in `expects`, so it could never fail",
             mark_of(value) or mark,
-            hint=f"expects: any of {', '.join(sorted(CHECKS))}",
+            hint=f"list at least one of these checks in `expects`: {', '.join(sorted(CHECKS))}",
         )
     return Declaration(
         id=str(name),
@@ -102,12 +102,12 @@ def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
     )
 
 
-def _check_word(word: str, known: Iterable[str], what: str, mark: Mark | None) -> None:
+def _check_word(word: str, known: Iterable[str], noun: str, mark: Mark | None) -> None:
     known = list(known)
     if word not in known:
         close = nearest(word, known)
         hint = f"did you mean {close}?" if close else f"known: {', '.join(sorted(known))}"
-        raise SourceError(f"{word!r} is not a {what}", mark, hint=hint)
+        raise SourceError(f"{word!r} is not a {noun}", mark, hint=hint)
 
 
 def _names(value: Mapping[str, Any], key: str, known: Iterable[str]) -> tuple[str, ...]:
@@ -136,8 +136,8 @@ def _budget(value: Mapping[str, Any]) -> dict[str, float]:
         raise SourceError("budget: must be a mapping of seconds", mark_of(budget) or mark_of(value))
     for key in budget:
         _check_word(str(key), LIMITS, "budget", mark_of(key) or mark_of(budget))
-    found = {str(key): _seconds(budget, str(key)) for key in budget}
-    return {key: seconds for key, seconds in found.items() if seconds is not None}
+    limits = {str(key): _seconds(budget, str(key)) for key in budget}
+    return {key: seconds for key, seconds in limits.items() if seconds is not None}
 
 
 def resolved(
@@ -182,7 +182,7 @@ def _number(variables: Mapping[str, Any], name: str, default: float) -> float:
     except (TypeError, ValueError):
         number = 0.0
     if not 0 < number < math.inf:
-        raise UsageError(f"{name} must be a number of writes a second, above 0, not {given!r}")
+        raise UsageError(f"{name} must be a positive number of writes per second, not {given!r}")
     return number
 
 
@@ -192,7 +192,7 @@ def _entries(variables: Mapping[str, Any]) -> int | None:
     if given is None or given == "":
         return None
     if not str(given).isdecimal() or int(given) < 1:
-        raise UsageError(f"write_budget must be a number of entries, not {given!r}")
+        raise UsageError(f"write_budget must be a positive number of log entries, not {given!r}")
     return int(given)
 
 
@@ -214,7 +214,7 @@ def _seconds(value: Mapping[str, Any], key: str) -> float | None:
 
 def _leaves(value: Mapping[str, Any]) -> str:
     leaves = str(value.get("leaves", "running"))
-    _check_word(leaves, _LEAVES, "way to leave a cluster", mark_of(value))
+    _check_word(leaves, _LEAVES, "valid value of leaves:", mark_of(value))
     return leaves
 
 
@@ -240,13 +240,13 @@ def with_limits(
     budget = dict(declaration.budget)
     stated = {key: f"budget {seconds:g} s" for key, seconds in budget.items()}
     for key, name in LIMITS.items():
-        found = commanded.get(name)
-        if found is None and key in budget:
+        configured = commanded.get(name)
+        if configured is None and key in budget:
             continue
-        if found is None and variables.get(name) not in {None, ""}:
+        if configured is None and variables.get(name) not in {None, ""}:
             value = variables[name]
-            found = limit(value, f"{name}: {value} in the inventory")
-        found = found or project.get(name)
-        if found is not None:
-            budget[key], stated[key] = found
+            configured = limit(value, f"{name}: {value} in the inventory")
+        configured = configured or project.get(name)
+        if configured is not None:
+            budget[key], stated[key] = configured
     return replace(declaration, budget=budget, stated=stated)

@@ -104,14 +104,14 @@ def refuse_misspelt(
     books = list(playbooks)
     defined = {name for book in books for play in book.plays for name in play.settings.variables}
     known = sorted(defined.union(_COMMON))
-    ours = all(book.directory == shipped("playbooks") for book in books)
-    elsewhere = _of_all_that_ship() - {*known} if ours else frozenset()
+    built_in = all(book.directory == shipped("playbooks") for book in books)
+    elsewhere = _built_in_variables() - {*known} if built_in else frozenset()
     others_prefixes = (*_INVENTORY_PREFIXES, f"{system.replace('-', '_')}_")
     unknown = [name for name in given if name not in known and not name.startswith(others_prefixes)]
     misspelt = {name: close for name in unknown if (close := nearest(name, [*known, *elsewhere]))}
     if not misspelt:
         return
-    texts = _texts({*(() if ours else (book.directory for book in books)), *folders})
+    texts = _texts({*(() if built_in else (book.directory for book in books)), *folders})
     if texts is None:
         return
     texts += others
@@ -120,8 +120,8 @@ def refuse_misspelt(
         if any(re.search(rf"\b{re.escape(name)}\b", text) for text in texts):
             continue
         mark = mark_of(name) or mark_of(given[name])
-        own = f"it has {', '.join(sorted(defined))}"
-        hint = f"did you mean {close}?" if close in known else own
+        available = f"its variables are {', '.join(sorted(defined))}"
+        hint = f"did you mean {close}?" if close in known else available
         if mark is not None and mark.file != "-e":
             yield f"{mark}: nothing in this drill reads {name}; {hint}"
         elif name in elsewhere:
@@ -167,10 +167,10 @@ def check_settings(
 
 
 @cache
-def _of_all_that_ship() -> frozenset[str]:
+def _built_in_variables() -> frozenset[str]:
     """Return the variable names that the built-in playbooks declare in `vars:`."""
     texts = [path.read_text(encoding="utf-8") for path in shipped("playbooks").glob("*.yml")]
-    blocks = [found[1] for text in texts for found in _VARIABLES.finditer(text)]
+    blocks = [match[1] for text in texts for match in _VARIABLES.finditer(text)]
     return frozenset(name for block in blocks for name in _NAME.findall(block))
 
 
@@ -180,7 +180,7 @@ def _texts(folders: Iterable[Path]) -> list[str] | None:
     Hidden directories are skipped. So are run directories, because they can contain the misspelt
     name from an earlier run.
     """
-    found, count = [], 0
+    texts, count = [], 0
     for folder in folders:
         for place, inner, names in os.walk(folder):
             if "journal.jsonl" in names:
@@ -193,5 +193,5 @@ def _texts(folders: Iterable[Path]) -> list[str] | None:
             for path in (Path(place, name) for name in names):
                 with suppress(OSError, UnicodeDecodeError):
                     if path.suffix in _SUFFIXES and path.stat().st_size <= _LARGEST_FILE:
-                        found.append(path.read_text(encoding="utf-8"))
-    return found
+                        texts.append(path.read_text(encoding="utf-8"))
+    return texts

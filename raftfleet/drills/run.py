@@ -67,7 +67,7 @@ def _run_and_heal(
     declaration: Declaration, control: Control, run_tasks: Callable[[], None]
 ) -> None:
     before = injected(control)
-    aborted = "it did not run to its end"
+    aborted = "an error interrupted it"
     try:
         full = control.cluster.remember_logs()
         if full:
@@ -101,7 +101,7 @@ def _write_and_run(
     if declaration.writes and control.system.writes:
         error = control.writes.begin(declaration.rates, declaration.verification)
         if error:
-            return f"no writes to begin with: {error}"
+            return f"the initial writes failed: {error}"
     control.guarded = not declaration.allow_quorum_loss
     control.heals = declaration.leaves != "down"
     run_tasks()

@@ -32,11 +32,12 @@ def see_short_outages(
     limit = drill.budget.get("outage")
     if limit is None or system.writes is None:
         return drill
-    said = drill.stated["outage"]
+    source = drill.stated["outage"]
     if limit < SHORTEST_SEEN:
         raise UsageError(
-            f"{said}: an outage of less than {SHORTEST_SEEN:g} s cannot be told from a late answer",
-            hint=f"the shortest limit is {SHORTEST_SEEN:g}s",
+            f"{source}: an outage shorter than {SHORTEST_SEEN:g} s cannot be distinguished "
+            "from a slow response",
+            hint=f"set a limit of at least {SHORTEST_SEEN:g}s",
         )
     rates, kinds = drill.rates, system.writes.kinds
     needed = PERIODS_SEEN * nodes / limit
@@ -46,7 +47,7 @@ def see_short_outages(
     total = math.ceil(rates.total + needed - most)
     if "write_rate" in variables:
         raise UsageError(
-            f"{said}: {rates.total:g} writes a second do not show so short an outage",
-            hint=f"write_rate={total} does, and is set where nobody sets another",
+            f"{source}: write_rate={rates.total:g} is too low to detect an outage this short",
+            hint=f"set write_rate={total} or higher, or unset it to have the rate chosen automatically",
         )
     return replace(drill, rates=replace(rates, total=float(total)))

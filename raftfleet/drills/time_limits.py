@@ -23,7 +23,7 @@ LIMITS = {"failover": "max_failover", "outage": "max_outage"}
 """Maps each key of `budget:` to the equivalent inventory variable or project setting."""
 _NUMBER = re.compile(r"\d+(\.\d+)?")
 _PERCENTILE = re.compile(r"p(\d+(?:\.\d+)?)\s+(\S.*)", re.IGNORECASE)
-EXAMPLES = "40s, 1m30s, or a number of seconds"
+EXAMPLES = "for example 40s, 1m30s, or a number of seconds"
 
 
 class TimeLimit(NamedTuple):
@@ -37,23 +37,23 @@ def limit(value: Any, source: str) -> TimeLimit:
     """Parse ``value`` as a time limit. Raise `UsageError` unless it is a positive duration."""
     if _PERCENTILE.fullmatch(str(value).strip()):
         raise UsageError(
-            f"{source}: a percentile is of many runs",
+            f"{source}: a percentile limit needs repeated runs and must be set on the command line",
             hint=f'raftfleet drill --repeat 50 --max-failover "{value}"',
         )
     seconds = seconds_in(f"{value}s" if _NUMBER.fullmatch(str(value)) else value)
     if seconds is None or not 0 < seconds < math.inf:
-        raise UsageError(f"{source}: this is no duration above 0", hint=EXAMPLES)
+        raise UsageError(f"{source}: the limit must be a positive duration", hint=EXAMPLES)
     return TimeLimit(seconds, source)
 
 
 def percentile_limit(what: str, value: str, source: str) -> PercentileLimit | None:
     """Parse a percentile limit such as "p95 10s". Return None if ``value`` has another form."""
-    said = _PERCENTILE.fullmatch(value.strip())
-    if said is None:
+    match = _PERCENTILE.fullmatch(value.strip())
+    if match is None:
         return None
     from raftfleet.checks.series import PercentileLimit  # noqa: PLC0415 - slow, and few set one
 
-    percent = float(said[1])
+    percent = float(match[1])
     if not 1 <= percent <= 99.99:
-        raise UsageError(f"{source}: this is no percentile", hint="any from p1 to p99.99")
-    return PercentileLimit(what, percent, limit(said[2], source).seconds, source)
+        raise UsageError(f"{source}: the percentile is out of range", hint="use p1 to p99.99")
+    return PercentileLimit(what, percent, limit(match[2], source).seconds, source)

@@ -24,10 +24,10 @@ if TYPE_CHECKING:
 __all__ = ["ClockJump"]
 
 _PROGRAM: Final = Path(__file__).with_name("shift_clock.py")
-_LATE: Final = 2.5
+_MAX_DATE_LAG: Final = 2.5
 """Seconds that an HTTP Date header can lag: it is truncated, and can be cached for a second."""
-_WITHIN: Final = 6.0
-_AGAIN: Final = 0.2
+_CONFIRM_TIMEOUT: Final = 6.0
+_POLL_INTERVAL: Final = 0.2
 _TIMEOUT: Final = 2.0
 
 
@@ -48,8 +48,10 @@ class ClockJump(HostFault):
         """Return the host script and the offset for shifting each target node's clock."""
         program = _PROGRAM.read_text(encoding="utf-8")
         variables = {"program": program, "seconds": str(self.seconds)}
-        way = "forward" if self.seconds > 0 else "back"
-        does = f"put its clock {way} by {abs(self.seconds)} s, not that of its host"
+        direction = "forward" if self.seconds > 0 else "back"
+        does = (
+            f"set its clock {direction} by {abs(self.seconds)} s (the host's clock does not change)"
+        )
         return FaultPlan(
             self.kind,
             self.kind,
@@ -64,8 +66,10 @@ class ClockJump(HostFault):
 
     def _undated(self, control: Control) -> str:
         undated = [node for node in self.targets if _ahead(control, node) is None]
+        if not undated:
+            return ""
         return (
-            f"no answer of {', '.join(undated)} has a date, to see its time by" if undated else ""
+            f"the responses of {', '.join(undated)} have no Date header to confirm the clock jump"
         )
 
     def _seen(self, control: Control, node: str) -> bool:
@@ -75,33 +79,35 @@ class ClockJump(HostFault):
         up. A date that lags by more than the usual caching delay is therefore enough to confirm the
         jump.
         """
-        deadline = Deadline.after(_WITHIN, SystemClock())
+        deadline = Deadline.after(_CONFIRM_TIMEOUT, SystemClock())
         while True:
             ahead = _ahead(control, node)
             if ahead is not None and (
-                ahead >= self.seconds - _LATE if self.seconds > 0 else ahead < -_LATE
+                ahead >= self.seconds - _MAX_DATE_LAG
+                if self.seconds > 0
+                else ahead < -_MAX_DATE_LAG
             ):
                 return True
             if deadline.passed:
                 return False
-            control.waits.let_pass(_AGAIN, f"{node} to show the new time")
+            control.waits.let_pass(_POLL_INTERVAL, f"{node} to show the new time")
 
 
 def _ahead(control: Control, node: str) -> float | None:
     """Return how many seconds a node's clock is ahead of its host's, or None if that is unknown."""
     cluster = control.cluster
-    shell, dated = cluster.process(node).shell, _Dated(cluster.access(node))
+    shell, dated = cluster.process(node).shell, _DateRecorder(cluster.access(node))
     cluster.clocks.fresh(shell)
-    asked = time.monotonic()
+    sent_at = time.monotonic()
     with suppress(AccessError):
         control.system.status(dated, timeout=_TIMEOUT)
     with suppress(ValueError):
         shown = cluster.clocks.of_wall(shell.host, parsedate_to_datetime(dated.date).timestamp())
-        return shown.middle - asked if shown else None
+        return shown.middle - sent_at if shown else None
     return None
 
 
-class _Dated:
+class _DateRecorder:
     """A wrapper around `Access` that remembers the Date header of the last HTTP response."""
 
     def __init__(self, access: Access) -> None:

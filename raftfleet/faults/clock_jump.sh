@@ -9,10 +9,10 @@ fault_lacks() {
   if [ "$life_pid" = 0 ]; then
     echo "lacks a running node"
   elif ! command -v python3 >/dev/null; then
-    echo "lacks python3, which shifts clocks: apt-get install python3"
+    echo "lacks python3, which is needed to shift a clock: apt-get install python3"
   else
     lacking=$(clocks lacks 0 2>&1) && [ -z "$lacking" ] ||
-      echo "lacks ${lacking:-a kernel on which a process can have a time of its own}"
+      echo "lacks ${lacking:-a kernel that supports shifting the clock of a single process}"
   fi
 }
 

@@ -30,7 +30,7 @@ class CpuLoad(HostFault):
         """Return why the load cannot be applied, for example because two nodes share a host."""
         for target in self.targets:
             if other := neighbour(control, target):
-                return f"{target} and {other} share a host, and would both lack its processor time"
+                return f"{target} and {other} share a host, so the CPU load would affect both"
         return super().missing(control)
 
     def plan(self, control: Control) -> FaultPlan:
@@ -44,7 +44,7 @@ class CpuLoad(HostFault):
             self.targets,
             functions_of("process", "cpu_load"),
             dict.fromkeys(self.targets, load),
-            does=dict.fromkeys(self.targets, f"take {self.percent} % of the time of {which}"),
+            does=dict.fromkeys(self.targets, f"consume {self.percent}% of {which}"),
             settings={"percent": self.percent},
             rights=("load",),
         )

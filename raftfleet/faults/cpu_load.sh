@@ -5,9 +5,9 @@ cores=${cores:-$(nproc)}
 
 fault_lacks() {
   if ! command -v chrt >/dev/null; then
-    echo "lacks chrt, which lets processes go first: apt-get install util-linux"
+    echo "lacks chrt, which is needed to set real-time priority: apt-get install util-linux"
   elif ! with_right sys_nice chrt -r 1 true 2>/dev/null; then
-    echo "lacks the right to let processes go first (chrt, as root)"
+    echo "lacks the privilege to set real-time priority: log in as root, or allow chrt in sudo"
   elif [ "$cores" -gt "$(nproc)" ]; then
     echo "lacks $cores cores: it has $(nproc)"
   fi
@@ -39,12 +39,12 @@ fault_inject() {
 
 # Succeeds once the process has run for 0.5 s and has used at least 80% of its share. Times are in hundredths of a
 # second.
-has_its_part() {
+has_used_its_share() {
   now
   set -- ${stat##*) }
   [ $((now - start)) -ge 50 ] && [ $(((${12} + ${13} + ${14} + ${15}) * 125)) -ge $(((now - start) * percent)) ]
 }
 
-fault_holds() { within 300 each has_its_part; }
+fault_holds() { within 300 each has_used_its_share; }
 
 fault_undo() { end_all; }

@@ -16,7 +16,7 @@ import time
 from contextlib import suppress
 
 SHUTDOWN = 0x8004587D  # _IOR('X', 125, __u32), for ext4 and XFS
-AT_ONCE = 2  # NOLOGFLUSH: flush neither the data nor the file system's journal
+NO_LOG_FLUSH = 2  # NOLOGFLUSH: flush neither the data nor the file system's journal
 
 
 def main(folder: str, moment: str, *pids: str) -> None:
@@ -27,7 +27,7 @@ def main(folder: str, moment: str, *pids: str) -> None:
     for pid in pids:
         with suppress(ProcessLookupError):
             os.kill(int(pid), signal.SIGSTOP)
-    fcntl.ioctl(disk, SHUTDOWN, struct.pack("I", AT_ONCE))
+    fcntl.ioctl(disk, SHUTDOWN, struct.pack("I", NO_LOG_FLUSH))
     after = time.clock_gettime(time.CLOCK_BOOTTIME)
     sys.stdout.write(f"struck {before:.6f} {after:.6f}\n")
 

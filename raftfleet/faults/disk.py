@@ -16,8 +16,8 @@ if TYPE_CHECKING:
 __all__ = ["Disk", "DiskEffect"]
 
 DiskEffect = Literal["hang", "delay", "error"]
-_SHOWN: Final = {"hang": "hanging-disk", "delay": "slow-disk", "error": "failing-disk"}
-_FOR_EVER: Final = 4000.0
+_RECORDED_KINDS: Final = {"hang": "hanging-disk", "delay": "slow-disk", "error": "failing-disk"}
+_HANG_SECONDS: Final = 4000.0
 """The delay in seconds that simulates a hang. strace accepts only slightly more than an hour."""
 
 
@@ -36,16 +36,16 @@ class Disk(HostFault):
     def plan(self, control: Control) -> FaultPlan:
         """Return the host script and the strace injection for each target node."""
         del control
-        delay = _FOR_EVER if self.effect == "hang" else self.delay
+        delay = _HANG_SECONDS if self.effect == "hang" else self.delay
         inject = "error=EIO" if self.effect == "error" else f"delay_enter={delay * 1e6:.0f}"
         does = {
-            "hang": "let no sync to its disk return",
-            "delay": f"let each sync to its disk take {self.delay * 1000:g} ms longer",
-            "error": "let each sync to its disk fail",
+            "hang": "block all its disk syncs",
+            "delay": f"delay each of its disk syncs by {self.delay * 1000:g} ms",
+            "error": "make all its disk syncs fail",
         }
         return FaultPlan(
             self.kind,
-            _SHOWN[self.effect],
+            _RECORDED_KINDS[self.effect],
             self.targets,
             functions_of("process", "node_processes", "disk"),
             {node: {"inject": inject} for node in self.targets},

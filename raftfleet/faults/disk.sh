@@ -5,8 +5,8 @@ syncs='fsync,fdatasync,sync,syncfs,msync,?sync_file_range,?sync_file_range2'
 
 # tracers: prints the tracer's PID for each process of the node, or 0 if the process is not traced.
 tracers() {
-  for one in $(processes); do
-    while read -r key said; do [ "$key" != TracerPid: ] || echo "$said"; done <"/proc/$one/status"
+  for node_pid in $(processes); do
+    while read -r key tracer; do [ "$key" != TracerPid: ] || echo "$tracer"; done <"/proc/$node_pid/status"
   done 2>/dev/null
 }
 
@@ -18,9 +18,9 @@ may_trace() {
 
 fault_lacks() {
   if [ "$life_pid" = 0 ]; then echo "lacks a running node"
-  elif ! command -v strace >/dev/null; then echo "lacks strace, which holds up syncs: apt-get install strace"
-  elif ! may_trace; then echo "lacks the right to trace processes: log in as root, or set kernel.yama.ptrace_scope to 0"
-  elif tracers | grep -qv '^0$'; then echo "lacks a node that nobody else traces"
+  elif ! command -v strace >/dev/null; then echo "lacks strace, which is needed to intercept disk syncs: apt-get install strace"
+  elif ! may_trace; then echo "lacks the privilege to trace processes: log in as root, or set kernel.yama.ptrace_scope to 0"
+  elif tracers | grep -qv '^0$'; then echo "lacks exclusive ptrace access to the node: detach the debugger or tracer that is attached to it"
   fi
 }
 

@@ -63,8 +63,19 @@ class Fault(Protocol):
 
 
 _KINDS: tuple[type[Fault], ...] = (
-    *(Pause, Partition, LoseStore, SlowLink, Disk, FillDisk, CpuLoad, ClockJump, KillProcess),
-    *(PowerOff, ResetHost, Stop, RemoveMember),
+    Pause,
+    Partition,
+    LoseStore,
+    SlowLink,
+    Disk,
+    FillDisk,
+    CpuLoad,
+    ClockJump,
+    KillProcess,
+    PowerOff,
+    ResetHost,
+    Stop,
+    RemoveMember,
 )
 """The kinds of faults, in the order in which they are undone."""
 
@@ -80,8 +91,8 @@ def inject(control: Control, fault: Fault) -> bool:
     """
     control.check_quorum(fault.targets)
     if missing := fault.missing(control):
-        ours = "say leaves: down in drill: if nothing is to be undone"
-        raise PrerequisiteError(missing, hint=None if isinstance(fault, HostFault) else ours)
+        hint = "set `leaves: down` under `drill:` if the node does not have to be restored"
+        raise PrerequisiteError(missing, hint=None if isinstance(fault, HostFault) else hint)
     if isinstance(fault, _STALLING):
         control.host_faults.check_watchdogs(fault.kind, fault.targets)
     elif isinstance(fault, Stop) and fault.signal == "KILL":

@@ -50,13 +50,13 @@ class FillDisk(HostFault):
         """Return why the disks cannot be filled, for example because two nodes share a host."""
         for target in self.targets:
             if other := neighbour(control, target):
-                return f"{target} and {other} share a host, and may share its disk"
+                return f"{target} and {other} share a host, so a full disk could affect both"
         return lacking_with_data(control, self.plan(control))
 
     def plan(self, control: Control) -> FaultPlan:
         """Return the host script and the data directory of each target node."""
         data = {name: control.cluster.data_folder(name) for name in self.targets}
-        even = ", even if the whole host lives on it" if self.root_disk else ""
+        even = ", even if it is the root disk" if self.root_disk else ""
         return FaultPlan(
             self.kind,
             self.kind,

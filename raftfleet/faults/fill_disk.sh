@@ -5,7 +5,7 @@
 count
 lives "$state/life-$counter"
 folder=$(on_host "$data")
-file=$folder/raftfleet-full-disk  # a fixed name, so that a sudoers rule can match it
+file=$folder/raftfleet-full-disk # a fixed name, so that a sudoers rule can match it
 
 # An unprivileged user may have no access to the directory. In that case, inspect the disk through the nearest
 # accessible parent.
@@ -62,20 +62,20 @@ stays_full() {
 }
 
 fault_lacks() {
-  command -v fallocate >/dev/null || { echo "lacks fallocate, which fills disks: apt-get install util-linux"; return; }
-  its_own=$(stat -L -c %d:%i -- "/proc/$life_pid/root$data" 2>/dev/null)
+  command -v fallocate >/dev/null || { echo "lacks fallocate, which is needed to fill a disk: apt-get install util-linux"; return; }
+  node_inode=$(stat -L -c %d:%i -- "/proc/$life_pid/root$data" 2>/dev/null)
   if [ -z "$folder" ]; then
-    echo "lacks a volume for $data: what a container keeps in itself is on the disk of all containers"
+    echo "lacks a volume for $data: the container's own file system is on a disk that all containers share"
   elif [ "$seen" != "$folder" ] && [ -x "$seen" ]; then
-    echo "lacks the data directory $data: say in the inventory where it is"
-  elif [ -n "$its_own" ] && [ "$(stat -L -c %d:%i -- "$folder")" != "$its_own" ]; then
-    echo "lacks the data directory that the node itself sees as $data: it runs in a container"
+    echo "lacks the data directory $data: set the correct path in the inventory"
+  elif [ -n "$node_inode" ] && [ "$(stat -L -c %d:%i -- "$folder")" != "$node_inode" ]; then
+    echo "lacks access to the node's data directory $data: the node runs in a container, where that path is a different directory"
   elif [ "$(device "$seen")" = "$(device /)" ] && [ "$root_disk" != yes ]; then
-    echo "lacks a disk for $data alone, and all of the host would suffer; root_disk: true fills it all the same"
+    echo "lacks a dedicated disk for $data: filling the root disk would affect the whole host. Set root_disk: true to fill it anyway"
   elif [ "$(device "$seen")" = "$(device "${state%/clusters/*}")" ]; then
-    echo "lacks a place for our own records on another disk than $data: log in as root"
+    echo "lacks a separate disk for raftfleet's undo records, which would be on the same disk as $data: log in as root"
   elif [ "$(room)" -le "$free" ]; then
-    echo "lacks the free space to fill: $(($(room) / 1048576)) MB are left on the disk of $data"
+    echo "lacks free space above free_mb: only $(($(room) / 1048576)) MB are left on the disk of $data"
   fi
 }
 
@@ -89,7 +89,7 @@ fault_inject() {
     echo
     exec sleep infinity
   ' sh "$sudo" "$file" "$running"
-  taken=4096 full_since=0  # the newline that tee wrote occupies the first page
+  taken=4096 full_since=0 # the newline that tee wrote occupies the first page
   within 500 test -s "$running.open" && within 1200 stays_full
   as_root rm -f "$file"
 }
@@ -98,5 +98,5 @@ fault_holds() { runs && is_full; }
 
 fault_undo() {
   rm -f "$running.pipe" "$running.open"
-  end_all && { [ -z "$folder" ] || as_root rm -f "$file"; }  # $folder is empty if the container no longer exists
+  end_all && { [ -z "$folder" ] || as_root rm -f "$file"; } # $folder is empty if the container no longer exists
 }

@@ -29,8 +29,8 @@ def functions_of(*scripts: str) -> str:
 def neighbour(control: Control, target: str) -> str:
     """Return the name of another node on the same host as ``target``, or "" if there is none."""
     machine = control.node(target).identity.machine
-    others = (one for one in control.nodes if one.name != target)
-    return next((one.name for one in others if one.identity.machine == machine), "")
+    others = (node for node in control.nodes if node.name != target)
+    return next((node.name for node in others if node.identity.machine == machine), "")
 
 
 def lacking_with_data(control: Control, plan: FaultPlan) -> str:
@@ -38,7 +38,9 @@ def lacking_with_data(control: Control, plan: FaultPlan) -> str:
     for name, given in plan.variables.items():
         if not given["data"]:
             system = control.system.name
-            return f"{name}: nothing says where it keeps its data: name the folder in `data` of the description of {system}"
+            return (
+                f"{name}: the data directory is unknown. Set `data` in the description of {system}"
+            )
     return control.host_faults.lacking(plan)
 
 

@@ -53,18 +53,20 @@ class KillProcess(HostFault):
             self.targets,
             functions_of("node_processes", "kill_process"),
             {node: {"process": process} for node in self.targets},
-            in_effect=lambda: _lost_the_lead(control, led),
-            does=dict.fromkeys(self.targets, f"kill its {process}, and nothing else of it"),
+            in_effect=lambda: _stepped_down(control, led),
+            does=dict.fromkeys(self.targets, f"kill only its {process} process"),
             rights=("process",),
         )
 
 
-def _lost_the_lead(control: Control, led: Sequence[str]) -> bool:
+def _stepped_down(control: Control, led: Sequence[str]) -> bool:
     """Wait until each node in ``led`` has briefly stopped being leader. Return whether all did."""
     leading = set(led)
 
-    def still(cluster_state: ClusterState) -> str | None:
+    def still_leader(cluster_state: ClusterState) -> str | None:
         leading.difference_update([node for node in leading if not cluster_state.leads(node)])
-        return f"{', '.join(sorted(leading))} lead on" if leading else None
+        return f"still leader: {', '.join(sorted(leading))}" if leading else None
 
-    return control.waits.until(still, f"{', '.join(led)} to miss the process", _SEEN_WITHIN)
+    return control.waits.until(
+        still_leader, f"{', '.join(led)} to detect the killed process", _SEEN_WITHIN
+    )

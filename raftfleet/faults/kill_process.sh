@@ -1,24 +1,24 @@
 # Kills the process named $process, which the node's main process supervises. No other process is signalled.
 called() { { read -r name <"/proc/$1/comm"; } 2>/dev/null && [ "$name" = "$process" ]; }
 
-# first_ones: prints `PID START_TIME` for each $process in the node's cgroup whose parent is not also a $process.
-first_ones() {
-  for one in /proc/[0-9]*; do
-    one=${one#/proc/}
-    called "$one" && cmp -s "/proc/$one/cgroup" "/proc/$life_pid/cgroup" || continue
-    { read -r stat <"/proc/$one/stat"; } 2>/dev/null || continue
+# top_level_processes: prints `PID START_TIME` for each $process in the node's cgroup whose parent is not also a $process.
+top_level_processes() {
+  for candidate in /proc/[0-9]*; do
+    candidate=${candidate#/proc/}
+    called "$candidate" && cmp -s "/proc/$candidate/cgroup" "/proc/$life_pid/cgroup" || continue
+    { read -r stat <"/proc/$candidate/stat"; } 2>/dev/null || continue
     set -- ${stat##*) }
-    called "$2" || echo "$one ${20}"
+    called "$2" || echo "$candidate ${20}"
   done
 }
 
 fault_lacks() {
   [ "$life_pid" != 0 ] || { echo "lacks a running node"; return; }
-  found=$(first_ones | wc -l)
-  [ "$found" = 1 ] || echo "lacks a single $process of the node: it has $found"
+  matches=$(top_level_processes | wc -l)
+  [ "$matches" = 1 ] || echo "lacks a unique $process process in the node's cgroup: it has $matches"
 }
 fault_inject() {
-  first_ones >"$state/killed-$fault"
+  top_level_processes >"$state/killed-$fault"
   read -r pid start <"$state/killed-$fault" && with_right kill kill -KILL "$pid"
 }
 is_gone() { ! same_process "$1" "$2"; }

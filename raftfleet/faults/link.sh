@@ -40,8 +40,8 @@ rules() {
 }
 
 firewall_lacks() {
-  command -v nft >/dev/null || { echo "lacks nft, which changes its firewall: apt-get install nftables"; return; }
-  as_net_admin nft list tables >/dev/null 2>&1 || echo "lacks the right to change its firewall (nft, as root)"
+  command -v nft >/dev/null || { echo "lacks nft, which is needed to add firewall rules: apt-get install nftables"; return; }
+  as_net_admin nft list tables >/dev/null 2>&1 || echo "lacks the privilege to change its firewall: log in as root, or allow nft in sudo"
 }
 
 # delete_table FAMILY

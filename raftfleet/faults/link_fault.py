@@ -61,10 +61,10 @@ class LinkFault(HostFault):
             "partition"
         )  # probes to these nodes would only time out
         self._tried = tuple(peer for peer in self.peers if peer not in away) or self.peers
-        self.before = self.usual(control)
+        self.before = self.baseline(control)
         return super().inject(control)
 
-    def usual(self, control: Control) -> list[float | None]:
+    def baseline(self, control: Control) -> list[float | None]:
         """Return the baseline connection times. Subclasses can measure them more precisely."""
         return self.connections(control)
 
@@ -74,14 +74,14 @@ class LinkFault(HostFault):
         for target in self.targets:
             for peer in self.peers:
                 if nodes[target].address == nodes[peer].address:
-                    return f"{target} and {peer} have the same address, so nothing can be cut between them"
+                    return f"{target} and {peer} have the same address, so firewall rules cannot separate them"
         for side in (self.targets, self.peers):
             for node in side:
-                if _is_ours(nodes[node].address):
-                    return f"raftfleet runs on the host of {node}, and would cut itself off"
-                for other, its in nodes.items():
-                    if other not in side and its.machine == nodes[node].machine:
-                        return f"{node} and {other} share a host, and only both can be cut off together"
+                if _is_controller_address(nodes[node].address):
+                    return f"raftfleet runs on the host of {node}, so the fault would also affect the controller"
+                for other, identity in nodes.items():
+                    if other not in side and identity.machine == nodes[node].machine:
+                        return f"{node} and {other} share a host, so the fault must include both or neither"
         return super().missing(control)
 
     def functions(self) -> str:
@@ -99,11 +99,13 @@ class LinkFault(HostFault):
 
     def connections(self, control: Control) -> list[float | None]:
         """Probe each target-peer link in both directions. Return the seconds taken (None: failed)."""
-        pairs = [(one, other) for one in self.targets for other in self._tried]
-        ways = [*pairs, *((other, one) for one, other in pairs)]
-        with ThreadPoolExecutor(len(ways) if self.concurrently else 1, "connect") as pool:
+        pairs = [(target, peer) for target in self.targets for peer in self._tried]
+        links = [*pairs, *((peer, target) for target, peer in pairs)]
+        with ThreadPoolExecutor(len(links) if self.concurrently else 1, "connect") as pool:
             return list(
-                pool.map(lambda way: _connect(control, way[0], way[1], self.connect_within), ways)
+                pool.map(
+                    lambda link: _connect(control, link[0], link[1], self.connect_within), links
+                )
             )
 
 
@@ -116,21 +118,24 @@ def _addresses(control: Control, nodes: Collection[str]) -> dict[str, list[str]]
 
     def ask(node: str) -> set[str]:
         with suppress(RaftfleetError):
-            said = control.transport(node).run(Command("hostname -I"), timeout=_TIMEOUT)
-            return set(said.out.split())
+            outcome = control.transport(node).run(Command("hostname -I"), timeout=_TIMEOUT)
+            return set(outcome.out.split())
         return set()
 
     known = {node: control.node(node).identity for node in nodes}
-    machines = {its.machine: node for node, its in known.items()}
+    machines = {identity.machine: node for node, identity in known.items()}
     with ThreadPoolExecutor(len(machines), "addresses") as pool:
-        found = dict(zip(machines, pool.map(ask, machines.values()), strict=True))
-    owners = Counter(address for every in found.values() for address in every)
-    own = {
-        machine: sorted(one for one in every if owners[one] == 1 and not _is_ours(one))
-        for machine, every in found.items()
+        by_machine = dict(zip(machines, pool.map(ask, machines.values()), strict=True))
+    owners = Counter(address for addresses in by_machine.values() for address in addresses)
+    unique = {
+        machine: sorted(
+            ip for ip in addresses if owners[ip] == 1 and not _is_controller_address(ip)
+        )
+        for machine, addresses in by_machine.items()
     }
     return {
-        node: list(dict.fromkeys([its.address, *own[its.machine]])) for node, its in known.items()
+        node: list(dict.fromkeys([identity.address, *unique[identity.machine]]))
+        for node, identity in known.items()
     }
 
 
@@ -155,7 +160,7 @@ def _connect(control: Control, source: str, target: str, within: float) -> float
     return None
 
 
-def _is_ours(address: str) -> bool:
+def _is_controller_address(address: str) -> bool:
     """Return whether the address belongs to the controller."""
     with suppress(OSError):
         family = socket.AF_INET6 if ":" in address else socket.AF_INET

@@ -33,13 +33,13 @@ class LoseStore(HostFault):
         for target in self.targets:
             votes = system.votes(control.node(target))
             if not votes.elsewhere:
-                return f"the nodes of {system.name} have no store that chooses their leader"
+                return f"{system.name} does not use a DCS or other coordinator to choose its leader"
             if votes.chosen_by is Chooser.STORE and not _store_port(control, target):
-                return f"the description of {system.name} names no port `{_PORT}` in `beside`"
+                return f"the description of {system.name} does not define the DCS port `{_PORT}` in `beside`"
             if votes.chosen_by is Chooser.WATCHERS and not votes.hosts:
                 return (
-                    f"who chooses the leader of {system.name} runs beside its nodes, so only "
-                    "raft_partition cuts a node off from them"
+                    f"the coordinators of {system.name} run on the same hosts as its nodes. "
+                    "Use raft_partition to partition a node from them"
                 )
         return super().missing(control)
 
@@ -67,15 +67,15 @@ def _links_to_cut(control: Control, name: str) -> tuple[str, dict[str, str]]:
     node = control.node(name)
     if hosts := control.system.votes(node).hosts:
         ports = control.system.ports(node)
-        own, beside = (
-            ",".join(str(port.number) for port in ports if port.beside is those)
-            for those in (False, True)
+        node_ports, beside = (
+            ",".join(str(port.number) for port in ports if port.beside is of_coordinator)
+            for of_coordinator in (False, True)
         )
         peers = "\n".join(f"{host} {beside}" for host in hosts)
-        does = f"drop what it and {', '.join(hosts)} send each other, which choose the leader"
-        return does, {"store": "", "ports": own, "peers": peers}
+        does = f"drop the traffic between it and the coordinators on {', '.join(hosts)}"
+        return does, {"store": "", "ports": node_ports, "peers": peers}
     port = _store_port(control, name)
-    return f"drop what it sends to its store, port {port}", {
+    return f"drop its traffic to the DCS (port {port})", {
         "store": port,
         "ports": "",
         "peers": "",

@@ -9,15 +9,15 @@ signal_all() {
 frozen() {
   while IFS=: read -r _ kind group; do
     case $kind in
-      freezer) read -r says <"/sys/fs/cgroup/freezer$group/freezer.state" && [ "$says" = FROZEN ] && return ;;
+      freezer) read -r freezer_state <"/sys/fs/cgroup/freezer$group/freezer.state" && [ "$freezer_state" = FROZEN ] && return ;;
       '') grep -qx 'frozen 1' "/sys/fs/cgroup$group/cgroup.events" && return ;;
     esac
   done <"/proc/$1/cgroup" 2>/dev/null
   return 1
 }
 
-# stands_still PID: returns 0 if the process is paused, 1 if it is running and 2 if it has exited.
-stands_still() {
+# is_paused PID: returns 0 if the process is paused, 1 if it is running and 2 if it has exited.
+is_paused() {
   { read -r stat <"/proc/$1/stat"; } 2>/dev/null || return 2
   set -- "$1" ${stat##*) }
   case $2 in T | t) ;; *) frozen "$1" ;; esac
@@ -27,8 +27,8 @@ fault_lacks() { [ "$life_pid" != 0 ] || echo "lacks a running node"; }
 fault_inject() { [ "$life_pid" != 0 ] && before_pause && signal_all STOP "$pause_command"; }
 fault_holds() {
   [ "$life_pid" != 0 ] || return
-  for one in $(family "$life_pid"); do
-    stands_still "$one"
+  for member in $(family "$life_pid"); do
+    is_paused "$member"
     [ $? != 1 ] || return 1
   done
 }
@@ -38,7 +38,7 @@ fault_undo() {
   [ "$life_pid" != 0 ] || return 0
   signal_all CONT "$resume_command"
   after_pause || return 1
-  for one in $(family "$life_pid"); do
-    ! stands_still "$one" || return 1
+  for member in $(family "$life_pid"); do
+    ! is_paused "$member" || return 1
   done
 }

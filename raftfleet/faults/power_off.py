@@ -42,8 +42,8 @@ class PowerOff(HostFault):
         """Return the host script and the data directory of each target node."""
         data = {name: control.cluster.data_folder(name) for name in self.targets}
         here = Path(__file__).parent
-        strikes = {
-            f"strikes_{language}": (here / f"cut_power.{ending}").read_text(encoding="utf-8")
+        cut_power = {
+            f"cut_power_{language}": (here / f"cut_power.{ending}").read_text(encoding="utf-8")
             for language, ending in (("python", "py"), ("perl", "pl"))
         }
         return FaultPlan(
@@ -51,10 +51,10 @@ class PowerOff(HostFault):
             self.kind,
             self.targets,
             functions_of("process", "node_processes", "power_off"),
-            {name: {"data": data[name], **strikes} for name in self.targets},
+            {name: {"data": data[name], **cut_power} for name in self.targets},
             does={
-                name: f"cut the power of the disk of {data[name]}, so that it forgets what was not "
-                "synced, and kill the node"
+                name: f"simulate a power loss: discard unsynced data on the disk of {data[name]}, "
+                "and kill the node"
                 for name in self.targets
             },
             concurrently=True,

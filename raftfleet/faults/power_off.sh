@@ -1,7 +1,7 @@
 # Simulates a power loss. It pauses the node's processes and shuts down its file system, which discards unsynced data.
 # The undo remounts the file system.
 # Inputs: $data (the data directory as the node sees it), $start_again and $undo (the automatic restart, as in stop.sh).
-# The injection also needs $moment (on the boot clock), $strikes_python (cut_power.py) and $strikes_perl (cut_power.pl).
+# The injection also needs $moment (on the boot clock), $cut_power_python (cut_power.py) and $cut_power_perl (cut_power.pl).
 folder=$(on_host "$data")
 
 # These files exist while disk.sh intercepts the node's syncs.
@@ -56,60 +56,60 @@ other_mounts() {
 # runs_as PID TEXT: succeeds if the command line of the process contains TEXT.
 runs_as() { tr '\0' ' ' <"/proc/$1/cmdline" 2>/dev/null | grep -qF -e "$2"; }
 
-# strangers PID...: prints the processes that belong neither to the node nor to raftfleet. raftfleet's processes are
+# unrelated_processes PID...: prints the processes that belong neither to the node nor to raftfleet. raftfleet's processes are
 # harmless: the exit waiter ends with the node, and the log follower is restarted.
-strangers() {
-  own=" $(processes | tr '\n' ' ')"
-  for one in $(printf '%s\n' "$@" | sort -un); do
-    case $own in *" $one "*) continue ;; esac
-    runs_as "$one" "$state/waiter" || runs_as "$one" 'tail -q -c +' ||
-      { read -r name <"/proc/$one/comm" && echo "$name ($one)"; } 2>/dev/null
+unrelated_processes() {
+  node_pids=" $(processes | tr '\n' ' ')"
+  for user_pid in $(printf '%s\n' "$@" | sort -un); do
+    case $node_pids in *" $user_pid "*) continue ;; esac
+    runs_as "$user_pid" "$state/waiter" || runs_as "$user_pid" 'tail -q -c +' ||
+      { read -r name <"/proc/$user_pid/comm" && echo "$name ($user_pid)"; } 2>/dev/null
   done
 }
 
 fault_lacks() {
   [ "$life_pid" != 0 ] || { echo "lacks a running node"; return; }
-  [ "$(id -u)" = 0 ] || { echo "lacks root's rights, without which no disk loses power: log in as root"; return; }
+  [ "$(id -u)" = 0 ] || { echo "lacks root privileges, which are needed to simulate a power loss: log in as root"; return; }
   command -v findmnt >/dev/null || { echo "lacks findmnt: apt-get install mount"; return; }
   command -v python3 >/dev/null || perl -MTime::HiRes -e 1 2>/dev/null || { echo "lacks python3 or perl"; return; }
   [ -d "$folder" ] || { echo "lacks the data directory $data"; return; }
   disk_of "$folder"
   case $place in
-    / | /boot | /etc | /usr | /var) echo "lacks a disk for $data alone: much of the host lives on $place (the drill host-reset resets the whole host)"; return ;;
+    / | /boot | /etc | /usr | /var) echo "lacks a dedicated disk for $data: it is on the system mount $place. Use the drill host-reset to reset the whole host instead"; return ;;
   esac
   case $kind in ext4 | xfs) ;; *) echo "lacks ext4 or xfs for $data: $place is $kind"; return ;; esac
   others=$(findmnt -n -r -o TARGET -S "$source"; findmnt -n -r -R -o TARGET "$place")
   others=$(echo "$others" | grep -vxF -e "$place" | tr '\n' ' ')
-  if [ "$part" != / ] || ! [ -b "$source" ]; then echo "lacks a disk for $data alone: $place is a part of another"
-  elif [ -n "$others" ]; then echo "lacks a disk for $data alone: on or below that of $place is also $others"
-  elif others=$(strangers $(users) | tr '\n' ' ') && [ -n "$others" ]; then
-    echo "lacks a disk that only the node uses: on $place files are open by $others"
-  elif others=$(strangers $(other_mounts) | tr '\n' ' ') && [ -n "$others" ]; then
+  if [ "$part" != / ] || ! [ -b "$source" ]; then echo "lacks a dedicated disk for $data: $place is a bind mount or is not backed by a block device"
+  elif [ -n "$others" ]; then echo "lacks a dedicated disk for $data: these mounts share the device of $place or are below it: $others"
+  elif others=$(unrelated_processes $(users) | tr '\n' ' ') && [ -n "$others" ]; then
+    echo "lacks a disk that only the node uses: these processes have files open on $place: $others"
+  elif others=$(unrelated_processes $(other_mounts) | tr '\n' ' ') && [ -n "$others" ]; then
     echo "lacks a disk that only the node uses: $place is also mounted in the mount namespace of ${others% }, so it could not be mounted again after the power loss. Stop that process first"
   fi
 }
 
 fault_inject() {
-  fault_lacks >"$running"  # the host may have changed since the prerequisite check
+  fault_lacks >"$running" # the host may have changed since the prerequisite check
   [ ! -s "$running" ] || return
-  for one in $(users); do
-    ! runs_as "$one" "$state/waiter" && { read -r stat <"/proc/$one/stat"; } 2>/dev/null || continue
+  for user_pid in $(users); do
+    ! runs_as "$user_pid" "$state/waiter" && { read -r stat <"/proc/$user_pid/stat"; } 2>/dev/null || continue
     set -- ${stat##*) }
-    echo "$one ${20}"
+    echo "$user_pid ${20}"
   done >"$running"
   echo "$place $source $kind $options" >"$running.disk"
   # Arm the automatic restart, so that the host starts the node if the controller does not.
   if [ -n "$undo" ]; then
     printf '%s\n' "$undo" >"$state/undo" && printf '%s\n' "# boot $boot" "$start_again" >"$state/armed/stop" || return
   fi
-  first='chrt -f 1'  # real-time priority keeps the hosts in step
+  first='chrt -f 1' # real-time priority keeps the hosts in step
   $first true 2>/dev/null || first=
   if command -v python3 >/dev/null; then
-    $first python3 -S -E -c "$strikes_python" "$place" "$moment" $(processes)
+    $first python3 -S -E -c "$cut_power_python" "$place" "$moment" $(processes)
   else
-    $first perl -e "$strikes_perl" "$place" "$moment" $(processes)
+    $first perl -e "$cut_power_perl" "$place" "$moment" $(processes)
   fi
-  for one in $held_up; do (running=${one%.syncs} && end_all); done  # a sync that strace blocks would also block the exit
+  for trace in $held_up; do (running=${trace%.syncs} && end_all); done # a sync that strace blocks would also block the exit
 }
 
 works() { mkdir "$place/raftfleet-$fault" 2>/dev/null && rmdir "$place/raftfleet-$fault"; }
@@ -126,7 +126,7 @@ comes_back() {
 fault_undo() {
   [ -f "$running.disk" ] || return 0
   read -r place source kind options <"$running.disk"
-  exec 8<"$source" || return  # keep the device open, or a loop device would be detached on unmount
+  exec 8<"$source" || return # keep the device open, or a loop device would be detached on unmount
   end_all
   within 1000 comes_back
   back=$?

@@ -39,12 +39,12 @@ class RemoveMember:
         system = control.system
         if system.deploy is None:
             return (
-                f"nothing could start {node} again: the adapter of {system.name} has no part deploy"
+                f"{node} could not be restarted: the adapter of {system.name} has no part `deploy`"
             )
         if is_foreign(control.node(node).variables) or not control.members.may_wipe(node):
             return (
-                f"{node} could not be put back: a removed node needs empty data, and raftfleet wipes "
-                "only what it deployed"
+                f"{node} could not be added back: a removed node must be wiped first, and raftfleet "
+                "wipes only nodes that it deployed"
             )
         return ""
 

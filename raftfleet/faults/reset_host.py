@@ -28,7 +28,7 @@ class ResetHost(HostFault):
         for node in self.targets:
             other = neighbour(control, node)
             if other and other not in self.targets:
-                return f"{node} shares its host with {other}, which would end, too"
+                return f"{node} shares its host with {other}, which the reset would also kill"
         return super().missing(control)
 
     def plan(self, control: Control) -> FaultPlan:
@@ -43,7 +43,7 @@ class ResetHost(HostFault):
             {node: {"controller": controller} for node in self.targets},
             does=dict.fromkeys(
                 self.targets,
-                "reset its whole host: all that runs there ends, and what was not written to a disk is lost",
+                "reset its whole host, which kills all processes and discards unsynced data",
             ),
             concurrently=True,
             reboots=True,

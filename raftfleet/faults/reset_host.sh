@@ -12,16 +12,16 @@ has_own_machine() {
 fault_lacks() {
   now
   if [ "$boot" = "$controller" ]; then echo "lacks a machine of its own: raftfleet runs on it, too"
-  elif [ "$(id -u)" != 0 ]; then echo "lacks root's rights, without which nobody resets it: log in as root"
+  elif [ "$(id -u)" != 0 ]; then echo "lacks root privileges, which are needed for a reset: log in as root"
   elif ! has_own_machine; then echo "lacks a machine of its own: it is a container"
-  elif ! [ -w /proc/sysrq-trigger ]; then echo "lacks /proc/sysrq-trigger, by which it could be reset"
+  elif ! [ -w /proc/sysrq-trigger ]; then echo "lacks /proc/sysrq-trigger, which is needed for a reset"
   elif [ -z "$unit" ] || ! systemctl is-enabled --quiet -- "$unit"; then
-    echo "lacks a unit that starts $node when it boots${unit:+: systemctl enable $unit}"
+    echo "lacks a systemd unit that starts $node at boot${unit:+: systemctl enable $unit}"
   fi
 }
 
 fault_inject() {
-  [ -z "$(fault_lacks)" ] || return  # the host may have changed since the prerequisite check
+  [ -z "$(fault_lacks)" ] || return # the host may have changed since the prerequisite check
   now
   left=$((${moment%.*}${moment#*.} / 10000 - now))
   [ "$left" -gt 0 ] || left=0

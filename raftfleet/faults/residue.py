@@ -18,7 +18,7 @@ __all__ = ["undo_first", "undo_leftovers"]
 
 
 def undo_leftovers(
-    control: Control, left: Sequence[Leftover], report: Callable[[str], None]
+    control: Control, residue: Sequence[Leftover], report: Callable[[str], None]
 ) -> None:
     """Undo the residue of interrupted runs, and pass a message for each step to ``report``.
 
@@ -26,25 +26,25 @@ def undo_leftovers(
     removed members are added back.
     """
 
-    def end(one: Leftover) -> None:
-        control.host_faults.undo_on(one.fault, [one.node])
-        report(f"{one.node}: {one.kind} undone")
+    def end(record: Leftover) -> None:
+        control.host_faults.undo_on(record.fault, [record.node])
+        report(f"{record.node}: {record.kind} undone")
 
     def start(nodes: Sequence[str]) -> None:
         started = control.start(nodes)
         for node in nodes:
             report(f"{node} {'started' if node in started else 'was running already'}")
 
-    def put_back(one: Leftover) -> None:
-        control.members.put_back(one.node)
-        report(f"{one.node} is a voter of its cluster again")
+    def put_back(record: Leftover) -> None:
+        control.members.put_back(record.node)
+        report(f"{record.node} is a voter of its cluster again")
 
-    stopped = [one.node for one in left if one.is_stop]
+    stopped = [record.node for record in residue if record.is_stop]
     try_all(
         [
-            *(partial(end, one) for one in left if one.fault),
+            *(partial(end, record) for record in residue if record.fault),
             *([partial(start, stopped)] if stopped else []),
-            *(partial(put_back, one) for one in left if one.removed),
+            *(partial(put_back, record) for record in residue if record.removed),
         ]
     )
 
@@ -55,12 +55,12 @@ def undo_first(control: Control) -> None:
     Otherwise the hosts would undo it automatically in the middle of the drill.
     """
     lock = control.cluster.lock
-    us = lock.holder.lines() if lock else ""
-    left = [one for one in control.cluster.leftovers()[0] if one.by.lines() != us]
+    this_run = lock.holder.lines() if lock else ""
+    residue = [record for record in control.cluster.leftovers()[0] if record.by.lines() != this_run]
 
-    def record(text: str) -> None:
+    def report(text: str) -> None:
         control.recorder.record(LeftoverHealed(text=text))
 
-    for one in left:
-        record(one.describe())
-    undo_leftovers(control, left, record)
+    for record in residue:
+        report(record.describe())
+    undo_leftovers(control, residue, report)

@@ -27,9 +27,9 @@ FUNCTIONS = {
 }
 """Machine code that replaces each wall clock function: the bytes before and after the offset."""
 
-TRIES = 5.0
+PATCH_TIMEOUT = 5.0
 """Seconds to keep trying to stop the process while none of its threads is inside the vDSO."""
-STANDS = 0.02
+MAX_STOP = 0.02
 """The longest time in seconds that one attempt stops the process, and the pause between attempts."""
 PAGE = 4096
 
@@ -38,10 +38,10 @@ def vdso(pid: int | str) -> tuple[int, bytes]:
     """Return the start address and the contents of a process's vDSO."""
     for line in Path(f"/proc/{pid}/maps").read_text().splitlines():
         if line.endswith("[vdso]"):
-            start, end = (int(one, 16) for one in line.split()[0].split("-"))
+            start, end = (int(address, 16) for address in line.split()[0].split("-"))
             with Path(f"/proc/{pid}/mem").open("rb", buffering=0) as memory:
                 return start, os.pread(memory.fileno(), end - start, start)
-    raise LookupError("it maps no vdso")
+    raise LookupError("the process has no vDSO")
 
 
 def functions(image: bytes) -> dict[bytes, int]:
@@ -53,11 +53,11 @@ def functions(image: bytes) -> dict[bytes, int]:
     entries = range(dynamic[2], dynamic[2] + dynamic[5], 16)
     known = dict(struct.unpack_from("<QQ", image, at) for at in entries)
     names, symbols = known[5], known[6]
-    found = {}
+    offsets = {}
     for at in range(symbols, names, 24):  # the string table follows the symbol table
         name, _, _, _, value = struct.unpack_from("<IBBHQ", image, at)
-        found[image[names + name : image.index(b"\0", names + name)]] = value
-    return found
+        offsets[image[names + name : image.index(b"\0", names + name)]] = value
+    return offsets
 
 
 def shifted(image: bytes, seconds: int) -> bytes:
@@ -75,7 +75,7 @@ def shifted(image: bytes, seconds: int) -> bytes:
             changed[free : free + len(code)] = code
             free += len(code)
     if len(changed) != len(image):
-        raise LookupError("its vdso has no room")
+        raise LookupError("the vDSO has no free space for the patch")
     return bytes(changed)
 
 
@@ -99,23 +99,23 @@ def stopped_at(process: Path) -> list[int] | None:
 
 def replace(pid: int, start: int, image: bytes) -> None:
     """Stop a process and replace its vDSO at a moment when none of its threads is executing it."""
-    process, deadline = Path(f"/proc/{pid}"), time.monotonic() + TRIES
+    process, deadline = Path(f"/proc/{pid}"), time.monotonic() + PATCH_TIMEOUT
     paused = state(process) in "Tt"
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGHUP, signal.SIGINT, signal.SIGTERM})
     while time.monotonic() < deadline:
         os.kill(pid, signal.SIGSTOP)
         try:
-            threads, soon = None, time.monotonic() + STANDS
+            threads, soon = None, time.monotonic() + MAX_STOP
             while threads is None and time.monotonic() < soon:
                 threads = stopped_at(process)
-            if threads and not any(start <= one < start + len(image) for one in threads):
+            if threads and not any(start <= pointer < start + len(image) for pointer in threads):
                 write(pid, start, image)
                 return
         finally:
             if not paused:
                 os.kill(pid, signal.SIGCONT)
-        time.sleep(STANDS)  # let the process run before the next attempt
-    sys.exit(f"process {pid} reads its clocks all the time")
+        time.sleep(MAX_STOP)  # let the process run before the next attempt
+    sys.exit(f"cannot shift the clock of process {pid}: a thread was always inside the vDSO")
 
 
 def write(pid: int | str, start: int, image: bytes) -> None:
@@ -128,28 +128,28 @@ def write(pid: int | str, start: int, image: bytes) -> None:
             os.pwrite(memory.fileno(), image[at : at + PAGE], start + at)
 
 
-def lacks(pids: list[int]) -> str:
+def missing_prerequisite(pids: list[int]) -> str:
     """Return the missing prerequisite for shifting the clocks of ``pids``, or "" if there is none.
 
     The patch is tested on the current process first.
     """
     if os.uname().machine != "x86_64":
-        return "an x86-64 processor, the only kind on which a process can have a time of its own"
+        return "an x86-64 processor, which is needed to shift the clock of a process"
     start, ours = vdso("self")
     try:
         before = time.time()
         write("self", start, shifted(ours, 1000))
         if not 999 < time.time() - before < 1100:
-            return "a kernel that lets programs read the time without asking it"
+            return "a kernel that provides the time through the vDSO"
     except (OSError, LookupError, ValueError, struct.error) as error:
-        return f"a kernel that lets root change how a process reads the time ({error})"
+        return f"a kernel that allows root to patch the vDSO of a process ({error})"
     for pid in pids:
         try:
             if vdso(pid)[1] != ours:
-                what = f"process {pid} is a 32-bit program, or its time is shifted already"
-                return f"a node whose time can be shifted: {what}"
+                what = f"process {pid} is a 32-bit binary, or its clock is already shifted"
+                return f"a node whose clock can be shifted: {what}"
         except OSError as error:
-            return f"the right to change process {pid} ({error.strerror}): log in as root"
+            return f"the privilege to modify process {pid} ({error.strerror}): log in as root"
     return ""
 
 
@@ -160,7 +160,7 @@ def main(act: str, seconds: int, pids: list[int]) -> None:
     ``is`` exits with status 1 unless every process has that offset.
     """
     if act == "lacks":
-        sys.stdout.write(lacks(pids))
+        sys.stdout.write(missing_prerequisite(pids))
         return
     ours = vdso("self")[1]
     wanted = shifted(ours, seconds) if seconds else ours

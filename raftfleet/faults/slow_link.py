@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 __all__ = ["SlowLink"]
 
 _PROGRAM: Final = Path(__file__).with_name("slow_queue.py")
-_SEEN: Final = 0.8
+_MIN_OBSERVED_FRACTION: Final = 0.8
 """The fraction of the minimum delay that probes must show. It is below 1 to allow for noise."""
 _TRIES: Final = 20
 
@@ -50,8 +50,8 @@ class SlowLink(LinkFault):
         link = {"delay": str(self.delay), "jitter": str(self.jitter), "loss": str(self.loss)}
         program = _PROGRAM.read_text(encoding="utf-8")
         varies = f" +/- {self.jitter * 1000:g}" if self.jitter else ""
-        lossy = f", and lose {self.loss:g} %" if self.loss else ""
-        does = f"delay what it receives from {', '.join(self.peers)} by {self.delay * 1000:g}{varies} ms{lossy}"
+        lossy = f", with {self.loss:g}% packet loss" if self.loss else ""
+        does = f"delay its inbound traffic from {', '.join(self.peers)} by {self.delay * 1000:g}{varies} ms{lossy}"
         return FaultPlan(
             self.kind,
             self.kind,
@@ -68,19 +68,22 @@ class SlowLink(LinkFault):
             rights=("network",),
         )
 
-    def usual(self, control: Control) -> list[float | None]:
+    def baseline(self, control: Control) -> list[float | None]:
         """Return the baseline time of each link, probing until its two fastest probes agree.
 
         The minimum is used because load on a machine can only make a probe slower.
         """
-        close = (1 - _SEEN) / 2 * self._least
-        ways = [[] if took is None else [took] for took in self.connections(control)]
+        close = (1 - _MIN_OBSERVED_FRACTION) / 2 * self._least
+        links = [[] if took is None else [took] for took in self.connections(control)]
         for _ in range(_TRIES):
-            for way, took in zip(ways, self.connections(control), strict=True):
-                way[:] = sorted(way if took is None else [*way, took])
-            if all(not way or (len(way) > 1 and way[1] - way[0] <= close) for way in ways):
+            for fastest, took in zip(links, self.connections(control), strict=True):
+                fastest[:] = sorted(fastest if took is None else [*fastest, took])
+            if all(
+                not fastest or (len(fastest) > 1 and fastest[1] - fastest[0] <= close)
+                for fastest in links
+            ):
                 break
-        return [way[0] if way else None for way in ways]
+        return [fastest[0] if fastest else None for fastest in links]
 
     @property
     def _least(self) -> float:
@@ -91,7 +94,7 @@ class SlowLink(LinkFault):
 
         Links without a baseline, such as those to a stopped node, are ignored.
         """
-        least = _SEEN * self._least
+        least = _MIN_OBSERVED_FRACTION * self._least
         slower = [
             took is not None and took - before >= least
             for took, before in zip(self.connections(control), self.before, strict=True)

@@ -5,16 +5,16 @@
 interface=raftfleet-$(printf %.5s "${fault##*-}")
 
 fault_lacks() {
-  lacks=$(firewall_lacks)
-  if [ -n "$lacks" ]; then echo "$lacks"
+  firewall_problem=$(firewall_lacks)
+  if [ -n "$firewall_problem" ]; then echo "$firewall_problem"
   elif ! command -v python3 >/dev/null && ! has_netem; then
-    echo "lacks python3, which slows links down where the kernel has no netem: apt-get install python3"
+    echo "lacks python3, which is needed to delay packets on a kernel without netem: apt-get install python3"
   fi
 }
 
 fault_inject() { by_netem || { fault_undo && by_queue; }; }
 
-has_module() { modprobe -D "$1" >/dev/null 2>&1; }  # does not load the module, and also finds built-in ones
+has_module() { modprobe -D "$1" >/dev/null 2>&1; } # does not load the module, and also finds built-in ones
 has_netem() {
   command -v ip >/dev/null && command -v tc >/dev/null && has_module sch_netem || return
   [ -d /sys/module/ifb ] || { [ "$(id -u)" = 0 ] && has_module ifb; } # only root may load it
@@ -24,7 +24,7 @@ has_netem() {
 # effectively unlimited, but setting one stops netem from reordering packets.
 by_netem() {
   has_netem || return
-  [ -d /sys/module/ifb ] || modprobe ifb numifbs=0 || return  # by default the module creates two interfaces
+  [ -d /sys/module/ifb ] || modprobe ifb numifbs=0 || return # by default the module creates two interfaces
   as_net_admin ip link add "$interface" type ifb || return
   as_net_admin tc qdisc add dev "$interface" root netem limit 65536 \
     delay "${delay}s" "${jitter}s" loss "$loss%" rate 100gbit || return
@@ -34,7 +34,7 @@ table netdev $table {
   chain late { counter fwd to "$interface"; }
   $(peer_addresses | while read -r address its_ports; do
     from=$(comes_in_at "$address")
-    [ -n "$from" ] || continue  # no route to this address
+    [ -n "$from" ] || continue # no route to this address
     echo "chain from_$(echo "$address" | tr :. __) {"
     echo "type filter hook ingress device \"$from\" priority 1000;"
     echo "$address $its_ports" | rules in 'goto late'

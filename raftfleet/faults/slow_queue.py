@@ -63,7 +63,7 @@ def open_queue(queue: int) -> socket.socket:
     return netfilter
 
 
-def fill(table: str, queue: int) -> None:
+def add_queue_rule(table: str, queue: int) -> None:
     """Add a rule to the table's chain ``late`` that sends all packets to the queue.
 
     The rule is added through netlink because some kernels have only the iptables NFQUEUE target,
@@ -81,8 +81,8 @@ def fill(table: str, queue: int) -> None:
     where = attribute(1, table.encode() + b"\0") + attribute(2, b"late\0")
     flags = REQUEST | ACKNOWLEDGE | CREATE | APPEND
     error = ""
-    for name, its in ((b"queue\0", of_nftables), (b"target\0", of_iptables)):
-        rule = where + attribute(4, attribute(1, attribute(1, name) + attribute(2, its)))
+    for name, settings in ((b"queue\0", of_nftables), (b"target\0", of_iptables)):
+        rule = where + attribute(4, attribute(1, attribute(1, name) + attribute(2, settings)))
         batch = (
             message(BEGIN, REQUEST, 0, 10)
             + message(NEW_RULE, flags, INET, 0, rule)
@@ -97,20 +97,20 @@ def fill(table: str, queue: int) -> None:
 
 def packets(data: bytes) -> list[int]:
     """Return the IDs of the queued packets in a buffer of netlink messages."""
-    found = []
+    ids = []
     while len(data) >= 28:
         length, kind = struct.unpack_from("=IH", data)
         if kind == PACKET:
-            found.append(struct.unpack_from("=I", data, 24)[0])
+            ids.append(struct.unpack_from("=I", data, 24)[0])
         data = data[length + 3 & ~3 :]
-    return found
+    return ids
 
 
 def main(table: str, delay: float, jitter: float, loss: float) -> None:
     """Delay packets until killed. ``delay`` and ``jitter`` are in seconds, ``loss`` in percent."""
     queue = int(table.rpartition("_")[2][:4], 16)
     netfilter = open_queue(queue)
-    fill(table, queue)
+    add_queue_rule(table, queue)
     waiting: collections.deque[tuple[float, int, bool]] = collections.deque()
     due = 0.0
     while True:

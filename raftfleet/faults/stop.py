@@ -35,13 +35,13 @@ class Stop:
         node, system = self.targets[0], control.system
         if control.heals and system.deploy is None and not is_foreign(control.node(node).variables):
             return (
-                f"nothing could start {node} again: the adapter of {system.name} has no part deploy, "
-                f"and the inventory does not say what runs it ({', '.join(FOREIGN)})"
+                f"{node} could not be restarted: the adapter of {system.name} has no part `deploy`, "
+                f"and the inventory does not specify how the node is managed ({', '.join(FOREIGN)})"
             )
         if self.with_all and not control.node(node).variables.get("kubernetes_config"):
             return (
-                f"{node} belongs to no control plane of Kubernetes, as far as its host shows: neither "
-                "/etc/kubernetes/admin.conf nor kubernetes_config names one"
+                f"{node} does not appear to be part of a Kubernetes control plane: "
+                "/etc/kubernetes/admin.conf was not found and kubernetes_config is not set"
             )
         return ""
 

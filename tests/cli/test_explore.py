@@ -112,7 +112,7 @@ def test_its_drills_forbid_what_is_asked(words: list[str], monkeypatch: pytest.M
     [
         (["--kinds", "stop,freez"], "did you mean freeze?"),
         (["--forbid", "cache-agree"], "did you mean cache-agrees?"),
-        (["--for", "soon"], "no duration"),
+        (["--for", "soon"], "positive duration"),
         (["--limit", "n1"], "--limit cannot be used"),
         (["--continue"], "there is no series of explore"),
         (["--continue", "--seed", "3"], "leave out --seed"),

@@ -154,7 +154,7 @@ def test_each_step_tells_host_command_undo_worst_case_and_quorum_margin(
             assert stays in undo
         if "at the end, or by " in undo or undo == "none: its host boots again":
             acts += 1
-        if does.startswith(("pause", "partition", "let no sync", "cut the power", "reset")):
+        if does.startswith(("pause", "partition", "block all", "simulate a power loss", "reset")):
             down.add(host)
         if does.startswith("undo the "):
             down.discard(host)
@@ -306,7 +306,7 @@ def test_a_dry_run_shows_that_a_node_outside_of_the_limit_would_be_changed(
 ) -> None:
     planned(hosts, capsys, "d-rolling", "-l", "n2", code=2)
     assert run(["drill", "d-rolling", "--plan", "-i", str(hosts), "-l", "n2,n3"]) == 2
-    assert "it would fail: raft_stop: n1 would be changed, outside of --limit" in (
+    assert "it would fail: raft_stop: n1 would be changed, but --limit excludes it" in (
         capsys.readouterr().out
     )
 

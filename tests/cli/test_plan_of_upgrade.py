@@ -80,15 +80,13 @@ def test_half_way_another_drill_runs_and_the_rest_follows(plan: Plan) -> None:
 @pytest.mark.needs("ssh")
 def test_nodes_of_others_need_a_way(plan: Plan) -> None:
     plan.write(raft_system="nats", raft_service="nats-server")
-    assert "nothing says how one of them is upgraded" in plan(code=2)
+    assert "no upgrade procedure" in plan(code=2)
     assert "cannot read one.yml" in plan("upgrade=one.yml", code=2)
     (plan.folder / "one.yml").write_text("- hosts: all\n  tasks: []\n")
-    assert "one.yml is a playbook, and only the tasks for one node are wanted" in plan(
-        "upgrade=one.yml", code=2
-    )
+    assert "one.yml is a playbook" in plan("upgrade=one.yml", code=2)
     (plan.folder / "one.yml").write_text("- apt: {name: nats-server}\n")
     assert "n3, n2, n1  upgrade, 3 times" in plan("upgrade=one.yml")
-    assert "nothing says how a node goes back" in plan("upgrade=one.yml", "back=all", code=2)
+    assert "no rollback procedure" in plan("upgrade=one.yml", "back=all", code=2)
 
 
 def test_a_binary_that_does_not_exist_is_refused(plan: Plan) -> None:

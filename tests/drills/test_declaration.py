@@ -1,4 +1,4 @@
-"""`drill:` is read whole or refused at the word that is wrong."""
+"""Parsing of `drill:`, including the positions that errors report for invalid entries."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def test_every_key_is_read() -> None:
     [
         ("id: a\nexpect: [starts]\n", "play.yml:2:1", "expects"),
         ("id: a\nexpects: [start]\n", "play.yml:2:11", "starts"),
-        ("id: a\nexpects: []\n", "play.yml:1:1", "expects nothing"),
+        ("id: a\nexpects: []\n", "play.yml:1:1", "no checks"),
         ("expects: [starts]\n", "play.yml:1:1", "needs an id"),
         ("id: a\nexpects: starts\n", "play.yml:2:10", "list"),
         ("id: a\nexpects: [starts]\nevidence: {stop: 1}\n", "play.yml:3:12", "stops"),
@@ -56,7 +56,7 @@ def test_every_key_is_read() -> None:
         ("id: a\nexpects: [starts]\nallow_quorum_loss: 1\n", "play.yml", "true or false"),
     ],
 )
-def test_a_wrong_word_is_refused_with_its_place(text: str, place: str, words: str) -> None:
+def test_an_invalid_entry_is_rejected_with_its_position(text: str, place: str, words: str) -> None:
     with pytest.raises(SourceError) as caught:
         parsed(text)
     assert place in str(caught.value)
@@ -75,7 +75,7 @@ def test_a_count_may_be_a_template_and_0_means_no_requirement() -> None:
         resolved(drill, lambda raw: "two" if isinstance(raw, str) else raw, {})
 
 
-def test_a_count_may_come_from_the_command_line_where_all_is_text() -> None:
+def test_a_count_can_be_a_string_from_the_command_line() -> None:
     drill = parsed('id: a\nexpects: [starts]\nevidence: {partitions: "{{ times }}"}\n')
     assert resolved(drill, lambda _: "3", {}).evidence == {"partitions": 3}
 
@@ -92,11 +92,11 @@ PLAIN = "id: a\nexpects: [starts]\n"
         ("id: a\nexpects: [starts]\nevidence: {acknowledged_writes: 1}\n", True),
     ],
 )
-def test_a_drill_writes_when_it_expects_something_of_writes(text: str, writes: bool) -> None:
+def test_a_drill_has_a_workload_only_if_it_checks_writes(text: str, writes: bool) -> None:
     assert parsed(text).writes is writes
 
 
-def test_how_much_is_written_comes_from_the_plays_variables() -> None:
+def test_write_rates_come_from_the_plays_variables() -> None:
     given = {"write_rate": "20", "create_rate": 1, "write_budget": "300", "keep_data": "yes"}
     found = resolved(parsed(PLAIN), lambda raw: raw, given)
     assert (found.rates, found.keep_data) == (Rates(20.0, 1.0, 300), True)

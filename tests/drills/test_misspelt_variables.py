@@ -1,4 +1,4 @@
-"""A misspelt variable of a drill is refused; variables that somebody reads, or may read, are not."""
+"""Misspelt drill variables are rejected, and variables that a file could read are accepted."""
 
 from __future__ import annotations
 
@@ -53,32 +53,32 @@ def plan(project: FleetProject, *words: str | Path) -> tuple[int, str]:
 def test_a_misspelt_variable_is_refused_with_the_nearest(
     project: FleetProject, drill: str, given: str, close: str
 ) -> None:
-    code, said = plan(project, drill, "-e", given)
-    assert code == 5, said
-    assert f"nothing in this drill reads the variable {given.partition('=')[0]}\n" in said
-    assert f"did you mean {close}?" in said
+    code, output = plan(project, drill, "-e", given)
+    assert code == 5, output
+    assert f"nothing in this drill reads the variable {given.partition('=')[0]}\n" in output
+    assert f"did you mean {close}?" in output
 
 
 @pytest.mark.parametrize("drill", ["d-rolling", "c-shutdown"])
 def test_a_misspelt_variable_of_another_drill_is_refused_too(
     project: FleetProject, drill: str
 ) -> None:
-    code, said = plan(project, drill, "-e", "vitcim=leader")
-    assert code == 5, said
-    assert "nothing in this drill reads the variable vitcim\n" in said
-    assert "hint: it has " in said
-    assert "stop_grace, stop_signal" in said
+    code, output = plan(project, drill, "-e", "vitcim=leader")
+    assert code == 5, output
+    assert "nothing in this drill reads the variable vitcim\n" in output
+    assert "hint: its variables are " in output
+    assert "stop_grace, stop_signal" in output
 
 
 def test_a_variable_of_another_drill_gets_a_warning(project: FleetProject) -> None:
-    code, said = plan(project, "d-rolling", "-e", "victim=leader")
-    assert code == 0, said
-    assert "warning: nothing in this drill reads victim; it has " in said
+    code, output = plan(project, "d-rolling", "-e", "victim=leader")
+    assert code == 0, output
+    assert "warning: nothing in this drill reads victim; its variables are " in output
 
 
 def test_drills_that_run_together_need_not_all_read_a_variable(project: FleetProject) -> None:
-    code, said = plan(project, "a-remove", "d-rolling", "-e", "victim=leader")
-    assert code == 0, said
+    code, output = plan(project, "a-remove", "d-rolling", "-e", "victim=leader")
+    assert code == 0, output
 
 
 def test_a_misspelt_variable_is_refused_before_any_host_is_touched(
@@ -86,7 +86,7 @@ def test_a_misspelt_variable_is_refused_before_any_host_is_touched(
 ) -> None:
     fakes = [project.fake(name) for name in ("n1", "n2", "n3")]
     assert project.run("drill", "a-remove", "-e", "vitcim=leader").code == 5
-    assert [call.name for one in fakes for call in one.calls if call.name != "close"] == []
+    assert [call.name for fake in fakes for call in fake.calls if call.name != "close"] == []
 
 
 @pytest.mark.parametrize(
@@ -94,7 +94,7 @@ def test_a_misspelt_variable_is_refused_before_any_host_is_touched(
     [
         ("victims=all", {}),  # the inventory reads it
         ("raft_group=raft", {}),  # raftfleet itself reads it
-        ("colour=red", {}),  # nobody does, and it resembles nothing
+        ("colour=red", {}),  # unused, but not similar to a known name
         ("victim_2=n1", {"templates/motd": "{{ victim_2 }}"}),
         ("round_2=long", {"more.yml": "- debug: {msg: \"{{ vars['round_' ~ n] }}\"}"}),
     ],
@@ -104,9 +104,9 @@ def test_a_variable_that_a_file_mentions_is_accepted(
 ) -> None:
     for name, text in files.items():
         project.write(name, text)
-    code, said = plan(project, "own.yml", "-e", given)
-    assert code == 0, said
-    assert "nothing in this drill reads" not in said
+    code, output = plan(project, "own.yml", "-e", given)
+    assert code == 0, output
+    assert "nothing in this drill reads" not in output
 
 
 def with_variable(project: FleetProject, assignment: str) -> None:
@@ -173,6 +173,6 @@ def test_an_unknown_raft_group_is_refused_with_the_nearest(
 
 def test_a_misspelt_variable_in_a_file_is_a_warning(project: FleetProject) -> None:
     project.write("common.txt", "vitcim: leader\n")
-    code, said = plan(project, "own.yml", "-e", "@common.txt")
-    assert code == 0, said
-    assert "warning: common.txt:1:1: nothing in this drill reads vitcim; did you mean" in said
+    code, output = plan(project, "own.yml", "-e", "@common.txt")
+    assert code == 0, output
+    assert "warning: common.txt:1:1: nothing in this drill reads vitcim; did you mean" in output

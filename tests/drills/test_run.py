@@ -1,4 +1,4 @@
-"""Around the tasks of a drill: steady state before, healing and evidence after, whatever happens."""
+"""The steps around a drill's tasks: the health check before, and cleanup and evidence after."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ DRILL = Declaration(id="d", expects=("starts",), watch=3.0)
 
 
 class Scene:
-    """Stands in for the controls of a cluster and writes down what it is asked to do."""
+    """A fake `Control` that records the calls it receives."""
 
     names = ("n1", "n2", "n3")
     nodes = ()
@@ -157,10 +157,10 @@ def test_a_drill_that_a_task_gave_up_records_why_and_is_healed() -> None:
     scene = Scene()
 
     def tasks() -> None:
-        scene.given_up = "nobody leads all"
+        scene.given_up = "no single leader"
 
     ended = scene.run_drill(DRILL, tasks)
-    assert ended.aborted == "nobody leads all"
+    assert ended.aborted == "no single leader"
     assert "watch 3" not in scene.did
     assert "restart" in scene.did
 
@@ -183,11 +183,11 @@ def test_without_a_single_acknowledged_write_nothing_is_touched() -> None:
     scene = Scene(refused="n2: fewer than 3 writes acknowledged")
     ended = scene.run_drill(WRITING, scene.stops("n2"))
     assert "tasks" not in scene.did
-    assert "no writes to begin with: n2" in ended.aborted
+    assert "initial writes failed: n2" in ended.aborted
     assert scene.did[-4:] == ["collect", "sample", "remove data", "look away"]
 
 
-def test_writers_end_and_data_go_though_the_tasks_were_interrupted() -> None:
+def test_an_interrupted_drill_stops_its_workload_and_deletes_its_keys() -> None:
     scene = Scene()
     with pytest.raises(InterruptedRun):
         scene.run_drill(WRITING, scene.stops("n1", then=InterruptedRun("interrupted")))
@@ -212,7 +212,7 @@ def test_without_a_steady_state_nothing_is_touched() -> None:
     assert "n3 not running" in ended.aborted
 
 
-def test_what_is_foreseen_ends_it_before_anything_is_touched() -> None:
+def test_a_failed_precheck_ends_the_drill_before_any_change() -> None:
     scene = Scene()
 
     def refuse(view: object) -> None:
@@ -220,10 +220,10 @@ def test_what_is_foreseen_ends_it_before_anything_is_touched() -> None:
 
     with pytest.raises(TaskError, match="not with who is up"):
         run_drill(DRILL, cast("Control", scene), scene.stops("n1"), refuse)
-    assert not [one for one in scene.did if one.startswith(("write", "stop", "steady"))]
+    assert not [call for call in scene.did if call.startswith(("write", "stop", "steady"))]
 
 
-def test_the_watch_defaults_to_how_long_the_system_may_take_to_react() -> None:
+def test_the_observation_period_defaults_to_the_systems_reaction_time() -> None:
     scene = Scene()
     scene.run_drill(Declaration(id="d", expects=("starts",)), scene.stops())
     assert "watch 7" in scene.did
@@ -241,7 +241,7 @@ def test_an_interruption_heals_and_collects_but_does_not_watch() -> None:
     assert scene.ended.aborted == "interrupted by SIGINT"
 
 
-def test_a_defect_in_a_task_still_heals() -> None:
+def test_faults_are_undone_after_an_internal_error_in_a_task() -> None:
     scene = Scene()
     with pytest.raises(ZeroDivisionError):
         scene.run_drill(DRILL, scene.stops("n1", then=ZeroDivisionError()))
@@ -249,7 +249,7 @@ def test_a_defect_in_a_task_still_heals() -> None:
     assert scene.ended.aborted
 
 
-def test_what_was_stopped_before_the_drill_stays_stopped() -> None:
+def test_a_node_stopped_before_the_drill_stays_stopped() -> None:
     scene = Scene()
     scene.recorder.record(NodeStopIntent(node="n3", signal="INT", grace=1))
     scene.run_drill(DRILL, scene.stops("n1"))
@@ -264,7 +264,7 @@ def test_a_drill_that_leaves_the_cluster_down_heals_nothing() -> None:
     assert not scene.guarded_while_running
 
 
-def test_healing_that_fails_is_written_down() -> None:
-    scene = Scene(healing=NodeError("n1 exited at once"))
+def test_a_failed_undo_is_recorded() -> None:
+    scene = Scene(healing=NodeError("n1 exited immediately"))
     ended = scene.run_drill(DRILL, scene.stops("n1"))
-    assert "healing failed: n1 exited at once" in ended.aborted
+    assert "healing failed: n1 exited immediately" in ended.aborted

@@ -1,4 +1,4 @@
-"""Writers write often enough for the limit of an outage, or the limit is refused."""
+"""The write rate is raised to detect short outages, or the outage limit is rejected."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ SYSTEM = cast("Any", SimpleNamespace(writes=SimpleNamespace(kinds=("register", "
 
 
 def limited(seconds: float, **rates: float) -> Declaration:
-    said = {"outage": f"--max-outage {seconds:g}s"}
-    return Declaration("own", (), budget={"outage": seconds}, stated=said, rates=Rates(**rates))
+    sources = {"outage": f"--max-outage {seconds:g}s"}
+    return Declaration("own", (), budget={"outage": seconds}, stated=sources, rates=Rates(**rates))
 
 
 @pytest.mark.parametrize(("seconds", "total"), [(40, 10), (0.75, 10), (0.5, 14), (0.25, 26)])
@@ -31,16 +31,14 @@ def test_without_a_limit_nothing_changes() -> None:
     assert see_short_outages(drill, SYSTEM, 3, {}) is drill
 
 
-def test_a_rate_of_the_users_own_is_kept_and_has_to_be_enough() -> None:
-    with pytest.raises(
-        UsageError, match=r"--max-outage 0\.5s: 10 writes a second do not"
-    ) as caught:
+def test_an_explicit_write_rate_is_kept_and_must_be_high_enough() -> None:
+    with pytest.raises(UsageError, match=r"--max-outage 0\.5s: write_rate=10 is too low") as caught:
         see_short_outages(limited(0.5), SYSTEM, 3, {"write_rate": 10})
-    assert str(caught.value.hint).startswith("write_rate=14 does")
+    assert "write_rate=14 " in str(caught.value.hint)
     enough = limited(0.5, total=14.0)
     assert see_short_outages(enough, SYSTEM, 3, {"write_rate": 14}) is enough
 
 
-def test_what_no_rate_can_show_is_refused() -> None:
-    with pytest.raises(UsageError, match=r"less than 0\.25 s cannot be told from a late answer"):
+def test_a_limit_too_short_for_any_rate_is_rejected() -> None:
+    with pytest.raises(UsageError, match=r"shorter than 0\.25 s"):
         see_short_outages(limited(0.1), SYSTEM, 3, {})

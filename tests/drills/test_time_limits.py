@@ -1,4 +1,4 @@
-"""What people promise: said in four places, and the nearest to the command line holds."""
+"""Parsing of failover and outage limits, and the precedence of their four sources."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ SETTINGS = 'max_failover = "50s"\nmax_outage = 60\n'
 
 
 @pytest.mark.parametrize(
-    ("words", "budget", "variables", "seconds", "said"),
+    ("words", "budget", "variables", "seconds", "expected"),
     [
         ((), "", {}, 50, "max_failover = 50s in raftfleet.toml"),
         ((), "", {"max_failover": "45s"}, 45, "max_failover: 45s in the inventory"),
@@ -45,7 +45,7 @@ def test_the_command_line_wins_then_the_drill_then_the_inventory(
     budget: str,
     variables: dict[str, object],
     seconds: float,
-    said: str,
+    expected: str,
 ) -> None:
     conducted: list[Declaration] = []
 
@@ -61,13 +61,13 @@ def test_the_command_line_wins_then_the_drill_then_the_inventory(
     }
     fleet_project(files).run("play", "play.yml", *words)
     (drill,) = conducted
-    assert (drill.budget["failover"], drill.stated["failover"]) == (seconds, said)
+    assert (drill.budget["failover"], drill.stated["failover"]) == (seconds, expected)
     assert drill.budget["outage"] == 60
-    assert drill.writes, "an outage can only be seen by who writes"
+    assert drill.writes, "an outage limit needs a write workload"
 
 
 @pytest.mark.parametrize("value", ["soon", "", 0, "0s", True, [40], float("inf"), "-3s"])
-def test_what_is_no_duration_is_refused_with_a_way_out(value: object) -> None:
+def test_an_invalid_duration_is_rejected_with_an_example(value: object) -> None:
     with pytest.raises(UsageError, match="--max-outage") as caught:
         limit(value, "--max-outage")
     assert "40s" in str(caught.value.hint)
@@ -77,27 +77,27 @@ def test_a_wrong_limit_ends_the_command_before_anything_is_done(
     fleet_project: Callable[..., FleetProject],
 ) -> None:
     ran = fleet_project({"hosts.yml": "raft: {hosts: {n1: }}"}).run(
-        *("drill", "a-remove", "--max-failover", "soon")
+        "drill", "a-remove", "--max-failover", "soon"
     )
     assert ran.code == 5
-    assert "--max-failover soon: this is no duration above 0" in ran.err
+    assert "--max-failover soon: the limit must be a positive duration" in ran.err
 
 
 @pytest.mark.parametrize(
-    ("words", "said"),
+    ("words", "expected"),
     [
         (("drill", "crash", "--max-failover", "p95 10s"), "say how many: --repeat"),
-        (("drill", "crash", "--repeat", "9", "--max-outage", "p100 10s"), "this is no percentile"),
-        (("drill", "crash", "--repeat", "9", "--max-outage", "p95 soon"), "no duration above 0"),
+        (("drill", "crash", "--repeat", "9", "--max-outage", "p100 10s"), "p1 to p99.99"),
+        (("drill", "crash", "--repeat", "9", "--max-outage", "p95 soon"), "positive duration"),
         (("drill", "crash", "-e", '{"max_failover": "p95 10s"}'), "drill --repeat 50"),
         (("play", "play.yml", "--max-failover", "p95 10s"), "drill --repeat 50"),
     ],
 )
-def test_a_percentile_is_only_of_many_runs(
-    fleet_project: Callable[..., FleetProject], words: tuple[str, ...], said: str
+def test_a_percentile_limit_needs_repeated_runs_and_a_valid_value(
+    fleet_project: Callable[..., FleetProject], words: tuple[str, ...], expected: str
 ) -> None:
     files = {"hosts.yml": "raft: {hosts: {n1: {raft_node_id: 1, ansible_connection: local}}}"}
     ran = fleet_project({**files, "play.yml": PLAY.format(budget="")}).run(*words)
     assert ran.code == 5
-    assert said in ran.err
+    assert expected in ran.err
     assert not (ran.folder and (ran.folder / "series.json").exists())

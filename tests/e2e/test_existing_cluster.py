@@ -166,4 +166,4 @@ def test_it_is_started_and_neither_deployed_nor_wiped(existing: Fleet) -> None:
             "play", REPOSITORY / f"playbooks/{name}.yml", "-i", existing.inventory
         )
         assert output.code != 0
-        assert "others deployed n1 (the unit etcd.service)" in output.text
+        assert "n1 is externally managed (the unit etcd.service)" in output.unwrapped

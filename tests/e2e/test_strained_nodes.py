@@ -51,7 +51,7 @@ def test_the_disk_of_a_whole_host_is_filled_only_when_asked_for(cluster: Fleet) 
     elsewhere = ("-e", '{"robustmq_config": {"data_path": "/srv/data"}}')
     output = cluster.run("drill", "disk-full", "-i", cluster.inventory, *FULL, *elsewhere)
     assert output.code == 6, output.text
-    assert "n2: its host lacks a disk for /srv/data" in output.text
+    assert "n2: its host lacks a dedicated disk for /srv/data" in output.unwrapped
     assert "verdict: INCONCLUSIVE" in output.text
 
 

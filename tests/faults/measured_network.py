@@ -1,4 +1,4 @@
-"""Runs in the virtual machine: measures what a node receives from others. Arguments: what to do."""
+"""Measure a node's inbound latency and packet loss. This script runs in the virtual machine."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def connect(source: str, target: str) -> socket.socket:
 
 
 def listen() -> None:
-    """Accept connections, and tell each which words have come over UDP."""
+    """Accept TCP connections, and reply with the UDP messages received so far."""
     tcp = socket.create_server(("::", PORT), family=socket.AF_INET6, dualstack_ipv6=True)
     udp = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     udp.bind(("", PORT))
@@ -35,14 +35,14 @@ def listen() -> None:
 
 
 def talk() -> None:
-    """Connect again and again, as nodes do."""
+    """Open connections continuously, to imitate traffic between nodes."""
     for source, target in itertools.cycle(PEERS.items()):
         connect(source, target).close()
         time.sleep(0.05)
 
 
 def measure(when: str) -> None:
-    """Print how long connections take, and which words come, in which order."""
+    """Print the connection times, and the number and ordering of UDP messages that arrive."""
     for source, target in (PEERS | CLIENT).items():
         took = []
         for _ in range(3):
@@ -58,8 +58,10 @@ def measure(when: str) -> None:
     came: list[int] = []
     while WORDS not in came:  # the last one, until it is not lost
         udp.sendto(f"{when}-{WORDS}".encode(), ("10.0.0.1", PORT))
-        with connect("10.0.0.3", "10.0.0.1") as connection, connection.makefile() as said:
-            came = [int(one.removeprefix(f"{when}-")) for one in said.read().split() if when in one]
+        with connect("10.0.0.3", "10.0.0.1") as connection, connection.makefile() as output:
+            came = [
+                int(tag.removeprefix(f"{when}-")) for tag in output.read().split() if when in tag
+            ]
     print(when, "words", len({*came} - {WORDS}), "in order" if came == sorted(came) else "mixed")  # noqa: T201
 
 

@@ -1,4 +1,4 @@
-"""A clock jumps for one process alone, and that counts only if the node shows it."""
+"""A clock jump affects only one process, and is confirmed from the node's Date header."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ for _ in sys.stdin:
 
 
 def shift(act: str, seconds: int, pid: int) -> tuple[int, str]:
-    """Run the program as hosts do."""
+    """Run shift_clock.py in the same way as on a host."""
     command = [sys.executable, "-S", "-E", "-c", PROGRAM, act, str(seconds), str(pid)]
     done = subprocess.run(command, capture_output=True, text=True, timeout=30, check=False)
     return done.returncode, done.stdout + done.stderr
@@ -38,25 +38,25 @@ def shift(act: str, seconds: int, pid: int) -> tuple[int, str]:
 
 @pytest.fixture
 def process() -> Iterator[subprocess.Popen[str]]:
-    """A process that tells the time when it is asked."""
+    """A process that prints its clocks for every line of input."""
     command = [sys.executable, "-S", "-c", TELLS]
     pipe = subprocess.PIPE
     with subprocess.Popen(command, stdin=pipe, stdout=pipe, text=True) as made:
-        if lacking := shift("lacks", 0, made.pid)[1]:
+        if missing := shift("lacks", 0, made.pid)[1]:
             made.kill()
-            pytest.skip(f"this machine lacks {lacking}")
+            pytest.skip(f"this machine is missing {missing}")
         yield made
         made.kill()
 
 
 def ahead(process: subprocess.Popen[str]) -> list[float]:
-    """By how many seconds its clocks are ahead of ours; this machine may be busy in between."""
+    """Return the offsets of the process's clocks, rounded to 10 s to allow for a busy machine."""
     assert process.stdin is not None
     assert process.stdout is not None
     process.stdin.write("\n")
     process.stdin.flush()
     shown = map(float, process.stdout.readline().split())
-    return [round(one - now, -1) for one, now in zip(shown, clocks(), strict=True)]
+    return [round(reported - now, -1) for reported, now in zip(shown, clocks(), strict=True)]
 
 
 def clocks() -> tuple[float, float, float]:
@@ -69,14 +69,14 @@ def test_only_the_time_of_day_of_one_process_is_shifted(process: subprocess.Pope
         assert shift("shift", seconds, pid) == (0, "")
         assert ahead(process) == [seconds, seconds, 0]
         assert shift("is", seconds, pid)[0] == 0
-        assert "its time is shifted already" in shift("lacks", 0, pid)[1]
+        assert "already shifted" in shift("lacks", 0, pid)[1]
     assert shift("shift", 0, pid) == (0, "")
     assert ahead(process) == [0, 0, 0]
     assert shift("is", 3600, pid)[0] == 1
     assert shift_clock.vdso(pid)[1] == shift_clock.vdso("self")[1]
 
 
-def test_a_process_that_stands_still_is_left_so(process: subprocess.Popen[str]) -> None:
+def test_a_paused_process_stays_paused(process: subprocess.Popen[str]) -> None:
     os.kill(process.pid, signal.SIGSTOP)
     os.waitpid(process.pid, os.WUNTRACED)
     assert shift("shift", 3600, process.pid) == (0, "")
@@ -86,7 +86,7 @@ def test_a_process_that_stands_still_is_left_so(process: subprocess.Popen[str]) 
 
 
 class Dated:
-    """A node that dates its answers with a clock that is ``ahead``."""
+    """A fake node whose Date header is ``ahead`` seconds in the future."""
 
     def __init__(self, ahead: float) -> None:
         self.ahead = ahead
@@ -109,7 +109,7 @@ class Dated:
         return Interval(at, at)
 
     def let_pass(self, *_: object) -> None:
-        """Ask again at once."""
+        """Return without waiting."""
 
 
 @pytest.mark.parametrize(
@@ -117,8 +117,8 @@ class Dated:
     [(3600, 3600, True), (3600, 0, False), (-60, -60, True), (-60, 0, False), (-60, -4, True)],
     ids=["forward", "not forward", "back", "not back", "repeats its last date"],
 )
-def test_only_a_node_that_shows_another_time_has_one(
+def test_a_jump_is_confirmed_only_if_the_date_header_shows_it(
     monkeypatch: pytest.MonkeyPatch, seconds: int, shown: int, seen: bool
 ) -> None:
-    monkeypatch.setattr(clock_jump, "_WITHIN", 0.0)
+    monkeypatch.setattr(clock_jump, "_CONFIRM_TIMEOUT", 0.0)
     assert ClockJump(["n1"], seconds).inject(cast("Any", Dated(shown))) is seen

@@ -1,4 +1,4 @@
-"""A fault is injected behind the guard and the lock, or not at all, and undone by its own kind."""
+"""Faults are injected only after the quorum check and the lock, and are undone by kind."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class Scene:
-    """Controls that write down what they are asked to do."""
+    """A fake `Control` that records the calls it receives."""
 
     heals = True
 
@@ -55,33 +55,33 @@ def of(scene: Scene) -> Control:
     return cast("Control", scene)
 
 
-def test_the_guard_is_asked_and_the_lock_taken_before_anything_is_broken() -> None:
+def test_the_quorum_is_checked_and_the_lock_acquired_before_injection() -> None:
     scene = Scene()
     assert inject(of(scene), Stop("n1", "INT", 5.0))
     assert scene.did == [("guard", "n1"), "lock", ("n1", "INT", 5.0)]
 
 
 @pytest.mark.parametrize("scene", [Scene(refused=True), Scene(deploy=None)], ids=["quorum", "undo"])
-def test_what_may_not_be_or_could_not_be_undone_is_not_begun(scene: Scene) -> None:
+def test_a_fault_that_breaks_the_quorum_or_has_no_undo_is_not_injected(scene: Scene) -> None:
     with pytest.raises(TaskError):
         inject(of(scene), Stop("n1", "INT", 5.0))
     assert scene.did == [("guard", "n1")]
 
 
-def test_only_what_was_not_there_before_is_undone() -> None:
+def test_undo_spares_the_faults_in_keep() -> None:
     scene = Scene()
     assert injected(of(scene)) == {("stop", "n1"), ("stop", "n3")}
     assert undo(of(scene), keep={("stop", "n1")}) == ("n3",)
     assert scene.did == [("restart", "n3")]
 
 
-def test_what_others_run_can_be_started_again_without_the_part_deploy() -> None:
+def test_an_externally_managed_node_can_be_stopped_without_a_deploy_part() -> None:
     scene = Scene(deploy=None)
     scene.variables = {"raft_service": "toy.service"}
     assert inject(of(scene), Stop("n1", "INT", 5.0))
 
 
-def test_what_cannot_be_undone_keeps_nothing_else_from_it() -> None:
+def test_a_failed_undo_does_not_prevent_the_remaining_undos() -> None:
     scene = Scene()
 
     def refuse(kind: str, _: object) -> None:
@@ -94,8 +94,8 @@ def test_what_cannot_be_undone_keeps_nothing_else_from_it() -> None:
     assert scene.did[-1] == ("restart", "n1", "n3")
 
 
-def test_a_disk_is_not_filled_where_nobody_knows_which_it_is() -> None:
+def test_a_disk_is_not_filled_if_the_data_directory_is_unknown() -> None:
     scene = Scene()
     scene.cluster.data_folder = lambda _: ""
-    lacks = FillDisk.lacking(of(scene), "n1")
-    assert lacks.startswith("n1: nothing says where it keeps its data: name the folder")
+    reason = FillDisk.lacking(of(scene), "n1")
+    assert reason.startswith("n1: the data directory is unknown")

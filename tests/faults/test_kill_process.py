@@ -1,4 +1,4 @@
-"""Of a node's processes only the one that is named is killed."""
+"""`KillProcess` kills only the named process of a node."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ NAME = f"beside-{os.getpid()}"
 
 
 def on_host(state: Path, *lines: str) -> str:
-    """Run the fault's functions for a node whose own process is this one."""
+    """Run the fault's shell functions, with the test process as the node's main process."""
     given = f"root={state} cluster=c node=n fault=f process={NAME} life_pid={os.getpid()}\n"
     scripts = host_script("state.sh") + f"state={state}\n" + functions_of("kill_process")
     shell = ["sh", "-c", given + scripts + "\n".join(lines)]
@@ -41,30 +41,30 @@ def test_the_named_process_is_killed_unless_there_are_several(tmp_path: Path) ->
         second.kill()
         second.wait()
         assert on_host(tmp_path, "fault_lacks") == ""
-        said = on_host(tmp_path, "fault_inject && fault_holds && echo holds", "fault_undo")
-        assert said == "holds\n"
+        output = on_host(tmp_path, "fault_inject && fault_holds && echo holds", "fault_undo")
+        assert output == "holds\n"
         assert first.wait() == -9
 
 
 @pytest.mark.parametrize(
-    ("processes", "wanted", "said", "hint"),
+    ("processes", "wanted", "message", "hint"),
     [
-        ((), "x", "toy has no process 'x'", "raft_kill kills the node"),
+        ((), "x", "toy has no process 'x'", "use raft_kill"),
         (("keeper", "database"), "databse", "toy has no process", "did you mean database?"),
-        (("keeper", "database"), "keeper", "nothing would start keeper again", "raft_process"),
+        (("keeper", "database"), "keeper", "keeper is the main process", "raft_process"),
     ],
 )
-def test_a_process_that_nobody_would_start_again_is_refused(
-    processes: tuple[str, ...], wanted: str, said: str, hint: str
+def test_a_process_without_a_supervisor_is_rejected(
+    processes: tuple[str, ...], wanted: str, message: str, hint: str
 ) -> None:
     control = SimpleNamespace(system=SimpleNamespace(name="toy", processes=processes))
     module = RaftKillProcess(lambda: cast("Control", control))
-    with pytest.raises(TaskError, match=said) as refused:
+    with pytest.raises(TaskError, match=message) as refused:
         module.check({"process": wanted})
     assert hint in (refused.value.hint or "")
 
 
-def test_a_node_with_one_process_lacks_another() -> None:
+def test_the_fault_does_not_apply_to_a_single_process_node() -> None:
     control = SimpleNamespace(system=SimpleNamespace(name="toy", processes=()))
     missing = KillProcess(["n1"]).missing(cast("Control", control))
     assert missing == "a node of toy has only one process"

@@ -1,4 +1,4 @@
-"""Only nodes that have a store can lose it."""
+"""`LoseStore` applies only to systems with a DCS or with Sentinels on other hosts."""
 
 from __future__ import annotations
 
@@ -17,16 +17,13 @@ if TYPE_CHECKING:
 @pytest.mark.parametrize(
     ("chooser", "ports", "why"),
     [
-        (Chooser.NODES, ["store"], "the nodes of toy have no store that chooses their leader"),
-        (
-            *(Chooser.WATCHERS, ["store"]),
-            "who chooses the leader of toy runs beside its nodes, so only raft_partition cuts a node off from them",
-        ),
-        (Chooser.STORE, ["api"], "the description of toy names no port `store` in `beside`"),
+        (Chooser.NODES, ["store"], "toy does not use a DCS"),
+        (Chooser.WATCHERS, ["store"], "Use raft_partition"),
+        (Chooser.STORE, ["api"], "port `store` in `beside`"),
         (Chooser.STORE, ["api", "store"], ""),
     ],
 )
-def test_only_a_store_that_is_there_can_be_lost(
+def test_the_fault_needs_a_separate_coordinator_with_a_known_port(
     chooser: Chooser, ports: list[str], why: str
 ) -> None:
     system = SimpleNamespace(
@@ -34,12 +31,16 @@ def test_only_a_store_that_is_there_can_be_lost(
         votes=lambda _: Votes(chooser),
         ports=lambda _: [Port(name, 2379) for name in ports],
     )
-    lacks = SimpleNamespace(lacking=lambda plan: "" if plan.variables["n1"]["store"] else "no port")
-    control = SimpleNamespace(system=system, node=lambda name: name, host_faults=lacks)
-    assert LoseStore(["n1"]).missing(cast("Control", control)) == why
+    host_faults = SimpleNamespace(
+        lacking=lambda plan: "" if plan.variables["n1"]["store"] else "no port"
+    )
+    control = SimpleNamespace(system=system, node=lambda name: name, host_faults=host_faults)
+    reason = LoseStore(["n1"]).missing(cast("Control", control))
+    assert why in reason
+    assert bool(reason) is bool(why)
 
 
-def test_a_node_loses_watchers_that_run_elsewhere() -> None:
+def test_a_node_is_partitioned_from_sentinels_on_other_hosts() -> None:
     votes = Votes(Chooser.WATCHERS, hosts=("10.0.0.3", "10.0.0.4"))
     ports = [Port("redis", 6379), Port("sentinel", 26379, beside=True)]
     system = SimpleNamespace(name="toy", votes=lambda _: votes, ports=lambda _: ports)

@@ -1,4 +1,4 @@
-"""Slow links on a kernel that has netem: by that where packets come in as expected, else by the queue."""
+"""Slow links use netem if packets arrive on the expected interface, and otherwise a queue."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.faults.virtual_machine import boot
 MEASURE = Path(__file__).with_name("measured_network.py")
 NEEDS = "encodings.idna, itertools, random, select, selectors, socket, struct"
 ROUNDS = {"silent": 0, "busy": 0, "lossy": 20}
-"""Percent that is lost; in the first one no peer talks to the node."""
+"""The packet loss in percent per round. In the first round, no peer sends traffic to the node."""
 TASK = """
 near() { nsenter --target "$node" --net "$@"; }
 far() { nsenter --target "$peer" --net "$@"; }
@@ -38,14 +38,14 @@ unshare -n sleep 9999 & node=$!
 unshare -n sleep 9999 & peer=$!
 until elsewhere $node && elsewhere $peer; do sleep 0.01; done
 near ip link add eth0 type veth peer name eth0 netns $peer
-for one in near far; do $one ip link set eth0 up; done
+for side in near far; do $side ip link set eth0 up; done
 near ip address add 10.0.0.1/24 dev eth0
 near ip address add fd00::1/64 dev eth0 nodad
 far ip address add 10.0.0.2/24 dev eth0
 far ip address add 10.0.0.3/24 dev eth0
 far ip address add fd00::2/64 dev eth0 nodad
 
-# Of others:
+# Existing rules that the fault must leave intact:
 near tc qdisc add dev eth0 root tbf rate 1gbit burst 1m latency 50ms
 near tc qdisc add dev eth0 ingress
 near nft -f - <<END
@@ -106,22 +106,22 @@ def steps(name: str, loss: float) -> dict[str, str]:
 
 
 @only_in_soak
-def test_peers_are_heard_late_and_nobody_else(tmp_path: Path) -> None:
+def test_only_traffic_from_peers_is_delayed(tmp_path: Path) -> None:
     files = {"measure": MEASURE.read_text()}
     for name, loss in ROUNDS.items():
         files |= steps(name, loss)
-    said = boot(tmp_path, TASK, files, NEEDS)
+    output = boot(tmp_path, TASK, files, NEEDS)
     by = {"silent": "inet", "busy": "netdev", "lossy": "netdev"}
-    assert dict(re.findall(r"(\w+) by (\w+)", said)) == by, said
+    assert dict(re.findall(r"(\w+) by (\w+)", output)) == by, output
     for name, loss in ROUNDS.items():
         for line in ("injected", "holds", "undone", "left nothing"):
-            assert f"{name} {line}\n" in said, said
-        took = {who: float(s) for who, s in re.findall(rf"{name} (\S+) (\d+\.\d+)\n", said)}
+            assert f"{name} {line}\n" in output, output
+        took = {who: float(s) for who, s in re.findall(rf"{name} (\S+) (\d+\.\d+)\n", output)}
         client = took.pop("10.0.0.3")
-        assert len(took) == 2, said
-        assert min(took.values()) >= max(0.2, client), said
-        ((words, order),) = re.findall(rf"{name} words (\d+) (.+)", said)
-        assert order == "in order", said
-        assert 0 < int(words) < 200 if loss else int(words) == 200, said
-        first, last = re.findall(rf"{name} counted (\d+)", said)
-        assert loss or first == last, said
+        assert len(took) == 2, output
+        assert min(took.values()) >= max(0.2, client), output
+        ((words, order),) = re.findall(rf"{name} words (\d+) (.+)", output)
+        assert order == "in order", output
+        assert 0 < int(words) < 200 if loss else int(words) == 200, output
+        first, last = re.findall(rf"{name} counted (\d+)", output)
+        assert loss or first == last, output

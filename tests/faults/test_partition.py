@@ -1,4 +1,4 @@
-"""A partition cuts off those it names, and counts only where connections could be made before it."""
+"""A partition affects only the named nodes, and is confirmed by probe connections."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from raftfleet.journal.values import Port
 
 
 class Links:
-    """Two nodes whose hosts connect to each other, until they are cut."""
+    """Two fake hosts that can connect to each other until they are partitioned."""
 
     def __init__(self, *, forwards: bool, cuts: bool) -> None:
         self.open, self.cuts = forwards, cuts
@@ -40,7 +40,7 @@ class Links:
     [(True, True, True), (True, False, False), (False, True, False)],
     ids=["cut", "does nothing", "SSH forwards no connections"],
 )
-def test_only_a_connection_that_was_there_can_be_seen_to_be_cut(
+def test_a_partition_is_confirmed_only_if_a_working_connection_now_fails(
     forwards: bool, cuts: bool, seen: bool
 ) -> None:
     links = Links(forwards=forwards, cuts=cuts)
@@ -50,12 +50,12 @@ def test_only_a_connection_that_was_there_can_be_seen_to_be_cut(
 @pytest.mark.parametrize(
     ("targets", "peers", "missing"),
     [
-        (["n1"], ["n3"], "n1 and n2 share a host, and only both can be cut off together"),
-        (["n3"], ["n1"], "n1 and n2 share a host, and only both can be cut off together"),
+        (["n1"], ["n3"], "n1 and n2 share a host, so the fault must include both or neither"),
+        (["n3"], ["n1"], "n1 and n2 share a host, so the fault must include both or neither"),
         (["n1", "n2"], ["n3"], ""),
     ],
 )
-def test_who_shares_a_host_is_cut_off_too_or_nobody_is(
+def test_nodes_on_one_host_can_only_be_partitioned_together(
     targets: list[str], peers: list[str], missing: str
 ) -> None:
     hosts = {"n1": "192.0.2.1", "n2": "192.0.2.1", "n3": "192.0.2.3"}

@@ -1,4 +1,4 @@
-"""How long connections took before they were slowed down."""
+"""The baseline connection times against which a slow link is confirmed."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from raftfleet.faults import SlowLink
 
 
 @pytest.mark.parametrize(
-    ("took", "usual"),
+    ("took", "baseline"),
     [
         ([0.003, 0.0035], 0.003),
         ([0.25, 0.09, 0.004, 0.06, 0.0045], 0.004),
@@ -20,7 +20,7 @@ from raftfleet.faults import SlowLink
     ids=["quiet", "busy machine", "not always", "never"],
 )
 def test_a_busy_machine_does_not_hide_the_delay(
-    took: list[float | None], usual: float | None
+    took: list[float | None], baseline: float | None
 ) -> None:
     answers = iter(took)
 
@@ -28,7 +28,7 @@ def test_a_busy_machine_does_not_hide_the_delay(
         def connections(self, control: object) -> list[float | None]:  # noqa: ARG002
             return [next(answers, None)]
 
-    assert Link(["n1"], ["n2"], delay=0.02).usual(cast("Any", None)) == [usual]
+    assert Link(["n1"], ["n2"], delay=0.02).baseline(cast("Any", None)) == [baseline]
     assert next(answers, None) is None
 
 

@@ -1,4 +1,4 @@
-"""The program that lets packets wait reads what the kernel sends it."""
+"""slow_queue.py parses the netlink messages that the kernel sends."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""A fault that silently does nothing, of any kind there is, makes its drill inconclusive.
-
-The hosts report that they did what they were told; only looking at the effect shows that they did not.
-"""
+"""A fault of any kind that the host accepts but that has no effect makes the drill inconclusive."""
 
 from __future__ import annotations
 
@@ -60,7 +57,7 @@ FAULTS: dict[str, Fault] = {
         PowerOff(["n1"]),
     )
 }
-"""Those that scripts on the hosts inject."""
+"""The faults that host scripts inject, by kind."""
 CONTEXT = cast("ModuleContext", SimpleNamespace(check_mode=False, progress=lambda _: None))
 
 
@@ -89,7 +86,7 @@ class Idle(Scene):
         return self.nodes[int(name[1:]) - 1]
 
     def check_quorum(self, nodes: object) -> None:
-        """Allow it."""
+        """Accept every fault."""
 
     def give_up(self, reason: str) -> bool:
         self.given_up = reason
@@ -107,7 +104,7 @@ def toy(number: int) -> Node:
 
 
 @pytest.mark.parametrize("kind", FAULTS)
-def test_what_has_no_effect_on_a_host_leaves_no_verdict(kind: str) -> None:
+def test_a_host_fault_without_effect_is_inconclusive(kind: str) -> None:
     fault, done = FAULTS[kind], []
     scene = Idle() if isinstance(fault, LinkFault) else Idle(holds_n1="")
 
@@ -123,7 +120,7 @@ def test_what_has_no_effect_on_a_host_leaves_no_verdict(kind: str) -> None:
     assert why in str(judgement.drills[0].findings)
 
 
-def test_a_kill_that_ends_nothing_leaves_no_verdict() -> None:
+def test_a_kill_without_effect_is_inconclusive() -> None:
     cluster = Story().running().drill("membership-agrees", evidence={"kills": 1})
     judgement = judge(cluster.resist("n2", "KILL").collect().end().journal())
     assert judgement.exit_code is ExitCode.INCONCLUSIVE
@@ -131,8 +128,8 @@ def test_a_kill_that_ends_nothing_leaves_no_verdict() -> None:
 
 
 def test_every_kind_of_fault_has_such_a_test() -> None:
-    """What removes a member waits until the others show it, or fails: see `tests/cluster`.
+    """Every kind of fault is tested here, with two exceptions.
 
-    No host of a sandbox can be reset: see `tests/e2e/test_host_reset.py`.
+    `tests/cluster` covers member removal, and `tests/e2e/test_host_reset.py` covers host resets.
     """
     assert {kind.kind for kind in _KINDS} == {*FAULTS, Stop.kind, RemoveMember.kind, ResetHost.kind}

@@ -1,7 +1,4 @@
-"""A small virtual machine with a kernel of Debian's, for what this machine's kernel lacks.
-
-Its files are in its memory: some programs of this machine. It has no disk and no network.
-"""
+"""A diskless, offline virtual machine with a Debian kernel, for tests that need netem."""
 
 from __future__ import annotations
 
@@ -19,7 +16,7 @@ if TYPE_CHECKING:
 
 QEMU = "qemu-system-x86_64"
 KERNELS = Path(os.environ.get("RAFTFLEET_KERNEL", "/"))
-"""Where the files of a package linux-image-... are."""
+"""The directory that contains the files of a linux-image package."""
 PROGRAMS = ("busybox", "dash", "flock", "getent", "ip", "nft", "nsenter", "python3", "setsid", "tc")
 MODULES = ("net", "drivers/net", "lib", "crypto", "arch/x86/crypto")
 INIT = """#!/usr/bin/busybox sh
@@ -37,9 +34,9 @@ poweroff -f
 
 
 def boot(folder: Path, task: str, files: Mapping[str, str], imports: str) -> str:
-    """Run a shell script as root in a new machine; return what it printed.
+    """Run a shell script as root in a new virtual machine and return its output.
 
-    ``files`` are there by their paths. Its Python has the modules that ``imports`` names.
+    ``files`` maps paths to contents. ``imports`` lists the Python modules that must be available.
     """
     kernels = sorted(KERNELS.glob("boot/vmlinuz-*"))
     if not kernels or not shutil.which(QEMU):
@@ -55,16 +52,14 @@ def boot(folder: Path, task: str, files: Mapping[str, str], imports: str) -> str
     names = "\n".join(str(path.relative_to(root)) for path in root.rglob("*"))
     memory = folder / "memory"
     memory.write_bytes(_run("busybox", "cpio", "-o", "-H", "newc", cwd=root, given=names))
-    return (
-        _run(
-            *(QEMU, "-accel", "tcg", "-cpu", "max", "-m", "512M", "-no-reboot"),
-            *("-nodefaults", "-nic", "none", "-display", "none", "-serial", "stdio"),
-            *("-kernel", kernels[-1], "-initrd", memory),
-            *("-append", "console=ttyS0 quiet panic=-1"),
-        )
-        .decode()
-        .replace("\r\n", "\n")
+    machine = (
+        "-accel tcg -cpu max -m 512M -no-reboot -nodefaults -nic none -display none -serial stdio"
     )
+    cmdline = "console=ttyS0 quiet panic=-1"
+    output = _run(
+        QEMU, *machine.split(), "-kernel", kernels[-1], "-initrd", memory, "-append", cmdline
+    )
+    return output.decode().replace("\r\n", "\n")
 
 
 def _run(*command: str | Path, cwd: Path | None = None, given: str = "") -> bytes:
@@ -74,15 +69,13 @@ def _run(*command: str | Path, cwd: Path | None = None, given: str = "") -> byte
 
 
 def _add_programs(root: Path, imports: str) -> None:
-    """Copy programs to where they are here, with what they load."""
+    """Copy the binaries, their libraries and the Python modules to the same paths under root."""
     files = []
     for program in PROGRAMS:
         path = shutil.which(program, path="/usr/sbin:/usr/bin:/sbin:/bin")
         assert path, f"{program} is not installed"
         files += [path, *re.findall(r"(/\S+) \(0x", _run("ldd", path).decode())]
-    show = (
-        f"import sys, __future__, {imports}\nfor one in sys.modules.values(): print(one.__spec__)"
-    )
+    show = f"import sys, __future__, {imports}\nfor m in sys.modules.values(): print(m.__spec__)"
     loaded = _run("/usr/bin/python3", "-I", "-c", show).decode().replace("\r\n", "\n")
     files += re.findall(r"origin='(/.*?)'", loaded)
     for path in files:
@@ -92,7 +85,7 @@ def _add_programs(root: Path, imports: str) -> None:
 
 
 def _add_modules(root: Path, version: str) -> None:
-    theirs, ours = (one / "lib/modules" / version for one in (KERNELS, root))
+    theirs, ours = (base / "lib/modules" / version for base in (KERNELS, root))
     for name in MODULES:
         if (theirs / "kernel" / name).exists():
             shutil.copytree(theirs / "kernel" / name, ours / "kernel" / name)

@@ -43,12 +43,12 @@ class RaftModule(TaskModule):
         """
         control = self.control
         wanted = context.become
-        found = control.belonging_to_others(wanted) if wanted is not None else {}
-        for node, user in found.items():
+        owners = control.belonging_to_others(wanted) if wanted is not None else {}
+        for node, user in owners.items():
             more = "" if wanted == "root" else f", ansible_become_user: {wanted}"
             raise TaskError(
                 f"{self.name}: become runs this task as {wanted}, but the node {node} belongs to {user}",
-                hint="set it in the inventory, where every command reads it: "
+                hint="set the user in the inventory instead, so that every command uses it: "
                 f"ansible_become: true{more}",
             )
         return control
@@ -61,12 +61,12 @@ class RaftModule(TaskModule):
         """
         control = self.control_as(context)
         for node in control.nodes:
-            if others := external_supervisor(control.system, node, ""):
+            if supervisor := external_supervisor(control.system, node, ""):
                 raise TaskError(
-                    f"{self.name}: others deployed {node.name} ({others}), so raftfleet changes none of "
-                    "its files",
-                    hint=f"raftfleet can drill it; to have it deployed, take {others.variable} out of the "
-                    "inventory",
+                    f"{self.name}: {node.name} is externally managed ({supervisor}), so raftfleet does not "
+                    "change its files",
+                    hint=f"drills work without deploying. To let raftfleet deploy the node, remove "
+                    f"{supervisor.variable} from the inventory",
                 )
         return control
 
@@ -84,7 +84,7 @@ class RaftModule(TaskModule):
         wanted, limit = list(nodes), self.control.limit
         if limit is not None and (excluded := [node for node in wanted if node not in limit]):
             raise TaskError(
-                f"{self.name}: {', '.join(excluded)} would be changed, outside of --limit",
-                hint=f"choose among {', '.join(limit)}, or leave out --limit",
+                f"{self.name}: {', '.join(excluded)} would be changed, but --limit excludes it",
+                hint=f"choose a node from {', '.join(limit)}, or omit --limit",
             )
         return wanted

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 __all__ = ["RaftCheck", "check_cluster"]
 
-_LOOK = 20.0
+_TIMEOUT = 20.0
 
 
 class RaftCheck(RaftModule):
@@ -47,7 +47,7 @@ def check_cluster(control: Control) -> Result:
     problems = [
         problem
         for node in control.nodes
-        for problem in _host(control, node, running=node.name in view.up)
+        for problem in _host_problems(control, node, running=node.name in view.up)
     ]
     if problems:
         raise TaskError(
@@ -57,12 +57,12 @@ def check_cluster(control: Control) -> Result:
     return Result(values={"nodes": list(view.nodes)})
 
 
-def _host(control: Control, node: Node, *, running: bool) -> Sequence[Problem]:
+def _host_problems(control: Control, node: Node, *, running: bool) -> Sequence[Problem]:
     # Write permissions depend on the user, so run the check as the node's user.
     become = user_to_become(node.variables)
     deploy = needed(control.system.deploy, "deploy", control.system)
     command = replace(deploy.host_check(node), become=become, resumable=True)
-    outcome = control.transport(node.name).run(command, timeout=_LOOK)
+    outcome = control.transport(node.name).run(command, timeout=_TIMEOUT)
     if isinstance(outcome, Lost):
         raise UnreachableError(f"{node.name}: {outcome.reason}")
     return deploy.judge_host(node, outcome.out, running=running)

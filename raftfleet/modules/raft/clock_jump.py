@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["RaftClockJump"]
 
-_LEAST, _MOST = 5, 10**9
+_MIN_OFFSET, _MAX_OFFSET = 5, 10**9
 
 
 class RaftClockJump(FaultModule):
@@ -46,13 +46,13 @@ class RaftClockJump(FaultModule):
     def check(self, arguments: Mapping[str, Any]) -> None:
         """Raise `TaskError` if ``ahead`` is too small to be confirmed, or too large."""
         ahead = arguments["ahead"]
-        if not _LEAST <= abs(ahead) <= _MOST:
+        if not _MIN_OFFSET <= abs(ahead) <= _MAX_OFFSET:
             raise TaskError(
-                f"{self.name}: ahead is {ahead}",
-                hint=f"{_LEAST} seconds or more, and -{_LEAST} or less to put the clock back",
+                f"{self.name}: ahead is {ahead}, which is out of range",
+                hint=f"use {_MIN_OFFSET} to {_MAX_OFFSET} seconds, or -{_MIN_OFFSET} to -{_MAX_OFFSET} to set the clock back",
             )
 
-    def strike(
+    def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         """Shift the clocks of the selected nodes."""

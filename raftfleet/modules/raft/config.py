@@ -50,13 +50,12 @@ class RaftConfig(RaftModule):
             self._write(node.name, node.home / name, text.encode(), context)
             for name, text in {**files, START: start_file(control.system, node)}.items()
         ]
-        differing = [
-            one.diff for one in done[:-1] if one.diff
-        ]  # omit the start file: it can hold passwords
-        changed = any(one.status is Status.CHANGED for one in done)
+        # The start file is left out of the diff, because its environment can contain passwords.
+        differing = [result.diff for result in done[:-1] if result.diff]
+        changed = any(result.status is Status.CHANGED for result in done)
         return Result(
             Status.CHANGED if changed else Status.OK,
-            values={"files": [one.values["dest"] for one in done]},
+            values={"files": [result.values["dest"] for result in done]},
             diff=self._difference(differing),
         )
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["RaftCpuLoad"]
 
-_MOST = 90
+_MAX_PERCENT = 90
 """The maximum load in percent. The remainder keeps SSH, system services and the node running."""
 
 
@@ -52,12 +52,16 @@ class RaftCpuLoad(FaultModule):
     def check(self, arguments: Mapping[str, Any]) -> None:
         """Raise `TaskError` if ``percent`` or ``cores`` is out of range."""
         percent, cores = arguments["percent"], arguments["cores"]
-        if not 1 <= percent <= _MOST:
-            raise TaskError(f"{self.name}: percent is {percent}", hint=f"1 to {_MOST}")
+        if not 1 <= percent <= _MAX_PERCENT:
+            raise TaskError(
+                f"{self.name}: percent is {percent}", hint=f"use a value from 1 to {_MAX_PERCENT}"
+            )
         if cores is not None and cores < 1:
-            raise TaskError(f"{self.name}: cores is {cores}", hint="1 or more, or leave it out")
+            raise TaskError(
+                f"{self.name}: cores is {cores}", hint="use 1 or more, or omit it to load all cores"
+            )
 
-    def strike(
+    def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         """Start the CPU load on the hosts of the selected nodes."""

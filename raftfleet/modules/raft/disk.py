@@ -53,10 +53,10 @@ class RaftDisk(FaultModule):
         if not 0 < arguments["delay"] <= _LONGEST:
             raise TaskError(
                 f"{self.name}: delay is {arguments['delay']:g}",
-                hint=f"seconds, up to {_LONGEST:g}; effect: hang lets no sync return",
+                hint=f"use more than 0 and at most {_LONGEST:g} seconds, or effect: hang to block syncs",
             )
 
-    def strike(
+    def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         """Inject the disk fault into the selected nodes."""

@@ -67,19 +67,19 @@ class FaultModule(RaftModule):
         if condition is None:
             self._refuse_waiting(arguments, context)
         if condition is None or context.check_mode:
-            return self._strike_now(arguments, context)
+            return self._inject_now(arguments, context)
         if why := why_not_shown(control.system, condition):
             return self.skipped(why)
         who = arguments["node"] if arguments["who"] is None else arguments["who"]
         within = context.leave_after if arguments["within"] is None else arguments["within"]
         trigger = control.triggers.arm(self.name, condition, who, within)
-        work = partial(self._strike_when_seen, trigger, arguments, context)
+        work = partial(self._inject_when_triggered, trigger, arguments, context)
         if context.leave_after is None:
             return work()
         control.triggers.beside(work)
-        return Result(msg="it waits beside the tasks that follow")
+        return Result(msg="waiting in the background while the next tasks run")
 
-    def _strike_now(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
+    def _inject_now(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
         """Inject the fault now. For ``node: any``, report the chosen node so a rerun can use it."""
         view = self.look()
         led = context.check_mode or None not in view.leaders.values()
@@ -88,10 +88,10 @@ class FaultModule(RaftModule):
             self.control.waits.leaders()  # a busy cluster can appear leaderless for a moment
             view = self.look()
         if arguments["node"] != "any":
-            return self.strike(view, arguments, context)
+            return self.inject_fault(view, arguments, context)
         (node,) = select(view, "any")
-        result = self.strike(view, {**arguments, "node": node}, context)
-        chosen = f"any node was {node} this time; to strike it again, name it"
+        result = self.inject_fault(view, {**arguments, "node": node}, context)
+        chosen = f"`any` selected {node}; specify that node by name to repeat this run"
         return replace(result, values={**result.values, "warnings": [chosen]})
 
     def check(self, arguments: Mapping[str, Any]) -> None:
@@ -101,7 +101,7 @@ class FaultModule(RaftModule):
         """Return the cluster state against which node selectors such as ``leader`` are resolved."""
         return self.control.look()
 
-    def strike(
+    def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         """Inject the module's fault into the nodes that ``arguments`` select from ``view``."""
@@ -113,11 +113,11 @@ class FaultModule(RaftModule):
         given += ["poll: 0"] if context.leave_after is not None else []
         if given:
             raise TaskError(
-                f"{self.name}: {' and '.join(given)} without while: there is nothing to wait for",
-                hint=f"while: {', '.join(CONDITIONS)}",
+                f"{self.name}: {' and '.join(given)} can be used only together with `while`",
+                hint=f"set `while` to one of: {', '.join(CONDITIONS)}",
             )
 
-    def _strike_when_seen(
+    def _inject_when_triggered(
         self, trigger: Trigger, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         node = trigger.wait()
@@ -127,7 +127,7 @@ class FaultModule(RaftModule):
             return Result(status, trigger.missed, {"node": "", "nodes": [], "groups": []})
         chosen = {**arguments, "node": node} if arguments["who"] is None else arguments
         try:
-            result = self.strike(self.control.view, chosen, context)
+            result = self.inject_fault(self.control.view, chosen, context)
         except RaftfleetError as error:
             trigger.struck((), error.message)
             raise

@@ -49,9 +49,11 @@ class RaftFillDisk(FaultModule):
     def check(self, arguments: Mapping[str, Any]) -> None:
         """Raise `TaskError` if ``free_mb`` is negative."""
         if arguments["free_mb"] < 0:
-            raise TaskError(f"{self.name}: free_mb is {arguments['free_mb']:g}", hint="0 or more")
+            raise TaskError(
+                f"{self.name}: free_mb is {arguments['free_mb']:g}", hint="use 0 or more"
+            )
 
-    def strike(
+    def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         """Fill the data disks of the selected nodes."""

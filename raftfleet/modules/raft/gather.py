@@ -72,10 +72,10 @@ class RaftGather(RaftModule):
             better = most > max(counts.values())
             choose = min if better or choose is max else max
         if scattered and not context.check_mode:
-            self.control.give_up(f"no node leads every group: {scattered}")
+            self.control.give_up(f"no node is leader of every Raft group: {scattered}")
         return Result(
             Status.CHANGED if restarted else Status.OK,
-            msg=f"no node leads every group: {scattered}" if scattered else "",
+            msg=f"no node is leader of every Raft group: {scattered}" if scattered else "",
             values={
                 "met": not scattered,
                 "node": "" if scattered else self.control.view.leader,
@@ -94,7 +94,7 @@ class RaftGather(RaftModule):
         control.start([victim], timeout=None)
         missing = missing or control.waits.converged(None) or control.waits.agreement(None)
         if missing:
-            raise TaskError(f"{victim} was restarted: {missing}")
+            raise TaskError(f"the cluster did not recover after {victim} was restarted: {missing}")
 
 
 def _counts(view: RaftView) -> Counter[str]:
@@ -106,4 +106,4 @@ def _scattered(view: RaftView) -> str:
     """Describe the leader of each Raft group, or return "" if all have the same leader."""
     if len(set(view.leaders.values())) == 1 and view.leader:
         return ""
-    return ", ".join(f"{view.leaders[group] or 'nobody'} leads {group}" for group in view.groups)
+    return ", ".join(f"{view.leaders[group] or 'no node'} leads {group}" for group in view.groups)

@@ -42,19 +42,26 @@ class RaftKillProcess(FaultModule):
     def check(self, arguments: Mapping[str, Any]) -> None:
         """Raise `TaskError` unless ``process`` names one of the system's supervised processes."""
         system, process = self.control.system, arguments["process"]
-        own, *beside = system.processes or ("",)
-        if process is None or process in beside:
+        main_process, *supervised = system.processes or ("",)
+        if process is None or process in supervised:
             return
-        if process == own:
-            hint = f"raft_kill with raft_process: {own} in the inventory kills it alone"
-            raise TaskError(f"{self.name}: nothing would start {own} again", hint=hint)
-        if close := nearest(process, beside):
+        if process == main_process:
+            hint = f"to kill only {main_process}, use raft_kill and set raft_process: {main_process} in the inventory"
+            raise TaskError(
+                f"{self.name}: {main_process} is the main process, so no supervisor would restart it",
+                hint=hint,
+            )
+        if close := nearest(process, supervised):
             hint = f"did you mean {close}?"
         else:
-            hint = f"it has {', '.join(beside)}" if beside else "raft_kill kills the node"
+            hint = (
+                f"choose from {', '.join(supervised)}"
+                if supervised
+                else "use raft_kill to kill the node"
+            )
         raise TaskError(f"{self.name}: {system.name} has no process {process!r}", hint=hint)
 
-    def strike(
+    def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         """Kill the process on each selected node that is up."""

@@ -37,7 +37,7 @@ class RaftLoseStore(FaultModule):
     name = "raft_lose_store"
     arguments = fault_arguments(seconds=SECONDS)
 
-    def strike(
+    def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         """Partition the selected nodes from their coordinator."""

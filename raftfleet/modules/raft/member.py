@@ -57,7 +57,7 @@ class RaftMember(RaftModule):
             return self.without("membership")
         view = control.look()
         chosen = select(view, arguments["node"])
-        wanted = self.within_limit(one for one in chosen if control.members.state(one) is not to)
+        wanted = self.within_limit(node for node in chosen if control.members.state(node) is not to)
         for node in wanted:
             fault = RemoveMember(node, arguments["timeout"])
             if to is MemberState.ABSENT:
@@ -87,19 +87,22 @@ def _check_addition(control: Control, node: str, to: MemberState, *, allow_lag: 
     state = control.members.state(node)
     if to is MemberState.VOTER:
         if state is MemberState.ABSENT:
-            raise TaskError(f"{node} is no learner", hint="add it first: state: learner")
+            raise TaskError(
+                f"{node} cannot be promoted because it is not a learner",
+                hint="add it first with state: learner",
+            )
         if not allow_lag and (lag := control.members.lags(node)):
             raise TaskError(
-                f"{node} has not caught up, and as a voter it could cost the quorum: {lag}",
-                hint=f"first raft_wait: {{for: caught_up, node: {node}}}, or say allow_lag: true",
+                f"{node} has not caught up, so promoting it could break the quorum: {lag}",
+                hint=f"run raft_wait: {{for: caught_up, node: {node}}} first, or set allow_lag: true",
             )
     elif state is MemberState.VOTER:
         raise TaskError(
             f"{node} is a voter, and a voter cannot become a learner",
-            hint="remove it first: state: absent",
+            hint="remove it first with state: absent",
         )
     elif control.members.has_old_data(node):
         raise TaskError(
             f"{node} still has its data from before it was removed",
-            hint=f"remove them first: raft_wipe: {{node: {node}}}",
+            hint=f"wipe it first with raft_wipe: {{node: {node}}}",
         )

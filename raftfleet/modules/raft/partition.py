@@ -46,7 +46,7 @@ class RaftPartition(FaultModule):
         seconds=SECONDS,
     )
 
-    def strike(
+    def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         """Partition the selected nodes from ``others``."""
@@ -55,8 +55,8 @@ class RaftPartition(FaultModule):
         others = [name for name in chosen if name not in nodes]
         if not others:
             raise TaskError(
-                f"{self.name}: nobody is left to cut {', '.join(nodes)} off from",
-                hint="name fewer nodes, or others:",
+                f"{self.name}: no other node is left to partition {', '.join(nodes)} from",
+                hint="select fewer nodes in `node`, or different nodes in `others`",
             )
         fault = Partition(nodes, others, arguments["direction"])
         return for_a_while(self.control, nodes, fault, arguments["seconds"], context)

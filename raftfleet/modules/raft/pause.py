@@ -38,7 +38,7 @@ class RaftPause(FaultModule):
     name = "raft_pause"
     arguments = fault_arguments(seconds=SECONDS)
 
-    def strike(
+    def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         """Pause the selected nodes that are up."""

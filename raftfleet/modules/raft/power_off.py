@@ -38,7 +38,7 @@ class RaftPowerOff(FaultModule):
     name = "raft_power_off"
     arguments = fault_arguments(seconds=SECONDS)
 
-    def strike(
+    def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         """Simulate a power loss on the selected nodes that are up."""

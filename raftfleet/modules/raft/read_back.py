@@ -43,8 +43,12 @@ class RaftReadBack(RaftModule):
         if context.check_mode:
             return Result(values={"lacks": {}, "at_rest": True})
         alone = control.writes.without_quorum()
-        lacks, not_at_rest = control.writes.read_back(arguments["timeout"])
-        short = [f"{node} lacks {count}" for node, count in lacks.items() if count]
+        missing, not_at_rest = control.writes.read_back(arguments["timeout"])
+        short = [
+            f"{node} is missing {count} of the acknowledged writes"
+            for node, count in missing.items()
+            if count
+        ]
         msg = "; ".join(filter(None, [not_at_rest, *short]))
-        values = {"lacks": lacks, "at_rest": not_at_rest is None, "without_quorum": alone}
+        values = {"lacks": missing, "at_rest": not_at_rest is None, "without_quorum": alone}
         return Result(msg=msg, values=values, timed_out=not_at_rest is not None and not alone)

@@ -37,7 +37,7 @@ class RaftResetHost(FaultModule):
     name = "raft_reset_host"
     arguments = fault_arguments()
 
-    def strike(
+    def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         """Reset the hosts of the selected nodes that are up."""

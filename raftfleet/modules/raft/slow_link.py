@@ -55,11 +55,11 @@ class RaftSlowLink(FaultModule):
         delay, jitter, loss = (arguments[name] for name in ("delay", "jitter", "loss"))
         if not (0 <= jitter < delay <= 2 and 0 <= loss <= 50):
             raise TaskError(
-                f"{self.name}: delay {delay:g}, jitter {jitter:g}, loss {loss:g}",
-                hint="delay: up to 2 seconds, jitter: less than that, loss: up to 50 percent",
+                f"{self.name}: a value is out of range: delay {delay:g}, jitter {jitter:g}, loss {loss:g}",
+                hint="use a delay of up to 2 seconds, a jitter below the delay, and up to 50 percent loss",
             )
 
-    def strike(
+    def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         """Delay the traffic from ``others`` to the selected nodes."""
@@ -69,8 +69,8 @@ class RaftSlowLink(FaultModule):
         others = [name for name in chosen if name not in nodes]
         if not others:
             raise TaskError(
-                f"{self.name}: nobody is left to whom links of {', '.join(nodes)} could be slow",
-                hint="name fewer nodes, or others:",
+                f"{self.name}: no other node is left whose traffic to {', '.join(nodes)} could be delayed",
+                hint="select fewer nodes in `node`, or different nodes in `others`",
             )
         fault = SlowLink(nodes, others, delay, jitter, loss)
         return for_a_while(self.control, nodes, fault, arguments["seconds"], context)

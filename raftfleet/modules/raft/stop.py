@@ -49,11 +49,11 @@ class RaftStop(FaultModule):
     def look(self) -> RaftView:
         """Return the cluster state, freshly queried only if the quorum guard is active.
 
-        Otherwise `strike` runs its own query, which tolerates unreachable hosts.
+        Otherwise `inject_fault` runs its own query, which tolerates unreachable hosts.
         """
         return self.control.look() if self.control.guarded else self.control.view
 
-    def strike(
+    def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
         """Stop the selected nodes one at a time."""

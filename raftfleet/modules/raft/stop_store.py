@@ -43,9 +43,14 @@ class RaftStopStore(RaftModule):
         control = self.control_as(context)
         if not control.system.votes(control.nodes[0]).elsewhere:
             name = control.system.name
-            return self.skipped(f"the nodes of {name} have no store that chooses their leader")
+            return self.skipped(
+                f"{name} does not use a DCS or other coordinator to choose its leader"
+            )
         if control.limit is not None:
-            raise TaskError(f"{self.name}: the store would be changed, outside of --limit")
+            raise TaskError(
+                f"{self.name}: the DCS would be changed, but --limit excludes it",
+                hint="omit --limit",
+            )
         if context.check_mode:
             return Result(Status.CHANGED, values={"stopped": []})
         stopped = control.stop_store(arguments["members"], arguments["seconds"])

@@ -57,14 +57,14 @@ class RaftUnit(RaftModule):
             (unit.path, unit.text(process.console).encode(), _UNIT),
         )
         looking = replace(context, check_mode=True)
-        seen = [_delivered(OnHost(looking), *one) for one in files]
-        changed = any(one.status is Status.CHANGED for one in seen)
+        seen = [_ensure_file(OnHost(looking), *file) for file in files]
+        changed = any(result.status is Status.CHANGED for result in seen)
         if changed and not context.check_mode:
             control.acquire_lock()
             host = OnHost(context, fenced=control.cluster.process(node.name).shell.fenced)
-            for one in files:
-                _delivered(host, *one)
-            host.ask("systemctl daemon-reload", "have systemd read its unit files")
+            for file in files:
+                _ensure_file(host, *file)
+            host.ask("systemctl daemon-reload", "reload the systemd configuration")
         return Result(
             Status.CHANGED if changed else Status.OK,
             values={"unit": unit.name, "path": str(unit.path)},
@@ -77,7 +77,7 @@ def _check(host: OnHost, path: PurePosixPath) -> None:
     name = host.transport.host
     if not host.run("test -d /run/systemd/system").ok:
         raise TaskError(
-            f"{name} is not run by systemd", hint="remove raft_service_manager for this host"
+            f"{name} does not run systemd", hint="remove raft_service_manager for this host"
         )
     quoted_path = word(str(path))
     if host.run(f"test -e {quoted_path} && ! grep -q '^# raftfleet: ' {quoted_path}").ok:
@@ -86,7 +86,9 @@ def _check(host: OnHost, path: PurePosixPath) -> None:
         )
 
 
-def _delivered(host: OnHost, path: PurePosixPath, content: bytes, attributes: Attributes) -> Result:
+def _ensure_file(
+    host: OnHost, path: PurePosixPath, content: bytes, attributes: Attributes
+) -> Result:
     folder = word(str(path.parent))
     if host.context.check_mode:
         if not host.run(f"test -d {folder}").ok:

@@ -82,26 +82,28 @@ def _check_ways(control: Control, ways: Sequence[str], *, back: bool) -> list[st
 
     Raises `TaskError` if a required procedure is missing, or if its file is not a task list.
     """
-    first, (there, again) = control.nodes[0].variables, (*ways, "", "")[:2]
-    others = is_foreign(first)
-    if others and "raft_role" not in first and not there:
+    first, (upgrade, downgrade) = control.nodes[0].variables, (*ways, "", "")[:2]
+    external = is_foreign(first)
+    if external and "raft_role" not in first and not upgrade:
         raise TaskError(
-            "others deployed the nodes, and nothing says how one of them is upgraded",
-            hint="name a file with tasks, or a command: -e upgrade=upgrade-one-node.yml",
+            "the nodes are externally managed, and no upgrade procedure is given",
+            hint="pass a task file or a command that upgrades one node: -e upgrade=upgrade-one-node.yml",
         )
-    unsaid = "nothing says how a node goes back: -e downgrade=FILE, with tasks for one node"
-    if others and back and not again:
-        raise TaskError(unsaid)
+    no_rollback = (
+        "no rollback procedure is given: pass the tasks for one node with -e downgrade=FILE"
+    )
+    if external and back and not downgrade:
+        raise TaskError(no_rollback)
     for path in (Path(way) for way in ways if way.endswith(_TASKS)):
         tasks = load_yaml(path)
         if not isinstance(tasks, list) or any("hosts" in task for task in tasks):
             raise TaskError(
-                f"{path} is a playbook, and only the tasks for one node are wanted",
-                hint="put these into a file, or say how you run it: "
+                f"{path} is a playbook, but a list of tasks for one node is required",
+                hint="move the tasks into a separate file, or pass the command that runs the playbook: "
                 f"""-e 'upgrade="ansible-playbook {path} -l {{{{ inventory_hostname }}}}"'""",
             )
     return (
-        [f"{unsaid}; one that does not come up is only started again"]
-        if others and not again
+        [f"{no_rollback}. Without it, a node that fails to start is only restarted"]
+        if external and not downgrade
         else []
     )

@@ -95,7 +95,7 @@ class RaftWait(RaftModule):
                 missing = _together(control.writes.recovery(node, timeout) for node in served)
             case _:
                 missing = control.waits.converged(timeout)
-        msg = f"not before the deadline: {missing}" if missing else ""
+        msg = f"condition not met: {missing}" if missing else ""
         values = {"met": not missing, "last_seen": missing or ""}
         return Result(msg=msg, values=values, timed_out=bool(missing))
 
@@ -104,16 +104,16 @@ class RaftWait(RaftModule):
         if not results:
             raise TaskError(
                 f"{self.name}: no fault is waiting in the background",
-                hint="one does that has while:, async: SECONDS and poll: 0",
+                hint="start a fault task with `while`, `async: SECONDS` and `poll: 0` first",
             )
-        missed = [one for one in results if one.status is Status.SKIPPED]
-        nodes = [node for one in results for node in one.acted_on]
+        missed = [result for result in results if result.status is Status.SKIPPED]
+        nodes = [node for result in results for node in result.acted_on]
         values = {
             "met": not missed,
-            "last_seen": "; ".join(one.msg for one in missed),
+            "last_seen": "; ".join(result.msg for result in missed),
             "node": nodes[0] if nodes else "",
             "nodes": nodes,
-            "groups": next((one.values["groups"] for one in results if one.acted_on), []),
+            "groups": next((result.values["groups"] for result in results if result.acted_on), []),
         }
         status = Status.SKIPPED if missed else Status.CHANGED
         return Result(status, str(values["last_seen"]), values, acted_on=tuple(nodes))

@@ -52,7 +52,7 @@ class RaftWipe(RaftModule):
         for node in nodes:
             if self.control.members.state(node) not in {None, MemberState.ABSENT}:
                 raise TaskError(
-                    f"{node} could not start without its data: the others count it among the members",
-                    hint=f"first raft_member: {{node: {node}, state: absent}}, or run the drill "
-                    "replace-member",
+                    f"{node} is still a cluster member and could not start without its data",
+                    hint=f"remove it first with raft_member: {{node: {node}, state: absent}}, "
+                    "or run the drill replace-member",
                 )

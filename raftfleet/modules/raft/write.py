@@ -66,7 +66,7 @@ class RaftWrite(RaftModule):
                 raise TaskError(
                     f"{count} writes while {', '.join(view.down)} is down would exceed the entry "
                     f"budget, of which {room} are left",
-                    hint="start it first, or say exceed_budget: true to have the log purged",
+                    hint="start the node first, or set exceed_budget: true to allow log compaction",
                 )
         context.progress(f"writing {count} times through {', '.join(wanted)}")
         kind = arguments["kind"] or min(writes.kinds)

@@ -1,4 +1,4 @@
-"""Every module that breaks something can wait until a node does something."""
+"""Every fault module can wait for a condition before it injects its fault."""
 
 from __future__ import annotations
 
@@ -20,17 +20,17 @@ if TYPE_CHECKING:
 
 
 class Waiting(Scene):
-    """Controls whose triggers see a condition of ``node`` at once."""
+    """A fake `Control` whose triggers fire immediately for ``node``."""
 
     def __init__(self, node: str = "n2", markers: tuple[str, ...] = ()) -> None:
         super().__init__()
         self.guarded = True
-        self.node_seen, self.missed = node, "" if node else "nobody was seen rejoining within 5 s"
+        self.node_seen, self.missed = node, "" if node else "no node was seen rejoining within 5 s"
         self.triggers = self
         self.system.name = "toy"
         self.system.logs = SimpleNamespace(markers=dict.fromkeys(markers, "text"))
         self.given_up = ""
-        self.struck_nodes: tuple[str, ...] = ()
+        self.target_nodes: tuple[str, ...] = ()
         self.left: list[Callable[[], Any]] = []
 
     def arm(self, *asked: object) -> Waiting:
@@ -41,7 +41,7 @@ class Waiting(Scene):
         return self.node_seen
 
     def struck(self, nodes: tuple[str, ...], reason: str = "") -> None:
-        self.struck_nodes, self.missed = nodes, reason
+        self.target_nodes, self.missed = nodes, reason
 
     def beside(self, work: Callable[[], Any]) -> None:
         self.left.append(work)
@@ -54,52 +54,51 @@ class Waiting(Scene):
         return self.guarded
 
 
-def test_all_faults_share_it() -> None:
+def test_all_fault_modules_accept_the_waiting_arguments() -> None:
     modules = raft_modules(lambda: pytest.fail("nothing runs"))
     faults = {name for name in modules if "seconds" in modules[name].arguments}
-    faults.remove("raft_stop_store")  # strikes no node of the cluster
+    faults.remove("raft_stop_store")  # targets the DCS, not a node of the cluster
     assert faults >= {"raft_pause", "raft_partition"}
     for name in (*faults, "raft_stop", "raft_kill"):
         assert isinstance(modules[name], FaultModule), name
         assert modules[name].arguments.keys() >= WAITING.keys()
 
 
-def test_it_strikes_the_node_that_was_seen() -> None:
+def test_the_fault_targets_the_node_that_met_the_condition() -> None:
     control = Waiting("n2")
     result = run(control, "raft_kill", node="any", within=5.0, **{"while": "rejoining"})
     assert control.did == [("raft_kill", "rejoining", "any", 5.0), ("n2", "KILL", 10.0)]
-    assert (result.acted_on, control.struck_nodes) == (("n2",), ("n2",))
+    assert (result.acted_on, control.target_nodes) == (("n2",), ("n2",))
 
 
-def test_any_node_is_named_so_that_it_can_be_struck_again() -> None:
+def test_the_node_chosen_by_any_is_reported() -> None:
     control = Scene()
     results = [run(control, "raft_kill", node="any") for _ in range(50)]
-    struck = [one.acted_on[0] for one in results]
-    assert set(struck) == {"n1", "n2", "n3"}
-    assert results[0].values["warnings"] == [
-        f"any node was {struck[0]} this time; to strike it again, name it"
-    ]
+    targets = [result.acted_on[0] for result in results]
+    assert set(targets) == {"n1", "n2", "n3"}
+    (warning,) = results[0].values["warnings"]
+    assert f"selected {targets[0]}" in warning
     assert "warnings" not in run(control, "raft_kill", node="n2").values
 
 
-def test_with_who_it_strikes_another() -> None:
+def test_who_separates_the_observed_node_from_the_target() -> None:
     control = Waiting("n2")
     run(control, "raft_kill", node="leader", who="n2", **{"while": "rejoining"})
     assert control.did == [("raft_kill", "rejoining", "n2", None), ("n1", "KILL", 10.0)]
 
 
-def test_what_did_not_come_breaks_nothing_and_ends_the_drill_by_name() -> None:
+def test_an_unmet_condition_injects_nothing_and_aborts_the_drill() -> None:
     control = Waiting("")
     result = run(control, "raft_kill", node="any", **{"while": "rejoining"})
     assert result.status is Status.SKIPPED
-    assert control.given_up == "raft_kill: nobody was seen rejoining within 5 s"
+    assert control.given_up == "raft_kill: no node was seen rejoining within 5 s"
     assert len(control.did) == 1
     control.guarded = False  # outside of a drill there is no verdict that could say it
     result = run(control, "raft_kill", node="any", **{"while": "rejoining"})
     assert result.status is Status.FAILED
 
 
-def test_what_the_system_cannot_show_is_skipped_by_name() -> None:
+def test_a_condition_that_the_adapter_cannot_detect_is_skipped() -> None:
     control = Waiting()
     result = run(control, "raft_pause", node="n1", **{"while": "taking a snapshot"})
     assert result.status is Status.SKIPPED
@@ -107,7 +106,7 @@ def test_what_the_system_cannot_show_is_skipped_by_name() -> None:
     assert (control.given_up, control.did) == (why, [])
 
 
-def test_left_in_the_background_it_is_waited_for_later() -> None:
+def test_raft_wait_waits_for_a_background_fault() -> None:
     control = Waiting("n2")
     run(control, "raft_kill", background=60.0, node="any", **{"while": "rejoining"})
     assert control.did == [("raft_kill", "rejoining", "any", 60.0)]
@@ -116,17 +115,17 @@ def test_left_in_the_background_it_is_waited_for_later() -> None:
     assert control.did[1:] == [("n2", "KILL", 10.0)]
 
 
-def test_waiting_for_a_fault_that_nobody_left_is_refused() -> None:
+def test_waiting_without_a_background_fault_is_rejected() -> None:
     with pytest.raises(TaskError, match="no fault is waiting"):
         run(Waiting(), "raft_wait", **{"for": "fault"})
 
 
 @pytest.mark.parametrize(
-    ("given", "said"),
+    ("given", "argument"),
     [({"who": "n1"}, "who"), ({"within": 3.0}, "within"), ({"background": 9.0}, "poll: 0")],
 )
-def test_how_to_wait_without_what_for_is_refused(given: dict[str, Any], said: str) -> None:
-    with pytest.raises(TaskError, match=f"{said} without while: there is nothing to wait for"):
+def test_waiting_arguments_without_while_are_rejected(given: dict[str, Any], argument: str) -> None:
+    with pytest.raises(TaskError, match=f"{argument} can be used only together with `while`"):
         run(Waiting(), "raft_stop", node="n1", **given)
 
 

@@ -1,4 +1,4 @@
-"""Faults that last for a while: undone in any case, and without an effect the drill learns nothing."""
+"""Timed faults are always undone, and a fault without effect makes the drill inconclusive."""
 
 from __future__ import annotations
 
@@ -23,16 +23,16 @@ VIEW = RaftView(nodes=("n1", "n2"), groups=("g",), leaders={"g": "n1"}, down=())
 
 
 class Scene:
-    """Controls and a fault that write down what happens to them."""
+    """A fake that acts as both `Control` and `Fault`, and records the calls it receives."""
 
     kind = "pause"
     targets = ("n1",)
     view = VIEW
 
     def __init__(
-        self, *, works: bool = True, interrupted: bool = False, lacks: str = "", drill: bool = True
+        self, *, works: bool = True, interrupted: bool = False, reason: str = "", drill: bool = True
     ) -> None:
-        self.works, self.interrupted, self.lacks, self.drill = works, interrupted, lacks, drill
+        self.works, self.interrupted, self.reason, self.drill = works, interrupted, reason, drill
         self.did: list[Any] = []
         self.waits = self
         self.given_up = ""
@@ -45,7 +45,7 @@ class Scene:
         self.did.append("lock")
 
     def missing(self, _: object) -> str:
-        return self.lacks
+        return self.reason
 
     def inject(self, _: object) -> bool:
         self.did.append("inject")
@@ -74,7 +74,7 @@ class Scene:
         )
 
 
-def test_it_lasts_for_its_seconds_or_stays() -> None:
+def test_a_fault_is_undone_only_if_seconds_is_given() -> None:
     scene, staying = Scene(), Scene()
     done = scene.run(3.0)
     assert scene.did == ["guard", "lock", "inject", 3.0, ("undo", "n1")]
@@ -98,14 +98,14 @@ def test_without_an_effect_the_drill_is_inconclusive_and_no_task_fails() -> None
     assert Scene(works=False, drill=False).run(3.0).status is Status.FAILED
 
 
-def test_what_a_host_cannot_do_is_skipped_by_name_in_a_drill_and_fails_elsewhere() -> None:
-    scene = Scene(lacks="n1: its host lacks nft")
+def test_a_missing_prerequisite_skips_the_task_in_a_drill_and_fails_it_elsewhere() -> None:
+    scene = Scene(reason="n1: nft is missing")
     result = scene.run(3.0)
     assert (result.status, result.values["node"]) == (Status.SKIPPED, "n1")
-    assert scene.given_up == "pause of n1 was skipped: n1: its host lacks nft"
+    assert scene.given_up == "pause of n1 was skipped: n1: nft is missing"
     assert scene.did == ["guard"]
     with pytest.raises(PrerequisiteError, match="nft"):
-        Scene(lacks="n1: its host lacks nft", drill=False).run(3.0)
+        Scene(reason="n1: nft is missing", drill=False).run(3.0)
 
 
 def test_check_mode_breaks_nothing() -> None:
@@ -114,8 +114,8 @@ def test_check_mode_breaks_nothing() -> None:
     assert scene.did == []
 
 
-def test_in_check_mode_it_is_told_what_a_host_lacks() -> None:
-    scene = Scene(lacks="n1: its host lacks nft")
+def test_check_mode_reports_a_missing_prerequisite() -> None:
+    scene = Scene(reason="n1: nft is missing")
     result = scene.run(3.0, check=True)
-    assert (result.status, result.msg) == (Status.SKIPPED, "n1: its host lacks nft")
+    assert (result.status, result.msg) == (Status.SKIPPED, "n1: nft is missing")
     assert (scene.did, scene.given_up) == ([], "")

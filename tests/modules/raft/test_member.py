@@ -1,4 +1,4 @@
-"""`raft_member` checks before it changes, changes only what differs, and skips what cannot be undone."""
+"""`raft_member` validates each change, is idempotent and skips removals that it cannot undo."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ ABSENT, LEARNER, VOTER = MemberState.ABSENT, MemberState.LEARNER, MemberState.VO
 
 
 class Members(Scene):
-    """Controls of a cluster whose nodes are what ``states`` says."""
+    """A fake `Control` whose nodes have the membership states in ``states``."""
 
     def __init__(self, **states: MemberState) -> None:
         super().__init__()
@@ -65,7 +65,7 @@ class Members(Scene):
         self.given_up = reason
 
 
-def test_a_node_goes_all_the_way_and_is_changed_only_once() -> None:
+def test_removal_addition_and_promotion_are_idempotent() -> None:
     control = Members()
     for state in (ABSENT, ABSENT, LEARNER, VOTER, VOTER):
         result = run(control, "raft_member", node="n2", state=state, timeout=3.0)
@@ -85,12 +85,12 @@ def test_the_groups_that_a_removed_node_led_are_returned() -> None:
         ({"no_quorum": "yes"}, ABSENT, "would cost the quorum"),
         ({}, LEARNER, "a voter cannot become a learner"),
         ({"states": {"n3": ABSENT}, "old_data": True}, LEARNER, "from before it was removed"),
-        ({"states": {"n3": ABSENT}}, VOTER, "is no learner"),
+        ({"states": {"n3": ABSENT}}, VOTER, "is not a learner"),
         ({"states": {"n3": LEARNER}, "lag": "is at 3 of 9"}, VOTER, "quorum: n3 is at 3 of 9"),
     ],
 )
 @pytest.mark.parametrize("check", [False, True])
-def test_what_would_do_harm_is_refused_with_the_reason(
+def test_an_unsafe_change_is_rejected_with_the_reason(
     scene: dict[str, Any], state: MemberState, text: str, check: bool
 ) -> None:
     control = Members()
@@ -111,12 +111,12 @@ def test_a_learner_that_lags_becomes_a_voter_only_when_asked_for() -> None:
 @pytest.mark.parametrize(
     ("scene", "why"),
     [
-        ({"ours": False}, "raftfleet wipes only what it deployed"),
-        ({"variables": {next(iter(FOREIGN)): "toy"}}, "raftfleet wipes only what it deployed"),
-        ({"system": SimpleNamespace(name="toy", deploy=None, membership=1)}, "no part deploy"),
+        ({"ours": False}, "wipes only nodes that it deployed"),
+        ({"variables": {next(iter(FOREIGN)): "toy"}}, "wipes only nodes that it deployed"),
+        ({"system": SimpleNamespace(name="toy", deploy=None, membership=1)}, "no part `deploy`"),
     ],
 )
-def test_what_could_not_be_put_back_is_skipped_and_ends_the_drill(
+def test_a_removal_that_cannot_be_undone_is_skipped_and_aborts_the_drill(
     scene: dict[str, Any], why: str
 ) -> None:
     control = Members()
@@ -131,11 +131,9 @@ def test_what_could_not_be_put_back_is_skipped_and_ends_the_drill(
 
 def test_a_member_is_wiped_only_if_its_cluster_would_take_it_back() -> None:
     control = Members()
-    with pytest.raises(TaskError, match="n3 could not start without its data") as caught:
+    with pytest.raises(TaskError, match="n3 is still a cluster member") as caught:
         run(control, "raft_wipe", node="n3", check=True)
-    assert caught.value.hint == (
-        "first raft_member: {node: n3, state: absent}, or run the drill replace-member"
-    )
+    assert "raft_member: {node: n3, state: absent}" in str(caught.value.hint)
     control.states["n3"] = ABSENT
     run(control, "raft_wipe", node="n3")
     control.states["n3"] = VOTER
@@ -144,7 +142,7 @@ def test_a_member_is_wiped_only_if_its_cluster_would_take_it_back() -> None:
     assert control.did == [("wipe", "n3")] * 2
 
 
-def test_a_system_without_the_part_is_named() -> None:
+def test_the_task_is_skipped_without_a_membership_part() -> None:
     control = Members()
     control.system.membership = None
     assert run(control, "raft_member", node="n3", state="absent").status is Status.SKIPPED

@@ -1,4 +1,4 @@
-"""Modules that act on a cluster choose nodes from one status, and act on no others."""
+"""The `raft_*` modules select nodes from one cluster state, and act only on those nodes."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ GROUPS = ("metadata_0", "offset_0")
 
 
 class Scene:
-    """Controls that write down what they are asked to do."""
+    """A fake `Control` that records the calls it receives."""
 
     def __init__(
         self,
@@ -85,7 +85,7 @@ class Scene:
         return False
 
     def acquire_lock(self) -> None:
-        """Nobody else has the cluster lock."""
+        """Succeed, as if the cluster lock were free."""
 
     def stop(self, name: str, signal: str, grace: float, *, heals: bool) -> Stopped:
         assert heals is self.heals
@@ -184,7 +184,7 @@ def test_stop_continues_when_one_host_is_dead() -> None:
     assert control.did == [("n2", "INT", 5.0), ("n1", "INT", 5.0)]
     control.did.clear()
     run(control, "raft_stop", node=["n1", "n2"], grace=5.0)
-    assert len(control.did) == 2, "whoever does not name the dead one need not hear of it"
+    assert len(control.did) == 2, "an unreachable host matters only if its node is selected"
 
 
 def test_a_drill_stops_no_node_while_a_host_does_not_answer() -> None:
@@ -209,19 +209,19 @@ def test_no_node_outside_of_the_limit_is_changed(
     name: str, node: str | list[str], spared: str, check: bool
 ) -> None:
     control = Scene(down=("n3",), limit=("n2",))
-    with pytest.raises(TaskError, match=f": {spared} would be changed, outside of --limit"):
+    with pytest.raises(TaskError, match=f": {spared} would be changed, but --limit"):
         run(control, name, check=check, node=node)
     assert control.did == []
 
 
 def test_gathering_leads_restarts_no_node_outside_of_the_limit() -> None:
     control = Scene(limit=("n3",))
-    with pytest.raises(TaskError, match="n2 would be changed, outside of --limit"):
+    with pytest.raises(TaskError, match="n2 would be changed, but --limit"):
         run(control, "raft_gather")
     assert control.did == []
 
 
-def test_what_the_limit_leaves_is_changed() -> None:
+def test_nodes_within_the_limit_are_changed() -> None:
     control = Scene(down=("n3",), limit=("n2", "n3"))
     run(control, "raft_start", node="all")
     run(control, "raft_stop", node="n2")
@@ -244,12 +244,12 @@ def test_check_mode_touches_nothing_and_says_what_would_change(name: str, node: 
 
 
 def test_a_wait_that_expires_is_a_sample_and_not_a_failure() -> None:
-    control = Scene(missing="nobody leads metadata_0")
+    control = Scene(missing="no node leads metadata_0")
     result = run(control, "raft_wait", False, **FAILOVER)
     assert control.did == [("failover", "n1", 2.0)]
     assert result.status is Status.OK
-    assert result.values == {"met": False, "last_seen": "nobody leads metadata_0"}
-    assert "nobody leads metadata_0" in result.msg
+    assert result.values == {"met": False, "last_seen": "no node leads metadata_0"}
+    assert "no node leads metadata_0" in result.msg
 
 
 def test_a_successful_wait_has_no_message() -> None:
@@ -354,11 +354,11 @@ def test_write_needs_a_count(count: int) -> None:
         run(Scene(), "raft_write", count=count)
 
 
-def test_read_back_says_what_is_lacking_and_does_not_fail() -> None:
+def test_read_back_reports_missing_writes_and_does_not_fail() -> None:
     result = run(Scene(missing="n3 is behind"), "raft_read_back")
     assert result.status is Status.OK
     assert result.values == {"lacks": {"n1": 0, "n2": 3}, "at_rest": False, "without_quorum": []}
-    assert result.msg == "n3 is behind; n2 lacks 3"
+    assert result.msg.startswith("n3 is behind; n2 is missing 3 ")
     assert result.timed_out
 
 
@@ -385,7 +385,7 @@ def test_heal_ends_the_faults_of_the_nodes_that_it_names() -> None:
 
 
 class Electing(Scene):
-    """Controls of a cluster in which a stopped node's groups go where the test says."""
+    """A fake `Control` in which the test chooses the winner of each election."""
 
     def __init__(self, *elections: str) -> None:
         super().__init__()
@@ -430,7 +430,7 @@ def test_gather_gives_up_when_no_node_leads_all_groups() -> None:
     control = Electing("n3", "n2")
     result = run(control, "raft_gather", tries=2)
     assert result.values["met"] is False
-    assert control.given_up == ("no node leads every group: n2 leads metadata_0, n3 leads offset_0")
+    assert control.given_up.endswith(": n2 leads metadata_0, n3 leads offset_0")
     looking = Electing()
     assert run(looking, "raft_gather", tries=0).values["met"] is False
     assert looking.did == []

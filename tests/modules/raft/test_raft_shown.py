@@ -22,7 +22,7 @@ HOSTS = "raft: {hosts: {n1: {}, n2: {}, n3: {}}}\n"
 
 
 def shown(folder: Path, control: Scene, task: str) -> str:
-    """Play a task and return what is printed of its results, the recap included."""
+    """Run a task and return its console output, including the recap."""
     stage = Stage(folder)
     stage.write("hosts.yml", HOSTS)
     for module in raft_modules(lambda: cast("Control", control)).values():
@@ -38,7 +38,7 @@ def shown(folder: Path, control: Scene, task: str) -> str:
 
 
 @pytest.mark.parametrize(
-    ("task", "says"),
+    ("task", "expected"),
     [
         ("raft_stop: {node: n2}", "changed: [n1 -> n2]"),
         ("raft_kill: {node: n2}", "changed: [n1 -> n2]"),
@@ -50,29 +50,29 @@ def shown(folder: Path, control: Scene, task: str) -> str:
         ("raft_heal: {}", "changed: [n1 -> n2]"),
     ],
 )
-def test_the_host_that_was_acted_on_is_shown(tmp_path: Path, task: str, says: str) -> None:
-    assert shown(tmp_path, Scene(down=("n3",)), task).splitlines()[0] == says
+def test_the_host_that_was_acted_on_is_shown(tmp_path: Path, task: str, expected: str) -> None:
+    assert shown(tmp_path, Scene(down=("n3",)), task).splitlines()[0] == expected
 
 
 @pytest.mark.parametrize(
-    ("task", "says"),
+    ("task", "expected"),
     [
-        ("raft_wait: {for: agreement}", "[n1] => not before the deadline: n3 is behind"),
-        ("raft_read_back: {}", "[n1] => n3 is behind; n2 lacks 3"),
+        ("raft_wait: {for: agreement}", "[n1] => condition not met: n3 is behind"),
+        ("raft_read_back: {}", "[n1] => n3 is behind; n2 is missing 3 of the acknowledged writes"),
         ("raft_stop: {node: n3}", "[n1 -> n3] => still alive 25 s after SIGINT: n3"),
     ],
 )
-def test_a_wait_that_timed_out_is_not_shown_as_ok(tmp_path: Path, task: str, says: str) -> None:
-    said = shown(tmp_path, Scene(missing="n3 is behind"), task)
-    assert said.splitlines()[0] == f"timed out: {says}"
-    assert "ok=0 " in said
-    assert "timed_out=1" in said
+def test_a_wait_that_timed_out_is_not_shown_as_ok(tmp_path: Path, task: str, expected: str) -> None:
+    output = shown(tmp_path, Scene(missing="n3 is behind"), task)
+    assert output.splitlines()[0] == f"timed out: {expected}"
+    assert "ok=0 " in output
+    assert "timed_out=1" in output
 
 
 def test_a_wait_that_was_met_is_ok(tmp_path: Path) -> None:
-    said = shown(tmp_path, Scene(), "raft_wait: {for: agreement}")
-    assert said.startswith("ok: [n1]\n")
-    assert "timed" not in said
+    output = shown(tmp_path, Scene(), "raft_wait: {for: agreement}")
+    assert output.startswith("ok: [n1]\n")
+    assert "timed" not in output
 
 
 @pytest.mark.parametrize(
