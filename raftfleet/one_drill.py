@@ -1,4 +1,4 @@
-"""One drill as a function call, for people's own test suites: `raftfleet.drill`."""
+"""`raftfleet.drill()`: run one drill from Python, for example in a test suite."""
 
 from __future__ import annotations
 
@@ -17,16 +17,16 @@ __all__ = ["Drilled", "drill"]
 
 
 class Drilled(DrillAnswers, frozen=True):
-    """The answers about a drill that was run, and its run folder.
+    """The results of a drill, and its run directory (``folder``).
 
-    As text it is the screen that `raftfleet drill` ends with, so that a failed `assert` shows it.
+    `str()` returns the verdict screen of `raftfleet drill`, for use as the message of an `assert`.
     """
 
     folder: Path
     glance: VerdictSummary
 
     def __str__(self) -> str:
-        """Return the answers as people read them."""
+        """Return the verdict screen without colours."""
         from raftfleet.report.terminal import Terminal  # noqa: PLC0415 - as above
         from raftfleet.report.verdict_screen import show_verdict_screen  # noqa: PLC0415 - only for who reads
 
@@ -46,10 +46,12 @@ def drill(
 ) -> Drilled:
     """Run a drill against a running cluster, as `raftfleet drill NAME -i INVENTORY` does.
 
-    ``name`` is that of a drill which ships with raftfleet, or the path of a playbook of one's own.
-    ``variables`` are those of `-e`, such as ``victim="leader"``. ``max_failover`` and
-    ``max_outage`` are limits in seconds, or texts such as "40s". Raises `RaftfleetError` when the
-    drill could not begin; what went wrong in it is part of what it returns.
+    ``name`` is the name of a built-in drill or the path of a playbook. ``variables`` are extra
+    variables as with `-e`, such as ``victim="leader"``. ``max_failover`` and ``max_outage`` are
+    limits, given in seconds or as strings such as "40s".
+
+    Raises `RaftfleetError` if the drill cannot start. Failures during the drill are reported in
+    the result.
     """
     named = [inventory] if isinstance(inventory, str | Path) else inventory
     limits = {"max_failover": max_failover, "max_outage": max_outage}

@@ -1,4 +1,4 @@
-"""Reports: views of a run's events, and of the judgement at its end."""
+"""Reports of a run: live terminal output, the verdict, and HTML, JUnit, Markdown and JSON output."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ __all__ = [
 
 
 def __getattr__(name: str) -> Any:
-    """Load what needs the checks when it is asked for: most runs have nothing to judge."""
+    """Import the reports that depend on the checks lazily, because most runs have no drill."""
     if name == "show_judgement":
         from .summary import show_judgement  # noqa: PLC0415
 

@@ -1,4 +1,4 @@
-"""The cluster at one moment: every node's own view of every group."""
+"""The table of `raftfleet status`: the state that each node reports for each Raft group."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _COLOURS = {ProcessState.ALIVE: "green", ProcessState.DOWN: "red", ProcessState.
 
 
 def show_picture(cluster_state: ClusterState, terminal: Terminal | None = None) -> None:
-    """Print each node's standing and views, and whether they agree."""
+    """Print each node's process state and Raft status, and whether the nodes agree."""
     out = terminal or Terminal()
     rows = [row for name in sorted(cluster_state.nodes) for row in _rows(cluster_state, name)]
     lines = aligned([_HEAD, *rows])

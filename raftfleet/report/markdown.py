@@ -1,4 +1,4 @@
-"""The answers about a run as Markdown, for pull requests and tickets."""
+"""The verdict of a run as Markdown, for pull requests and tickets."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _MARKS: Final = {Verdict.PASS: "", Verdict.FAIL: "**", Verdict.INCONCLUSIVE: "*"
 
 
 def markdown(glance: VerdictSummary) -> str:
-    """Return a run with drills as Markdown; text of hosts stays text, and mentions nobody."""
+    """Return a run's verdict as Markdown. Markup and @-mentions in text from hosts are escaped."""
     return "\n".join(_lines(glance)) + "\n"
 
 
@@ -57,7 +57,7 @@ def _lines(glance: VerdictSummary) -> Iterator[str]:
 def _table(
     head: Sequence[str], rows: Sequence[Sequence[str]], marks: Sequence[str] = ()
 ) -> Iterator[str]:
-    """Yield a table; ``marks`` stand around the last cell of each row."""
+    """Yield the lines of a table. ``marks`` has the emphasis markers for each row's last cell."""
     yield f"| {' | '.join(head)} |"
     yield f"|{'---|' * len(head)}"
     for number, row in enumerate(rows):

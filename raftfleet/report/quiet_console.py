@@ -1,4 +1,4 @@
-"""What `--quiet` shows of a run: warnings, and tasks that fail."""
+"""The terminal output with `--quiet`: only warnings and failed tasks."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ _BAD = {"failed", "unreachable"}
 
 
 class QuietConsole(LiveConsole):
-    """A `LiveConsole` that keeps to what went wrong."""
+    """A `LiveConsole` that prints only warnings and failures."""
 
     _headed = 0
-    """The last task whose name was shown."""
+    """The number of the last task whose header was printed."""
 
     def __call__(self, event: ev.Event) -> None:
-        """Show a failure with the task that it belongs to."""
+        """Print the event if it is a failure or a warning. A failure gets its task's header."""
         self._recap.add(event)
         if isinstance(event, ev.TaskStarted):
             self._tasks[event.task] = event
@@ -33,6 +33,6 @@ class QuietConsole(LiveConsole):
             self._settings(event)
 
     def recap(self) -> None:
-        """Print the results on each host, if one failed somewhere."""
+        """Print the play recap, but only if a host failed or was unreachable."""
         if any(host[name] for host in self._recap.plain().values() for name in _BAD):
             super().recap()

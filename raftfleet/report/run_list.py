@@ -1,4 +1,4 @@
-"""The runs of a folder, one row each, from what each run's summary says."""
+"""The table of `raftfleet runs`: one row per run, read from each run's summary.json."""
 
 from __future__ import annotations
 
@@ -24,9 +24,10 @@ _HEAD = ("run", "verdict", "worst failover", "")
 
 
 class RunRow(Record, frozen=True):
-    """A run: its verdict, "" without any drill, and its longest failover with the group.
+    """One row of the list of runs: the verdict, and the slowest failover with its Raft group.
 
-    ``simulated`` is true if any node ran a simulator instead of the real product.
+    ``verdict`` is empty if the run had no drill. ``simulated`` is true if any node ran a
+    simulator instead of the real product.
     """
 
     folder: Path
@@ -37,7 +38,7 @@ class RunRow(Record, frozen=True):
 
 
 def run_rows(runs: Path) -> list[RunRow]:
-    """Return the runs of a folder, oldest first."""
+    """Return a row for each run in the directory ``runs``, oldest first."""
     return [_row(folder) for folder in list_runs(runs)]
 
 
@@ -45,7 +46,7 @@ def _row(folder: Path) -> RunRow:
     summary: dict[str, Any] = {}
     with suppress(OSError, ValueError):
         summary = json.loads((folder / SUMMARY).read_bytes())
-    if not summary:  # its controller was killed, or it goes on
+    if not summary:  # the controller was killed, or the run is still in progress
         return RunRow(folder, "no end" if has_drill(folder) else "")
     if not summary["drills"]:
         return RunRow(folder, "")
@@ -59,7 +60,7 @@ def _row(folder: Path) -> RunRow:
 
 
 def run_table(rows: Sequence[RunRow]) -> list[str]:
-    """Return the rows as lines of a table, below a head."""
+    """Format the rows as the lines of a table with a header."""
     cells = [
         (
             one_line(row.folder.name),

@@ -1,4 +1,4 @@
-"""The long form of a judgement: all that was measured and found, drill by drill."""
+"""The detailed terminal report: all measurements and findings of each drill."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def show_judgement(
     folder: Path | None,
     terminal: Terminal | None = None,
 ) -> None:
-    """Print each drill's verdict with its evidence, and where the details are."""
+    """Print each drill's verdict, measurements and findings, followed by the run directory."""
     out = terminal or Terminal()
     glance = summarize_verdict(judgement, journal)
     for drill, answers in zip(judgement.drills, glance.drills, strict=True):
@@ -75,7 +75,7 @@ def _show_drill(out: Terminal, drill: DrillJudgement, answers: DrillAnswers) -> 
     head = f"DRILL [{one_line(drill.drill)}] {drill.end - drill.start:.1f} s: "
     out.line(f"{head}{verdict_in_words(answers)}", _COLOURS[drill.verdict])
     never_began = [one for one in drill.findings if _NEVER_BEGAN in one.message]
-    if never_began:  # everything else that is missing follows from it
+    if never_began:  # all other missing evidence is a consequence of this
         _show_findings(out, never_began)
         return
     _show_failovers(out, drill.failovers)
@@ -112,7 +112,7 @@ def _failover_row(failover: Failover) -> tuple[str, ...]:
 
 
 def _show_timelines(out: Terminal, timelines: Sequence[Timeline]) -> None:
-    """Print when all of it happened, in seconds from when the leader was gone."""
+    """Print the stages of each failover, in seconds since the old leader was lost."""
     moved = [one for one in timelines if any(group.new_leader for group in one.groups)]
     if not moved:
         return

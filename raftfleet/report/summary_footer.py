@@ -1,4 +1,4 @@
-"""The last lines of a run, whether or not there was anything to judge."""
+"""The closing lines of a run's terminal output, printed with or without drills."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ __all__ = ["show_closing"]
 
 
 def show_closing(out: Terminal, journal: Journal, folder: Path | None) -> None:
-    """Print which cluster it was, how the time was spent, and where the details are."""
+    """Print the cluster, the run's duration and the path of the run directory."""
     _show_cluster(out, journal)
     _show_source(out, journal)
     if folder is not None:

@@ -1,4 +1,4 @@
-"""Where reports are printed: colours on a terminal only, and never control sequences from hosts."""
+"""Terminal output with optional colours. Control sequences in text from hosts are escaped."""
 
 from __future__ import annotations
 
@@ -21,10 +21,10 @@ _ATTRIBUTES = {"bold", "dim"}
 
 
 class Terminal:
-    """Prints lines, coloured on a terminal unless NO_COLOR is set.
+    """Prints lines of text, in colour if the output is a terminal and NO_COLOR is not set.
 
-    ``file`` is where to, by default standard output. ``colour`` overrides what file and
-    environment say. A closed pipe is not an error: nothing more is printed.
+    ``file`` defaults to standard output. ``colour`` forces colours on or off. If the output is a
+    pipe and the reader closes it, further output is silently discarded.
     """
 
     def __init__(self, file: IO[str] | None = None, *, colour: bool | None = None) -> None:
@@ -45,41 +45,41 @@ class Terminal:
 
     @property
     def interactive(self) -> bool:
-        """Whether this is a terminal, where a line may be replaced by the next."""
+        """Whether the output is a terminal on which a line can be overwritten."""
         return self._file.isatty() and os.environ.get("TERM", "").lower() not in _DUMB
 
     @property
     def live(self) -> bool:
-        """Whether lines may be drawn anew: on a terminal that somebody looks at."""
+        """Whether to show a live display: the output is a terminal, and NO_COLOR and CI are unset."""
         return self.interactive and not (os.environ.get("NO_COLOR") or os.environ.get("CI"))
 
     @property
     def covered(self) -> bool:
-        """Whether the lines `below` are gone."""
+        """Whether the temporary lines printed by `below` are absent and have to be drawn again."""
         return not self._below
 
     @property
     def width(self) -> int:
-        """How many characters fit on a line."""
+        """The width of the terminal in columns."""
         return shutil.get_terminal_size().columns
 
     def line(self, text: str = "", style: str = "") -> None:
-        """Print a line, or several when the text has several."""
+        """Print text followed by a newline."""
         self.parts((text, style))
 
     def parts(self, *parts: tuple[str, str]) -> None:
-        """Print a line whose parts, a text and its style each, differ in colour."""
+        """Print one line that consists of several (text, style) pairs."""
         self.clear()
         self._write("".join(self._styled(plain(text), style) for text, style in parts) + "\n")
 
     def header(self, text: str) -> None:
-        """Print a line filled up with stars, as Ansible does, after an empty one."""
+        """Print a blank line and then a header padded with asterisks, as Ansible does."""
         self.line()
         stars = "*" * max(3, min(self.width, 100) - cells(plain(text)) - 1)
         self.line(f"{text} {stars}", "bold")
 
     def passing(self, text: str) -> None:
-        """Show a line until the next one is printed; nothing outside a terminal."""
+        """Show a temporary progress line until the next output. Do nothing if not on a terminal."""
         if not self.interactive:
             return
         self.clear()
@@ -88,10 +88,10 @@ class Terminal:
         self._shown = cells(shown)
 
     def below(self, lines: Sequence[str]) -> None:
-        """Show lines until the next one is printed, below the place where that will stand.
+        """Show temporary lines below the cursor until the next output.
 
-        The cursor stays above them, in an empty line. So whatever else writes to the terminal
-        meanwhile can be read, and what it covers is drawn anew.
+        The cursor stays on an empty line above them, so that output from other sources remains
+        readable. The next call redraws any lines that such output has overwritten.
         """
         if not self.live:
             return
@@ -112,7 +112,7 @@ class Terminal:
             self._shown = 0
 
     def _styled(self, text: str, style: str) -> str:
-        """Return harmless text in a style: a colour, bold, dim, or several of them."""
+        """Apply a style to escaped text. A style is a space-separated colour, "bold" or "dim"."""
         if not (style and text and self._coloured):
             return text
         words = set(style.split())
@@ -127,5 +127,5 @@ class Terminal:
             self._file.flush()
         except BrokenPipeError:
             self._gone = True
-            if self._file is sys.stdout:  # what is still buffered must not fail at the very end
+            if self._file is sys.stdout:  # otherwise the flush at interpreter exit would fail too
                 os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())

@@ -1,4 +1,4 @@
-"""Text for terminals: output of hosts is made harmless, intervals are made readable."""
+"""Text formatting for terminals: escaping, column widths, wrapping and durations."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ __all__ = [
     "wrapped",
 ]
 
-# C0 and C1 controls but tab and newline, and what reorders or hides text (bidirectional controls,
-# zero-width characters, line separators).
+# C0 and C1 control characters except tab and newline, and characters that reorder or hide text
+# (bidirectional controls, zero-width characters, line separators).
 _HARMFUL = re.compile(
     "[\x00-\x08\x0b-\x1f\x7f-\x9f\u061c\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff\ud800-\udfff]"
 )
@@ -44,21 +44,21 @@ def _escaped(found: re.Match[str]) -> str:
 
 
 def cells(text: str) -> int:
-    """Return how many columns of a terminal a text takes: letters of some scripts take two."""
+    """Return the width of text in terminal columns. East Asian wide characters take two."""
     if text.isascii():
         return len(text)
     return sum(_columns(letter) for letter in text)
 
 
 def _columns(letter: str) -> int:
-    """Return the columns of a letter: none for an accent that joins the one before, two if wide."""
+    """Return a character's width in columns: 0 for a combining mark, 2 for a wide character."""
     if unicodedata.category(letter) in _JOINED:
         return 0
     return 2 if unicodedata.east_asian_width(letter) in "WF" else 1
 
 
 def cut(text: str, width: int) -> str:
-    """Return as much of a text's beginning as fits into so many columns."""
+    """Return the longest prefix of the text that fits into ``width`` columns."""
     if cells(text) <= width:
         return text
     shown = text[:width]
@@ -68,12 +68,12 @@ def cut(text: str, width: int) -> str:
 
 
 def shortened(text: str, width: int) -> str:
-    """Return a text that fits into so many columns; an ellipsis shows that it was cut."""
+    """Truncate text to ``width`` columns, ending with an ellipsis if anything was removed."""
     return text if cells(text) <= width else f"{cut(text, width - 1)}…"
 
 
 def wrapped(text: str, width: int, *, most: int) -> list[str]:
-    """Return a text as lines of so many columns, at most this many; the last shows if it was cut."""
+    """Wrap text to at most ``most`` lines of ``width`` columns, with an ellipsis if truncated."""
     lines = [""]
     for word in text.split():
         rest = word
@@ -93,12 +93,12 @@ def wrapped(text: str, width: int, *, most: int) -> list[str]:
 
 
 def one_line(text: str) -> str:
-    """Return harmless text on one line."""
+    """Escape control characters and collapse all whitespace, including newlines, to single spaces."""
     return " ".join(plain(text).split())
 
 
 def seconds(interval: Interval | None) -> str:
-    """Return an interval of seconds as people read it: ``4.91-4.93 s``, or ``> 60.00 s``."""
+    """Format an interval of seconds, such as ``4.91-4.93 s`` or ``> 60.00 s``."""
     if interval is None:
         return "-"
     digits = 3 if interval.lo < 1 else 2
@@ -125,7 +125,7 @@ def duration_range(bounds: Interval, digits: int = 1) -> str:
 
 
 def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
-    """Return rows as lines whose columns begin at the same place."""
+    """Format rows of cells as lines with left-aligned columns."""
     if not rows:
         return []
     widths = [max(cells(row[column]) for row in rows) for column in range(len(rows[0]))]

@@ -1,4 +1,4 @@
-"""The answers about a run in plain words, for every report that begins with them."""
+"""The text of the verdict lines, shared by the terminal, Markdown and HTML reports."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ _CODES = {
 
 
 class Answer(NamedTuple):
-    """One answer: what it is about, its words, and the verdict that it would lead to alone."""
+    """One line of the verdict: its label, its text, and the verdict that determines its colour."""
 
     about: str
     text: str
@@ -49,7 +49,7 @@ class Answer(NamedTuple):
 
 
 def verdict_in_words(one: DrillAnswers) -> str:
-    """Return a verdict, with the writes that were lost although it did not fail."""
+    """Return the verdict in upper case, followed by any lost writes if the drill did not fail."""
     text, lost = str(one.verdict).upper(), max(one.lost.values(), default=0)
     if one.verdict is Verdict.FAIL or not lost + one.lost_as_configured:
         return text
@@ -59,7 +59,7 @@ def verdict_in_words(one: DrillAnswers) -> str:
 
 
 def headline(glance: VerdictSummary) -> str:
-    """Return the verdict, and what it is about."""
+    """Return the `verdict:` line: the verdict, the drills, the product and the duration."""
     whole, drills = glance.whole, glance.drills
     what = one_line(drills[0].drill)
     if len(drills) > 1:
@@ -74,7 +74,7 @@ def headline(glance: VerdictSummary) -> str:
 
 
 def answers_in_words(glance: VerdictSummary) -> list[Answer]:
-    """Return the answers about a run as a whole, in words."""
+    """Return the lines that follow `verdict:`, such as `failover`, `outage` and `lost`."""
     whole = glance.whole
     answers = [
         *_upgrade(whole.upgrades),
@@ -101,7 +101,7 @@ def _simulated(glance: VerdictSummary) -> Iterator[Answer]:
 
 
 def _upgrade(upgrades: Upgrades) -> Iterator[Answer]:
-    """Say which versions there were, for how long side by side, and what a step cost at worst."""
+    """Yield the `upgrade` line: nodes upgraded, longest outage, and time with mixed versions."""
     steps = upgrades.steps
     if not steps:
         return
@@ -162,7 +162,7 @@ def _why_none(whole: DrillAnswers) -> str:
 
 
 def _expected(whole: DrillAnswers) -> tuple[str, Verdict]:
-    """Compare the slowest failover with what the configuration promises, and with the user's limit."""
+    """Compare the slowest failover with the expected range and with the user's limit."""
     slowest = whole.slowest
     assert slowest is not None  # noqa: S101 - the caller asks only then
     promised = f"the configuration promises {seconds(slowest.predicted)}"
@@ -192,7 +192,7 @@ def _expected(whole: DrillAnswers) -> tuple[str, Verdict]:
 
 
 def _with_limit(text: str, verdict: Verdict, limit: Limit | None) -> tuple[str, Verdict]:
-    """Append how the user's limit fared, and the counted duration if time was excluded."""
+    """Append whether the user's limit was met, and the counted duration if time was excluded."""
     if limit is None:
         return text, verdict
     how = {
@@ -235,7 +235,7 @@ def _outage(one: DrillAnswers) -> tuple[str, Verdict]:
 
 
 def _kubectl(servers: Sequence[AppliedChanges]) -> Iterator[Answer]:
-    """Say how long `kubectl apply` failed: first through the address that clients use."""
+    """Yield the `kubectl` line: how long `kubectl apply` failed through each API server address."""
     if not servers:
         return
     failed = [
@@ -316,7 +316,7 @@ def _clean(exits: Sequence[Exit]) -> str:
 
 
 def row_in_words(drill: DrillAnswers) -> dict[str, str]:
-    """Return the answers about one of several drills, as short as a table needs them."""
+    """Return a drill's cells in the table that summarizes several drills, by column name."""
     expected = outage = failover = exits = "-"
     if drill.slowest and drill.slowest.elected:
         expected = {Verdict.PASS: "yes", Verdict.FAIL: "no"}.get(_expected(drill)[1], "?")

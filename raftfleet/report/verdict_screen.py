@@ -1,7 +1,7 @@
-"""The end of a run on one screen: what people ask first, in words, and nothing else.
+"""The verdict screen that is printed at the end of a run with drills.
 
-It fits into 80 columns and 24 rows, one of them for the prompt, whatever things are called and
-however many there are.
+It fits a terminal of 80 columns and 24 rows, including the shell prompt, regardless of the
+length of names and the number of drills, nodes and findings.
 """
 
 from __future__ import annotations
@@ -34,12 +34,12 @@ _LABEL = 10
 _TEXT = _WIDTH - _LABEL
 _NAME = 18
 _COMMAND = 3
-"""Lines for the command that runs it again; a longer one is left to `analyze`."""
+"""The maximum number of lines for the command. For a longer one the screen refers to `analyze`."""
 _LOOK_AT = 4
-"""Lines that are kept for what to look at."""
+"""The number of lines that are reserved for findings."""
 _FINDINGS = 3
 _ANSWER = 3
-"""Lines for one answer, so that a range, its explanation and the limit all fit."""
+"""The maximum number of lines per label: enough for a range, its explanation and the limit."""
 
 
 def show_end(
@@ -50,7 +50,7 @@ def show_end(
     *,
     verbose: int = 0,
 ) -> None:
-    """Print how a run ended: its drills on one screen, and with ``verbose`` all else before that."""
+    """Print the verdict screen of a run. With ``verbose``, print the detailed report before it."""
     if verbose or not judgement.drills:
         show_judgement(judgement, journal, folder, terminal)
     if not judgement.drills:
@@ -73,10 +73,10 @@ def _show_refusal(out: Terminal, summary: VerdictSummary, reason: Finding) -> No
 
 
 def show_verdict_screen(out: Terminal, glance: VerdictSummary, folder: Path | None) -> None:
-    """Print the answers about a run that had drills."""
+    """Print the verdict, the measurements and the most important findings of a run with drills."""
     several = len(glance.drills) > 1
     answers = answers_in_words(glance)
-    if several:  # the table has the others
+    if several:  # the table shows the remaining measurements
         answers = [
             one
             for one in answers
@@ -101,7 +101,7 @@ def show_verdict_screen(out: Terminal, glance: VerdictSummary, folder: Path | No
 
 
 def _report(folder: Path) -> Path:
-    """Return the report of a run, or its folder when it has none."""
+    """Return the path of the run's HTML report, or the run directory if there is no report."""
     page = folder / "report.html"
     return page if page.exists() else folder
 
@@ -111,7 +111,7 @@ def _style(verdict: Verdict) -> str:
 
 
 def _lines(answer: Answer, *, most: int = 2) -> list[Answer]:
-    """Return an answer as lines that fit, the first with what it is about."""
+    """Wrap a verdict line to the screen width. Only the first resulting line has the label."""
     lines = wrapped(one_line(answer.text), _TEXT, most=most)
     return [
         Answer("" if number else answer.about, line, answer.verdict)
@@ -120,7 +120,7 @@ def _lines(answer: Answer, *, most: int = 2) -> list[Answer]:
 
 
 def _look_at(findings: Sequence[Finding], room: int) -> list[Answer]:
-    """Return what to look at first, in at most so many lines: of each check one finding."""
+    """Return the most important findings in at most ``room`` lines, one finding per check."""
     firsts = {finding.check: finding for finding in reversed(findings)}
     chosen = [one for one in findings if one is firsts[one.check]][:_FINDINGS]
     lines: list[Answer] = []
@@ -142,7 +142,7 @@ def _look_at(findings: Sequence[Finding], room: int) -> list[Answer]:
 
 
 def _with_its_end(finding: Finding, most: int) -> str:
-    """Return a finding that fits into so many lines: what explains it is not what is cut off."""
+    """Shorten a finding to ``most`` lines, keeping its ending, which names the active fault."""
     text = one_line(f"{finding.check}: {finding.message}")
     ending = one_line(finding.during)
     begin, room = text.removesuffix(ending), most * _TEXT - cells(ending)
@@ -153,7 +153,7 @@ def _with_its_end(finding: Finding, most: int) -> str:
 
 
 def _again(argv: Sequence[str]) -> list[Answer]:
-    """Return the command that ran this, in lines that can be pasted into a shell."""
+    """Return the run's command line, wrapped so that it can be pasted into a shell."""
     if not argv:
         return []
     parts = ["raftfleet"]
@@ -175,7 +175,7 @@ def _again(argv: Sequence[str]) -> list[Answer]:
 
 
 def _table(drills: Sequence[DrillAnswers], room: int) -> list[tuple[str, Verdict]]:
-    """Return a row for each drill, with an empty one; where they do not fit, those that matter most."""
+    """Return the table of drills and a blank line. Passed drills are dropped first to fit ``room``."""
     order = (Verdict.FAIL, Verdict.INCONCLUSIVE, Verdict.PASS)
     room -= 2
     most = len(drills) if len(drills) <= room else room - 1

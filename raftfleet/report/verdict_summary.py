@@ -1,6 +1,6 @@
-"""What people ask first after a drill, answered from its judgement: one short record.
+"""The key results of a run's drills: failover time, outage, lost writes, exits and findings.
 
-The screen at the end of a run and the top of its HTML report show the same answers.
+The verdict screen, the top of the HTML report and `raftfleet.drill()` all use this summary.
 """
 
 from __future__ import annotations
@@ -41,73 +41,73 @@ _FIRST = (
     "upgraded",
     "starts",
 )
-"""The checks whose findings explain others, or matter more."""
+"""The checks whose violations are listed first, because they are severe or cause other findings."""
 
 
 class Limit(Record, frozen=True):
-    """A limit that people set: pass when it was kept, inconclusive when that is not known."""
+    """A limit that the user set, and whether it was met (pass), exceeded (fail) or is undecided."""
 
     seconds: float
     verdict: Verdict
     counted: Interval | None = None
-    """The longest duration as the limit counts it: without the time in which the drill left no quorum."""
+    """The longest duration, excluding time in which the drill itself had broken the quorum."""
     total: Interval | None = None
-    """The longest duration including that time."""
+    """The longest duration, including time in which the drill itself had broken the quorum."""
 
 
 class DrillAnswers(Record, frozen=True):
-    """The answers about one drill, or about all drills of a run together."""
+    """The key results of one drill, or of all drills of a run combined."""
 
     drill: str
     verdict: Verdict
     seconds: float
     failovers: tuple[Failover, ...]
-    """Those that were measured."""
+    """The failovers with a measured duration, or with a lower bound if no leader was elected."""
     slowest: Failover | None
     unexpected: tuple[Failover, ...]
-    """Failovers that took longer or shorter than the cluster's configuration promises."""
+    """The failovers whose duration was outside the range expected from the cluster's configuration."""
     not_replaced: tuple[Failover, ...]
-    """The leaders that left without another in their place."""
+    """The cases in which a leader was lost but no failover was measured, e.g. without a quorum."""
     failover_limit: Limit | None
     outage: Outage | None
     """The longest time without an acknowledged write through any node."""
     shortest_outage: float
-    """How long an outage has to be to be seen."""
+    """The duration in seconds of the shortest outage that the workload can detect."""
     outage_of_one: Outage | None
-    """The longest through a single node."""
+    """The longest time without an acknowledged write through one particular node."""
     outage_limit: Limit | None
     acknowledged: int
     lost: Mapping[str, int]
-    """By node whose own store was read: how many writes it lacks, without ``lost_as_configured``."""
+    """The number of acknowledged writes missing from each node read, except ``lost_as_configured``."""
     lost_as_configured: int
-    """How many writes no node has any more, as the cluster's configuration allows."""
+    """The number of writes lost on all nodes in a way that the cluster's configuration allows."""
     oldest_lost: float
-    """How many seconds before a leader was lost the oldest of all these was acknowledged."""
+    """How many seconds before the loss of the leader the oldest lost write was acknowledged."""
     unread: tuple[str, ...]
-    """The nodes whose store was not read."""
+    """The nodes whose local data could not be read completely."""
     exits: tuple[Exit, ...]
     unclean: tuple[Exit, ...]
     look_at: tuple[Finding, ...]
-    """What to look at, the most important first: violations, missing evidence, warnings."""
+    """The findings, most important first: violations, then missing evidence, then warnings."""
     upgrades: Upgrades
     applied_changes: tuple[AppliedChanges, ...]
-    """Through the API servers of Kubernetes, for each the worst."""
+    """The longest failure of `kubectl apply` through each Kubernetes API server."""
     outage_bounds: Interval | None
     """The range in which the longest outage lies. It is wide if there were observation gaps."""
     unobserved_outage: Outage | None
     """The longest time without an acknowledged write that overlaps an observation gap."""
     damaged: bool
-    """The journal is missing events, so these answers may be incomplete."""
+    """Whether the journal is missing events, so that these results may be incomplete."""
     lost_contact: tuple[str, ...]
     """The nodes that were in an observation gap when the drill ended."""
 
 
 class VerdictSummary(Record, frozen=True):
-    """A run at a glance: ``whole`` answers for all its ``drills`` together.
+    """The key results of a run: ``drills`` has them per drill, and ``whole`` combines them.
 
-    ``argv`` is the command line that began the run, as far as it may be recorded; empty when the
-    journal does not say. ``exit_code`` is that of the run, None when it was cut short. ``cluster``
-    is the system with its build, ``nodes`` are their names.
+    ``argv`` is the run's command line as recorded in the journal, or empty if none was recorded.
+    ``exit_code`` is None if the journal does not record the end of the run. ``cluster`` is the
+    product and its version, and ``nodes`` are the node names.
     """
 
     run: str
@@ -124,7 +124,7 @@ class VerdictSummary(Record, frozen=True):
 
 
 def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
-    """Return the answers for a run; a pure function of its journal."""
+    """Return the key results of a run, computed from its judgement and journal alone."""
     began = journal.of(DrillStarted)
     drills = tuple(
         answers(drill, declared) for drill, declared in zip(judgement.drills, began, strict=True)
@@ -147,13 +147,13 @@ def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
 
 
 def cluster_in_words(journal: Journal) -> str:
-    """Return a run's system with its version, as it was at last; empty where nothing says it."""
+    """Return the product and version that the journal recorded last, or "" if it has none."""
     clusters = journal.of(ClusterDescribed)
     return clusters[-1].product if clusters else ""
 
 
 def answers(drill: DrillJudgement, declared: DrillStarted) -> DrillAnswers:
-    """Return the answers about one drill."""
+    """Return the key results of one drill."""
     failovers = tuple(one for one in drill.failovers if one.outcome in _MEASURED and one.elected)
     return DrillAnswers(
         drill=drill.drill,
@@ -186,13 +186,13 @@ def answers(drill: DrillJudgement, declared: DrillStarted) -> DrillAnswers:
 
 
 def is_clean(one: Exit) -> bool:
-    """Whether a process ended as the drill meant it to: by SIGKILL it can only be killed."""
+    """Return whether an exit was graceful, or was caused by the drill's SIGKILL or member removal."""
     killed = one.kind is ExitClass.KILLED and one.signal == "KILL"
     return one.kind is ExitClass.GRACEFUL or killed or one.process.ended_by_removal
 
 
 def _together(judgement: Judgement, drills: Sequence[DrillAnswers]) -> DrillAnswers:
-    """Return the answers for a run as a whole: the worst of each kind, and all counts."""
+    """Combine the results of all drills: take the worst of each measurement and sum the counts."""
     failovers = tuple(failover for drill in drills for failover in drill.failovers)
     lost: dict[str, int] = {}
     for drill in drills:
@@ -250,7 +250,7 @@ def _seconds_failed(one: AppliedChanges) -> float:
 
 
 def _slowest(failovers: Iterable[Failover]) -> Failover | None:
-    """Return the failover that took longest; one that never ended took longer than any other."""
+    """Return the slowest failover. A failover that never completed counts as the slowest."""
 
     def length(one: Failover) -> tuple[float, float]:
         assert one.elected is not None  # noqa: S101 - measured failovers have it
@@ -264,7 +264,7 @@ def _longest(outages: Iterable[Outage | None]) -> Outage | None:
 
 
 def _limit(drill: DrillJudgement, declared: DrillStarted, name: str, check: str) -> Limit | None:
-    """Return a limit that people stated, with what the findings about it come to."""
+    """Return the user's limit ``name`` with its verdict, or None if the user did not set it."""
     if name not in declared.stated:
         return None
     about = [one for one in drill.findings if one.stated and one.check == check]
@@ -275,7 +275,7 @@ def _limit(drill: DrillJudgement, declared: DrillStarted, name: str, check: str)
 
 
 def _worst_limit(limits: Iterable[Limit | None]) -> Limit | None:
-    """Return the lowest of the limits with the worst verdict, with the longest durations of all."""
+    """Combine limits: the lowest limit that has the worst verdict, and the longest durations."""
     given = [limit for limit in limits if limit]
     if not given:
         return None
@@ -289,7 +289,7 @@ def _worst_limit(limits: Iterable[Limit | None]) -> Limit | None:
 
 
 def _without_followers(drill: DrillJudgement) -> Iterator[Finding]:
-    """Yield the findings of a drill that ended early: only the first gap says why, all else follows."""
+    """Yield an aborted drill's findings, without missing evidence that follows from the abort."""
     first = next(iter(drill.of(Severity.GAP)), None)
     yield from (one for one in drill.findings if one.severity is not Severity.GAP or one is first)
 
