@@ -57,7 +57,7 @@ def drill(
     limits = {"max_failover": max_failover, "max_outage": max_outage}
     options = RunOptions(
         name=Path(name).stem,
-        inventories=[Path(one) for one in named],
+        inventories=[Path(path) for path in named],
         runs=Path(runs),
         extra_vars=variables,
         limits={
@@ -72,5 +72,5 @@ def drill(
     assert result.judgement is not None  # noqa: S101 - a kept run is judged
     assert result.folder is not None  # noqa: S101 - it is kept
     glance = summarize_verdict(result.judgement, result.journal)
-    answers = {one: getattr(glance.whole, one) for one in DrillAnswers.__struct_fields__}
+    answers = {field: getattr(glance.whole, field) for field in DrillAnswers.__struct_fields__}
     return Drilled(**answers, folder=result.folder, glance=glance)

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 __all__ = ["show_picture"]
 
-_HEAD = ("node", "process", "group", "role", "names", "term", "applied", "log", "voters")
+_HEAD = ("node", "process", "group", "role", "leader", "term", "applied", "log", "voters")
 _COLOURS = {ProcessState.ALIVE: "green", ProcessState.DOWN: "red", ProcessState.UNKNOWN: "yellow"}
 
 
@@ -30,10 +30,11 @@ def show_picture(cluster_state: ClusterState, terminal: Terminal | None = None) 
     for row, line in zip(rows, lines[1:], strict=True):
         out.line(line, _COLOURS.get(ProcessState(row[1]) if row[1] else ProcessState.ALIVE, ""))
     for name, node in sorted(cluster_state.nodes.items()):
-        for group, sight in sorted(node.groups.items()):
-            if sight.status.alarms:
+        for group, observation in sorted(node.groups.items()):
+            if observation.status.alarms:
                 out.line(
-                    f"{name} raises alarms in {group}: {', '.join(sight.status.alarms)}", "red"
+                    f"{name} reports alarms in {group}: {', '.join(observation.status.alarms)}",
+                    "red",
                 )
     trouble = disagreement(cluster_state, nodes=cluster_state.nodes)
     if trouble is None:
@@ -47,8 +48,8 @@ def _rows(cluster_state: ClusterState, name: str) -> Iterator[tuple[str, ...]]:
     node = cluster_state.node(name)
     if not node.groups:
         yield (*first, *[""] * (len(_HEAD) - 2))
-    for number, (group, sight) in enumerate(sorted(node.groups.items())):
-        status = sight.status
+    for number, (group, observation) in enumerate(sorted(node.groups.items())):
+        status = observation.status
         yield (
             name if number == 0 else "",
             first[1] if number == 0 else "",

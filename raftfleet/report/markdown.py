@@ -23,35 +23,37 @@ _MOST: Final = 5
 _MARKS: Final = {Verdict.PASS: "", Verdict.FAIL: "**", Verdict.INCONCLUSIVE: "*"}
 
 
-def markdown(glance: VerdictSummary) -> str:
+def markdown(summary: VerdictSummary) -> str:
     """Return a run's verdict as Markdown. Markup and @-mentions in text from hosts are escaped."""
-    return "\n".join(_lines(glance)) + "\n"
+    return "\n".join(_lines(summary)) + "\n"
 
 
 def _text(value: str) -> str:
     return _SPECIAL.sub(r"\\\1", one_line(value)).replace("@", "&#64;")
 
 
-def _lines(glance: VerdictSummary) -> Iterator[str]:
-    yield f"### {_text(headline(glance))}"
+def _lines(summary: VerdictSummary) -> Iterator[str]:
+    yield f"### {_text(headline(summary))}"
     yield ""
-    if len(glance.drills) > 1:
-        rows = [row_in_words(drill) for drill in glance.drills]
+    if len(summary.drills) > 1:
+        rows = [row_in_words(drill) for drill in summary.drills]
         yield from _table([*rows[0]], [[*row.values()] for row in rows])
-    answers = answers_in_words(glance)
-    marked = [(_MARKS[one.verdict], one) for one in answers]
-    yield from _table(["", ""], [[one.about, one.text] for one in answers], [m for m, _ in marked])
-    for finding in glance.whole.look_at[:_MOST]:
+    answers = answers_in_words(summary)
+    marked = [(_MARKS[answer.verdict], answer) for answer in answers]
+    yield from _table(
+        ["", ""], [[answer.about, answer.text] for answer in answers], [m for m, _ in marked]
+    )
+    for finding in summary.whole.look_at[:_MOST]:
         hint = f" Next: {_text(finding.hint)}" if finding.hint else ""
         yield f"- {finding.severity}, {finding.check}: {_text(finding.message)}{hint}"
-    if len(glance.whole.look_at) > _MOST:
-        yield f"- and {len(glance.whole.look_at) - _MOST} more"
-    if glance.whole.look_at:
+    if len(summary.whole.look_at) > _MOST:
+        yield f"- and {len(summary.whole.look_at) - _MOST} more"
+    if summary.whole.look_at:
         yield ""
-    if glance.argv:
-        command = one_line(shlex.join(["raftfleet", *glance.argv[1:]]))
+    if summary.argv:
+        command = one_line(shlex.join(["raftfleet", *summary.argv[1:]]))
         fence = "`" * (max(map(len, re.findall("`+", command)), default=0) + 1)
-        yield f"Again: {fence}{command}{fence}"
+        yield f"To run it again: {fence}{command}{fence}"
 
 
 def _table(

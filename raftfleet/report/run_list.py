@@ -47,13 +47,13 @@ def _row(folder: Path) -> RunRow:
     with suppress(OSError, ValueError):
         summary = json.loads((folder / SUMMARY).read_bytes())
     if not summary:  # the controller was killed, or the run is still in progress
-        return RunRow(folder, "no end" if has_drill(folder) else "")
+        return RunRow(folder, "unfinished" if has_drill(folder) else "")
     if not summary["drills"]:
         return RunRow(folder, "")
     measured = [
-        (Interval(low, math.inf if high is None else high), str(one["group"]))
-        for one in summary["failovers"]
-        for low, high in [one["seconds_after_exit"]]
+        (Interval(low, math.inf if high is None else high), str(failover["group"]))
+        for failover in summary["failovers"]
+        for low, high in [failover["seconds_after_exit"]]
     ]
     slowest, group = max(measured, key=lambda pair: pair[0].hi, default=(None, ""))
     return RunRow(folder, str(summary["verdict"]), slowest, group, bool(summary.get("simulated")))

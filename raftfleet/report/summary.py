@@ -57,14 +57,14 @@ def show_judgement(
 ) -> None:
     """Print each drill's verdict, measurements and findings, followed by the run directory."""
     out = terminal or Terminal()
-    glance = summarize_verdict(judgement, journal)
-    for drill, answers in zip(judgement.drills, glance.drills, strict=True):
+    summary = summarize_verdict(judgement, journal)
+    for drill, answers in zip(judgement.drills, summary.drills, strict=True):
         _show_drill(out, drill, answers)
     out.line()
     if judgement.findings:
         _show_findings(out, judgement.findings)
     if judgement.drills:
-        out.line(f"verdict: {verdict_in_words(glance.whole)}", _COLOURS[judgement.verdict])
+        out.line(f"verdict: {verdict_in_words(summary.whole)}", _COLOURS[judgement.verdict])
         if argv := next((event.argv for event in journal.of(RunStarted)), ()):
             out.line(f"command: {one_line(shlex.join(['raftfleet', *argv[1:]]))}")
     show_closing(out, journal, folder)
@@ -74,7 +74,7 @@ def _show_drill(out: Terminal, drill: DrillJudgement, answers: DrillAnswers) -> 
     out.line()
     head = f"DRILL [{one_line(drill.drill)}] {drill.end - drill.start:.1f} s: "
     out.line(f"{head}{verdict_in_words(answers)}", _COLOURS[drill.verdict])
-    never_began = [one for one in drill.findings if _NEVER_BEGAN in one.message]
+    never_began = [finding for finding in drill.findings if _NEVER_BEGAN in finding.message]
     if never_began:  # all other missing evidence is a consequence of this
         _show_findings(out, never_began)
         return
@@ -90,7 +90,7 @@ def _show_failovers(out: Terminal, failovers: Sequence[Failover]) -> None:
     measured = [f for f in failovers if f.outcome in {Outcome.ELECTED, Outcome.CENSORED}]
     if not measured:
         return
-    head = ("group", "leader", "term", "elected after", "agreed", "promised", "cause")
+    head = ("group", "leader", "term", "elected after", "agreed after", "expected", "cause")
     rows = [head, *(_failover_row(failover) for failover in measured)]
     out.line("  failovers")
     for row, line in zip(rows, aligned(rows), strict=True):
@@ -99,37 +99,39 @@ def _show_failovers(out: Terminal, failovers: Sequence[Failover]) -> None:
 
 def _failover_row(failover: Failover) -> tuple[str, ...]:
     new_term = "?" if failover.new_term is None else str(failover.new_term)
-    promised = seconds(failover.predicted)
+    expected = seconds(failover.predicted)
     return (
         failover.group,
         f"{failover.victim} -> {failover.new_leader or '?'}",
         f"{failover.old_term} -> {new_term}",
         seconds(failover.elected),
         seconds(failover.agreed),
-        f"{promised} {failover.versus_promise}".rstrip(),
-        f"{failover.cause}, from its {failover.counts_from}",
+        f"{expected} {failover.versus_promise}".rstrip(),
+        f"{failover.cause} (timed from {failover.counts_from})",
     )
 
 
 def _show_timelines(out: Terminal, timelines: Sequence[Timeline]) -> None:
     """Print the stages of each failover, in seconds since the old leader was lost."""
-    moved = [one for one in timelines if any(group.new_leader for group in one.groups)]
+    moved = [
+        timeline for timeline in timelines if any(group.new_leader for group in timeline.groups)
+    ]
     if not moved:
         return
     head = (
-        "leader gone", "signal", "last write", "higher term", "all led", "all agreed",
-        "first write", "through all", "started", "caught up",
+        "old leader", "signal", "last write", "higher term", "elected", "agreed",
+        "first write", "on all nodes", "restarted", "caught up",
     )  # fmt: skip
-    rows = [head, *(_timeline_row(one) for one in moved[:_MOST])]
-    out.line("  timeline, seconds from when the leader was gone")
+    rows = [head, *(_timeline_row(timeline) for timeline in moved[:_MOST])]
+    out.line("  timeline, in seconds since the leader was lost")
     for row, line in zip(rows, aligned(rows), strict=True):
         out.line(f"    {line}", "dim" if row is head else "")
     if len(moved) > _MOST:
         out.line(f"    and {len(moved) - _MOST} more in summary.json")
 
 
-def _timeline_row(one: Timeline) -> tuple[str, ...]:
-    zero = one.gone.middle
+def _timeline_row(timeline: Timeline) -> tuple[str, ...]:
+    zero = timeline.gone.middle
 
     def since(*moments: Interval | float | None, last: bool = True) -> str:
         known = [m if isinstance(m, float) else m.hi for m in moments if m is not None]
@@ -137,18 +139,18 @@ def _timeline_row(one: Timeline) -> tuple[str, ...]:
             return "?"
         return f"{(max(known) if last else min(known)) - zero:+.2f}"
 
-    firsts = list(one.first_writes.values())
+    firsts = list(timeline.first_writes.values())
     return (
-        f"{one.victim} ({one.cause})",
-        since(one.signalled),
-        since(one.last_write),
-        since(*(group.raised for group in one.groups), last=False),
-        since(*(group.elected for group in one.groups)),
-        since(*(group.agreed for group in one.groups)),
+        f"{timeline.victim} ({timeline.cause})",
+        since(timeline.signalled),
+        since(timeline.last_write),
+        since(*(group.raised for group in timeline.groups), last=False),
+        since(*(group.elected for group in timeline.groups)),
+        since(*(group.agreed for group in timeline.groups)),
         since(*firsts, last=False),
         since(*firsts),
-        since(one.started),
-        since(one.caught_up),
+        since(timeline.started),
+        since(timeline.caught_up),
     )
 
 
@@ -156,19 +158,19 @@ def _show_exits(out: Terminal, exits: Sequence[Exit]) -> None:
     if not exits:
         return
     head = ("node", "class", "latency", "signal", "status")
-    rows = [head, *(_exit_row(one) for one in exits)]
+    rows = [head, *(_exit_row(exit_) for exit_ in exits)]
     out.line("  exits")
     for row, line in zip(rows, aligned(rows), strict=True):
         out.line(f"    {line}", "dim" if row is head else "")
 
 
-def _exit_row(one: Exit) -> tuple[str, ...]:
+def _exit_row(exit_: Exit) -> tuple[str, ...]:
     return (
-        one.node,
-        f"{one.kind}{' (late)' if one.late else ''}",
-        seconds(one.latency),
-        f"SIG{one.signal}" if one.signal else "none",
-        "?" if one.status is None else str(one.status),
+        exit_.node,
+        f"{exit_.kind}{' (late)' if exit_.late else ''}",
+        seconds(exit_.latency),
+        f"SIG{exit_.signal}" if exit_.signal else "none",
+        "?" if exit_.status is None else str(exit_.status),
     )
 
 
@@ -176,7 +178,7 @@ def _show_outages(out: Terminal, drill: DrillJudgement) -> None:
     if not drill.outages:
         return
     longest = sorted(drill.outages, key=lambda outage: -outage.seconds)[:_MOST]
-    head = ("writes through", "began after", "outage", "not acknowledged", "put down to")
+    head = ("writes through", "began after", "outage", "not acknowledged", "attributed to")
     rows = [head, *(_outage_row(outage, drill.start) for outage in longest)]
     out.line("  outages")
     for row, line in zip(rows, aligned(rows), strict=True):
@@ -191,7 +193,7 @@ def _outage_row(outage: Outage, start: float) -> tuple[str, ...]:
         f"{outage.start - start:.2f} s",
         duration_range(outage.bounds, digits=2),
         str(outage.failed),
-        outage.cause or ("an observation gap" if outage.gaps else "nothing that was done"),
+        outage.cause or ("an observation gap" if outage.gaps else "no injected fault"),
     )
 
 
@@ -214,7 +216,9 @@ def _show_findings(out: Terminal, findings: Sequence[Finding]) -> None:
 
 def _evidence(drill: DrillJudgement) -> str:
     counts = dict(drill.evidence)
-    wanted = [f"{name} {counts.get(name, 0)} of {need}" for name, need in drill.needed.items()]
+    wanted = [
+        f"{name} {counts.get(name, 0)} (minimum {need})" for name, need in drill.needed.items()
+    ]
     happened = [
         f"{name} {count}"
         for name, count in counts.items()
@@ -240,8 +244,8 @@ _COVERAGE = (
 def _coverage(counts: dict[str, int]) -> list[str]:
     polls, missed = counts.get("polls", 0), counts.get("missed_polls", 0)
     return [
-        f"{counts.get('nodes_seen', 0)} nodes and {counts.get('groups_seen', 0)} groups seen",
-        f"{polls} polls ({missed} without an answer)",
+        f"{counts.get('nodes_seen', 0)} nodes and {counts.get('groups_seen', 0)} Raft groups observed",
+        f"{polls} polls ({missed} without a response)",
         f"{counts.get('log_lines', 0)} log lines",
-        f"the stores of {counts.get('nodes_read', 0)} nodes read",
+        f"data read from {counts.get('nodes_read', 0)} nodes",
     ]

@@ -24,7 +24,7 @@ def show_closing(out: Terminal, journal: Journal, folder: Path | None) -> None:
     _show_cluster(out, journal)
     _show_source(out, journal)
     if folder is not None:
-        out.line(f"run folder: {folder}")
+        out.line(f"run directory: {folder}")
 
 
 def _show_source(out: Terminal, journal: Journal) -> None:
@@ -35,8 +35,8 @@ def _show_source(out: Terminal, journal: Journal) -> None:
         return
     spent = overhead(journal)
     out.line(
-        f"time: {spent.wall:.1f} s, of which raftfleet's own {spent.raftfleet_seconds:.1f} s "
-        f"(waiting for the cluster {spent.waited:.1f} s)"
+        f"time: {spent.wall:.1f} s ({spent.raftfleet_seconds:.1f} s in raftfleet, "
+        f"{spent.waited:.1f} s waiting for the cluster)"
     )
 
 

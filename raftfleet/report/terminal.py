@@ -28,8 +28,8 @@ class Terminal:
     """
 
     def __init__(self, file: IO[str] | None = None, *, colour: bool | None = None) -> None:
-        self._given = file
-        self._gone = False
+        self._given_file = file
+        self._pipe_closed = False
         self._coloured = self._wants_colour() if colour is None else colour
         self._shown = 0
         self._below = 0
@@ -41,7 +41,7 @@ class Terminal:
 
     @property
     def _file(self) -> IO[str]:
-        return self._given or sys.stdout
+        return self._given_file or sys.stdout
 
     @property
     def interactive(self) -> bool:
@@ -120,12 +120,12 @@ class Terminal:
         return click.style(text, colour, bold="bold" in words or None, dim="dim" in words or None)
 
     def _write(self, text: str) -> None:
-        if self._gone:
+        if self._pipe_closed:
             return
         try:
             self._file.write(text)
             self._file.flush()
         except BrokenPipeError:
-            self._gone = True
+            self._pipe_closed = True
             if self._file is sys.stdout:  # otherwise the flush at interpreter exit would fail too
                 os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())

@@ -38,8 +38,8 @@ def plain(text: str) -> str:
     return _HARMFUL.sub(_escaped, text.replace("\r\n", "\n"))
 
 
-def _escaped(found: re.Match[str]) -> str:
-    code = ord(found[0])
+def _escaped(match: re.Match[str]) -> str:
+    code = ord(match[0])
     return f"\\x{code:02x}" if code < 0x100 else f"\\u{code:04x}"
 
 

@@ -23,20 +23,20 @@ __all__ = ["Answer", "answers_in_words", "headline", "row_in_words", "verdict_in
 
 _ROUNDING = 0.05
 _EXITS = {
-    ExitClass.GRACEFUL: "ended cleanly",
-    ExitClass.SLOW: "ended slowly",
-    ExitClass.FORCED: "was ended by its own watchdog",
+    ExitClass.GRACEFUL: "exited cleanly",
+    ExitClass.SLOW: "was slow to exit",
+    ExitClass.FORCED: "was terminated by its own watchdog",
     ExitClass.KILLED: "was killed before it could shut down",
     ExitClass.CRASHED: "crashed",
-    ExitClass.NONE: "did not end",
-    ExitClass.UNKNOWN: "ended in a way that cannot be told",
+    ExitClass.NONE: "did not exit",
+    ExitClass.UNKNOWN: "exited, but it is not known whether cleanly",
 }
 _CODES = {
     ExitCode.TASK_FAILED: "a task failed",
     ExitCode.UNREACHABLE: "a host was unreachable",
-    ExitCode.USAGE: "a file or request was wrong",
+    ExitCode.USAGE: "invalid input",
     ExitCode.INTERRUPTED: "interrupted",
-    ExitCode.DEFECT: "a defect in raftfleet",
+    ExitCode.DEFECT: "internal error in raftfleet",
 }
 
 
@@ -48,44 +48,44 @@ class Answer(NamedTuple):
     verdict: Verdict = Verdict.PASS
 
 
-def verdict_in_words(one: DrillAnswers) -> str:
+def verdict_in_words(drill: DrillAnswers) -> str:
     """Return the verdict in upper case, followed by any lost writes if the drill did not fail."""
-    text, lost = str(one.verdict).upper(), max(one.lost.values(), default=0)
-    if one.verdict is Verdict.FAIL or not lost + one.lost_as_configured:
+    text, lost = str(drill.verdict).upper(), max(drill.lost.values(), default=0)
+    if drill.verdict is Verdict.FAIL or not lost + drill.lost_as_configured:
         return text
-    count = lost + one.lost_as_configured
+    count = lost + drill.lost_as_configured
     as_configured = "" if lost else " as configured"
     return f"{text}, {count} {'write' if count == 1 else 'writes'} lost{as_configured}"
 
 
-def headline(glance: VerdictSummary) -> str:
+def headline(summary: VerdictSummary) -> str:
     """Return the `verdict:` line: the verdict, the drills, the product and the duration."""
-    whole, drills = glance.whole, glance.drills
+    whole, drills = summary.whole, summary.drills
     what = one_line(drills[0].drill)
     if len(drills) > 1:
         counts = Counter(drill.verdict for drill in drills)
-        parts = [f"{counts[one]} {one}" for one in Verdict if counts[one]]
+        parts = [f"{counts[verdict]} {verdict}" for verdict in Verdict if counts[verdict]]
         what = f"{len(drills)} drills ({', '.join(parts)})"
-    on = f" on {one_line(glance.cluster)}" if glance.cluster else ""
+    on = f" on {one_line(summary.cluster)}" if summary.cluster else ""
     text = f"verdict: {verdict_in_words(whole)}  {what}{on}, {whole.seconds:.0f} s"
-    if glance.exit_code in _CODES:
-        text += f"; {_CODES[ExitCode(glance.exit_code)]}"
+    if summary.exit_code in _CODES:
+        text += f"; {_CODES[ExitCode(summary.exit_code)]}"
     return text
 
 
-def answers_in_words(glance: VerdictSummary) -> list[Answer]:
+def answers_in_words(summary: VerdictSummary) -> list[Answer]:
     """Return the lines that follow `verdict:`, such as `failover`, `outage` and `lost`."""
-    whole = glance.whole
+    whole = summary.whole
     answers = [
         *_upgrade(whole.upgrades),
-        *_failover(glance),
+        *_failover(summary),
         Answer("outage", *_outage(whole)),
         *_kubectl(whole.applied_changes),
         Answer("lost", *_lost(whole)),
-        *_hashes(glance),
+        *_hashes(summary),
         Answer("exits", *_exits(whole)),
     ]
-    return [*_simulated(glance), *(map(_unconfirmed, answers) if whole.damaged else answers)]
+    return [*_simulated(summary), *(map(_unconfirmed, answers) if whole.damaged else answers)]
 
 
 def _unconfirmed(answer: Answer) -> Answer:
@@ -94,10 +94,13 @@ def _unconfirmed(answer: Answer) -> Answer:
     )
 
 
-def _simulated(glance: VerdictSummary) -> Iterator[Answer]:
-    if glance.simulated:
-        count = f"{len(glance.simulated)} of {len(glance.nodes)}"
-        yield Answer("simulated", f"{count} nodes: these results are not those of the real product")
+def _simulated(summary: VerdictSummary) -> Iterator[Answer]:
+    if summary.simulated:
+        count = f"{len(summary.simulated)} of {len(summary.nodes)}"
+        yield Answer(
+            "simulated",
+            f"{count} nodes ran a simulator, so these results do not apply to the real product",
+        )
 
 
 def _upgrade(upgrades: Upgrades) -> Iterator[Answer]:
@@ -106,23 +109,24 @@ def _upgrade(upgrades: Upgrades) -> Iterator[Answer]:
     if not steps:
         return
     failed = [one for one in steps if one.ended is None]
-    there, back = ([one for one in steps if one.back is way] for way in (False, True))
-    text = f"{sum(one.ended is not None for one in there)} of {len(there)} nodes upgraded"
-    text += f", {sum(one.ended is not None for one in back)} went back" if back else ""
+    upgraded = [step for step in steps if not step.back]
+    back = [step for step in steps if step.back]
+    text = f"{sum(one.ended is not None for one in upgraded)} of {len(upgraded)} nodes upgraded"
+    text += f", {sum(one.ended is not None for one in back)} rolled back" if back else ""
     costly = [(step.outage, step.node) for step in steps if step.outage]
     if bounds := longest_bounds(outage for outage, _ in costly):
         _, node = max(costly, key=lambda pair: pair[0].seconds)
-        text += f"; the longest outage of a step was {duration_range(bounds)}, with {node}"
+        text += f"; the longest outage was {duration_range(bounds)}, at the restart of {node}"
     else:
-        text += "; no step cost an outage"
+        text += "; no outage was measured"
     if upgrades.mixed:
         together = " and ".join(map(one_line, upgrades.mixed))
-        text += f"; {together} ran side by side for {upgrades.seconds:.1f} s"
+        text += f"; mixed versions ({together}) ran for {upgrades.seconds:.1f} s"
     yield Answer("upgrade", text, Verdict.FAIL if failed else Verdict.PASS)
 
 
-def _failover(glance: VerdictSummary) -> Iterator[Answer]:
-    whole, slowest = glance.whole, glance.whole.slowest
+def _failover(summary: VerdictSummary) -> Iterator[Answer]:
+    whole, slowest = summary.whole, summary.whole.slowest
     if hidden := _hidden_failover(whole):
         text = f"not known: {hidden}"
         if slowest:
@@ -132,10 +136,15 @@ def _failover(glance: VerdictSummary) -> Iterator[Answer]:
     if slowest is None:
         yield Answer("failover", f"none: {_why_none(whole)}")
         return
-    text = f"{seconds(slowest.elected)} at worst: {slowest.group}"
-    text += f" ({slowest.victim} -> {slowest.new_leader or 'nobody'}, after the {slowest.cause}"
-    if len(glance.drills) > 1:
-        text += f" in {next(one.drill for one in glance.drills if one.slowest is slowest)}"
+    text = seconds(slowest.elected)
+    if len(whole.failovers) > 1:
+        text += f", the slowest of {len(whole.failovers)}"
+    text += f": {slowest.victim} -> {slowest.new_leader or 'no new leader'}"
+    text += f" (group {slowest.group}, fault: {slowest.cause}"
+    if len(summary.drills) > 1:
+        text += (
+            f", drill: {next(drill.drill for drill in summary.drills if drill.slowest is slowest)}"
+        )
     yield Answer("failover", f"{text})")
     yield Answer("expected", *_expected(whole))
 
@@ -153,40 +162,40 @@ def _hidden_failover(drill: DrillAnswers) -> str:
 def _why_none(whole: DrillAnswers) -> str:
     if not whole.not_replaced:
         return "no leader had to be replaced"
-    one = whole.not_replaced[0]
-    if one.outcome is Outcome.NO_QUORUM and one.cause == "lose-store":
-        return "nobody was there who could choose another leader"
-    if one.outcome is Outcome.NO_QUORUM:
-        return "too few nodes were left to elect another leader"
-    return f"{one.victim} was back before another node led"
+    failover = whole.not_replaced[0]
+    if failover.outcome is Outcome.NO_QUORUM and failover.cause == "lose-store":
+        return "no coordinator was available to choose a new leader"
+    if failover.outcome is Outcome.NO_QUORUM:
+        return "there was no quorum to elect a new leader"
+    return f"{failover.victim} came back before another node was elected"
 
 
 def _expected(whole: DrillAnswers) -> tuple[str, Verdict]:
     """Compare the slowest failover with the expected range and with the user's limit."""
     slowest = whole.slowest
-    assert slowest is not None  # noqa: S101 - the caller asks only then
-    promised = f"the configuration promises {seconds(slowest.predicted)}"
+    assert slowest is not None  # noqa: S101 - checked by the caller
+    expected = f"{seconds(slowest.predicted)} from the configuration"
     if slowest.predicted is None:
-        text = "nothing is promised to compare with"
+        text = "no expected range is known for this failover"
         ended = slowest.outcome is Outcome.ELECTED
         verdict = Verdict.PASS if ended else Verdict.INCONCLUSIVE
     elif slowest.outcome is Outcome.CENSORED:
         late = slowest.elected is not None and slowest.elected.lo > slowest.predicted.hi
-        text = f"{'no' if late else 'not known, watching ended first'}: {promised}"
+        text = f"{expected}: {'SLOWER than expected' if late else 'not known whether within range, because observation ended first'}"
         verdict = Verdict.FAIL if late else Verdict.INCONCLUSIVE
     elif not slowest.versus_promise:
         text, verdict = (
-            f"not known because of an observation gap: {promised}",
+            f"{expected}: not known whether within range, because of an observation gap",
             Verdict.INCONCLUSIVE,
         )
     elif slowest.versus_promise == "inside":
-        text, verdict = f"yes: {promised}", Verdict.PASS
+        text, verdict = f"{expected}: within range", Verdict.PASS
     else:
-        how = {"above": "slower", "below": "faster"}[slowest.versus_promise]
-        text, verdict = f"no, {how}: {promised}", Verdict.FAIL
+        how = {"above": "SLOWER", "below": "FASTER"}[slowest.versus_promise]
+        text, verdict = f"{expected}: {how} than expected", Verdict.FAIL
     others = sum(failover is not slowest for failover in whole.unexpected)
     if others:
-        text += f"; {others} of the other {len(whole.failovers) - 1} were slower or faster"
+        text += f"; {others} of the other {len(whole.failovers) - 1} failovers were out of range"
         verdict = Verdict.FAIL
     return _with_limit(text, verdict, whole.failover_limit)
 
@@ -196,41 +205,41 @@ def _with_limit(text: str, verdict: Verdict, limit: Limit | None) -> tuple[str, 
     if limit is None:
         return text, verdict
     how = {
-        Verdict.PASS: "is kept",
-        Verdict.FAIL: "is BROKEN",
+        Verdict.PASS: "is met",
+        Verdict.FAIL: "is EXCEEDED",
         Verdict.INCONCLUSIVE: "could not be checked",
     }
     text += f"; your limit of {limit.seconds:g} s {how[limit.verdict]}"
     if limit.total and limit.counted and limit.counted.hi < limit.total.hi - _ROUNDING:
-        text += (
-            f" (it counts {duration_range(limit.counted)}: the drill left no quorum for the rest)"
-        )
+        text += f" (only {duration_range(limit.counted)} counts: for the rest, the drill itself had broken the quorum)"
     return text, Verdict.worst([verdict, limit.verdict])
 
 
-def _outage(one: DrillAnswers) -> tuple[str, Verdict]:
-    if not one.acknowledged and one.outage is None:
+def _outage(drill: DrillAnswers) -> tuple[str, Verdict]:
+    if not drill.acknowledged and drill.outage is None:
         return "not known: no write was acknowledged", Verdict.INCONCLUSIVE
-    bounds, verdict = one.outage_bounds, Verdict.PASS
+    bounds, verdict = drill.outage_bounds, Verdict.PASS
     if bounds is None:
-        text = f"none above {one.shortest_outage:.2g} s" if one.shortest_outage else "none"
+        text = (
+            f"none longer than {drill.shortest_outage:.2g} s" if drill.shortest_outage else "none"
+        )
     elif not bounds.lo:
         text, verdict = "not known", Verdict.INCONCLUSIVE
         if math.isfinite(bounds.hi):
             text += f", {duration_range(bounds)}"
     else:
-        text = f"{duration_range(bounds)} without a write"
-    if bounds and (gap := one.unobserved_outage) and bounds.width:
+        text = f"{duration_range(bounds)} without an acknowledged write"
+    if bounds and (gap := drill.unobserved_outage) and bounds.width:
         text += (
             f" ({gap.unobserved:.1f} s of a {gap.seconds:.1f} s gap in writes were not observed)"
         )
         verdict = Verdict.INCONCLUSIVE
-    if one.outage and (store := one.outage.store_in_words):
+    if drill.outage and (store := drill.outage.store_in_words):
         text += f": {store}"
-    text, verdict = _with_limit(text, verdict, one.outage_limit)
-    if one.outage_of_one:
-        alone = duration_range(one.outage_of_one.bounds)
-        text += f"; through {one.outage_of_one.via} alone {alone}"
+    text, verdict = _with_limit(text, verdict, drill.outage_limit)
+    if drill.outage_of_one:
+        alone = duration_range(drill.outage_of_one.bounds)
+        text += f"; {alone} for clients of {drill.outage_of_one.via}"
     return text, verdict
 
 
@@ -239,87 +248,93 @@ def _kubectl(servers: Sequence[AppliedChanges]) -> Iterator[Answer]:
     if not servers:
         return
     failed = [
-        f"{'' if one.recovered else '> '}{one.failed.lo:.1f}-{one.failed.hi:.1f} s through {one.server}"
-        for one in servers
-        if one.failed
+        f"{'' if server.recovered else '> '}{server.failed.lo:.1f}-{server.failed.hi:.1f} s through {server.server}"
+        for server in servers
+        if server.failed
     ]
     text = f"apply failed for {', '.join(failed)}" if failed else "apply never failed"
-    slowest = max((one.slowest for one in servers if one.slowest is not None), default=0.0)
+    slowest = max((server.slowest for server in servers if server.slowest is not None), default=0.0)
     text += f"; the slowest took {slowest:.1f} s" if slowest >= 1 else ""
-    verdict = Verdict.PASS if all(one.recovered for one in servers) else Verdict.INCONCLUSIVE
+    verdict = Verdict.PASS if all(server.recovered for server in servers) else Verdict.INCONCLUSIVE
     yield Answer("kubectl", text, verdict)
 
 
-def _lost(one: DrillAnswers) -> tuple[str, Verdict]:
+def _lost(drill: DrillAnswers) -> tuple[str, Verdict]:
     lost = [
-        f"{node} lacks {'at least ' if node in one.unread else ''}{count}"
-        for node, count in one.lost.items()
+        f"{node} is missing {'at least ' if node in drill.unread else ''}{count}"
+        for node, count in drill.lost.items()
         if count
     ]
-    of = f"of {one.acknowledged} acknowledged writes"
-    allowed = one.lost_as_configured
-    since = f", the oldest from {one.oldest_lost:.1f} s before a leader was lost"
-    age = since if one.oldest_lost else ""
+    of = f"of {drill.acknowledged} acknowledged writes"
+    allowed = drill.lost_as_configured
+    since = f", the oldest written {drill.oldest_lost:.1f} s before the leader was lost"
+    age = since if drill.oldest_lost else ""
     if lost:
-        more = f"; {allowed} more as configured" if allowed else ""
+        more = f"; {allowed} more were lost as the configuration allows" if allowed else ""
         return f"YES: {', '.join(lost)} {of}{more}{age}", Verdict.FAIL
     if allowed:
-        known = Verdict.INCONCLUSIVE if one.unread else Verdict.PASS
-        return f"yes, as configured: {'at least ' if one.unread else ''}{allowed} {of}{age}", known
-    if not one.acknowledged:
-        return "nothing: no write was acknowledged", Verdict.PASS
-    if not one.lost:
-        return f"not known: no node was read completely at rest, {of}", Verdict.INCONCLUSIVE
-    if one.unread:
+        known = Verdict.INCONCLUSIVE if drill.unread else Verdict.PASS
         return (
-            f"none {of} as far as is known: {', '.join(one.unread)} not read completely",
+            f"yes, as configured: {'at least ' if drill.unread else ''}{allowed} {of}{age}",
+            known,
+        )
+    if not drill.acknowledged:
+        return "none: no write was acknowledged", Verdict.PASS
+    if not drill.lost:
+        return (
+            f"not known: the {drill.acknowledged} acknowledged writes were not verified, because no node's data was read completely after writes stopped",
+            Verdict.INCONCLUSIVE,
+        )
+    if drill.unread:
+        return (
+            f"none {of} on the nodes that were read; {', '.join(drill.unread)} could not be read completely",
             Verdict.INCONCLUSIVE,
         )
     return f"none {of}", Verdict.PASS
 
 
-def _hashes(glance: VerdictSummary) -> Iterator[Answer]:
-    if glance.digests_skipped:
-        yield Answer("hashes", f"not compared: {glance.digests_skipped}")
+def _hashes(summary: VerdictSummary) -> Iterator[Answer]:
+    if summary.digests_skipped:
+        yield Answer("hashes", f"not compared: {summary.digests_skipped}")
 
 
-def _exits(one: DrillAnswers) -> tuple[str, Verdict]:
-    if not one.exits and one.lost_contact:
+def _exits(drill: DrillAnswers) -> tuple[str, Verdict]:
+    if not drill.exits and drill.lost_contact:
         return (
-            f"none observed, but {', '.join(one.lost_contact)} stopped responding",
+            f"none observed, but {', '.join(drill.lost_contact)} stopped responding",
             Verdict.INCONCLUSIVE,
         )
-    if not one.exits:
-        return "none: every process went on", Verdict.PASS
-    if one.unclean:
-        known = [exit_ for exit_ in one.unclean if exit_.kind is not ExitClass.UNKNOWN]
-        worst = (known or one.unclean)[0]
+    if not drill.exits:
+        return "none: no process exited", Verdict.PASS
+    if drill.unclean:
+        known = [exit_ for exit_ in drill.unclean if exit_.kind is not ExitClass.UNKNOWN]
+        worst = (known or drill.unclean)[0]
         text = f"{worst.node} {_EXITS[worst.kind]}{f': {worst.why}' if worst.why else ''}"
-        if len(one.exits) > 1:
-            text = f"{len(one.unclean)} of {len(one.exits)} not clean: {text}"
+        if len(drill.exits) > 1:
+            text = f"{len(drill.unclean)} of {len(drill.exits)} not clean: {text}"
         return text, Verdict.FAIL if known else Verdict.INCONCLUSIVE
-    killed = [exit_ for exit_ in one.exits if exit_.kind is ExitClass.KILLED]
-    clean = [exit_ for exit_ in one.exits if exit_.kind is not ExitClass.KILLED]
+    killed = [exit_ for exit_ in drill.exits if exit_.kind is ExitClass.KILLED]
+    clean = [exit_ for exit_ in drill.exits if exit_.kind is not ExitClass.KILLED]
     parts = [_clean(clean)] if clean else []
     if killed:
         who = killed[0].node if len(killed) == 1 else str(len(killed))
-        parts.append(f"{who} killed, as the drill does")
+        parts.append(f"{who} killed by the drill")
     return ", ".join(parts), Verdict.PASS
 
 
 def _clean(exits: Sequence[Exit]) -> str:
-    slowest = max((one.latency.hi for one in exits if one.latency), default=None)
+    slowest = max((exit_.latency.hi for exit_ in exits if exit_.latency), default=None)
     time = "" if slowest is None else f"{slowest:.2f} s"
     if len(exits) == 1:
-        return f"{exits[0].node} ended cleanly{f' in {time}' if time else ''}"
-    return f"all {len(exits)} clean{f', the slowest in {time}' if time else ''}"
+        return f"{exits[0].node} exited cleanly{f' in {time}' if time else ''}"
+    return f"{len(exits)} clean exits{f', the slowest in {time}' if time else ''}"
 
 
 def row_in_words(drill: DrillAnswers) -> dict[str, str]:
     """Return a drill's cells in the table that summarizes several drills, by column name."""
     expected = outage = failover = exits = "-"
     if drill.slowest and drill.slowest.elected:
-        expected = {Verdict.PASS: "yes", Verdict.FAIL: "no"}.get(_expected(drill)[1], "?")
+        expected = {Verdict.PASS: "yes", Verdict.FAIL: "no"}.get(_expected(drill)[1], "unknown")
         if drill.slowest.predicted is None and drill.failover_limit is None:
             expected = "-"
         took = drill.slowest.elected
@@ -331,15 +346,17 @@ def row_in_words(drill: DrillAnswers) -> dict[str, str]:
         failover = "unknown"
     if drill.outage_bounds:
         outage = duration_range(drill.outage_bounds)
-    lost = "?" if drill.unread or not drill.lost else "none"
+    lost = "unknown" if drill.unread or not drill.lost else "none"
     if any(drill.lost.values()):
         lost = str(max(drill.lost.values()))
     elif drill.lost_as_configured:
         lost = f"{drill.lost_as_configured} as configured"
+    elif not drill.acknowledged:
+        lost = "no writes"
     if drill.exits:
         exits = f"{len(drill.unclean)} not clean" if drill.unclean else "clean"
     if drill.damaged:
-        expected, lost, exits = "?", "?", "?"
+        expected = lost = exits = "unknown"
     return {
         "drill": one_line(drill.drill),
         "verdict": str(drill.verdict),

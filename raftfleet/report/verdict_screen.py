@@ -72,10 +72,10 @@ def _show_refusal(out: Terminal, summary: VerdictSummary, reason: Finding) -> No
         out.parts((f"{about:<{_LABEL}}", "dim"), (text, ""))
 
 
-def show_verdict_screen(out: Terminal, glance: VerdictSummary, folder: Path | None) -> None:
+def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | None) -> None:
     """Print the verdict, the measurements and the most important findings of a run with drills."""
-    several = len(glance.drills) > 1
-    answers = answers_in_words(glance)
+    several = len(summary.drills) > 1
+    answers = answers_in_words(summary)
     if several:  # the table shows the remaining measurements
         answers = [
             one
@@ -84,17 +84,17 @@ def show_verdict_screen(out: Terminal, glance: VerdictSummary, folder: Path | No
         ]
     above = [line for answer in answers for line in _lines(answer, most=_ANSWER)]
     below = [Answer("report", str(_report(folder)))] if folder else []
-    below += _again(glance.argv)
+    below += _again(summary.argv)
     room = _HEIGHT - 2 - len(above) - sum(-(-(_LABEL + cells(one.text)) // _WIDTH) for one in below)
-    table = _table(glance.drills, room - _LOOK_AT) if several else []
+    table = _table(summary.drills, room - _LOOK_AT) if several else []
 
     out.line()
-    out.line(shortened(headline(glance), _WIDTH), f"bold {_COLOURS[glance.whole.verdict]}")
+    out.line(shortened(headline(summary), _WIDTH), f"bold {_COLOURS[summary.whole.verdict]}")
     for line, verdict in table:
         out.line(line, _style(verdict))
     for about, text, verdict in [
         *above,
-        *_look_at(glance.whole.look_at, room - len(table)),
+        *_look_at(summary.whole.look_at, room - len(table)),
         *below,
     ]:
         out.parts((f"{about:<{_LABEL}}", "dim"), (text, _style(verdict)))
@@ -130,7 +130,7 @@ def _look_at(findings: Sequence[Finding], room: int) -> list[Answer]:
         verdict = Verdict.FAIL if finding.severity is Severity.VIOLATION else Verdict.INCONCLUSIVE
         hint = _lines(Answer("", f"next: {finding.hint}")) if finding.hint else []
         most = 2 if shown else max(1, min(3, left - len(hint)))
-        text = Answer("" if shown else "look at", _with_its_end(finding, most), verdict)
+        text = Answer("" if shown else "look at", _shorten_finding(finding, most), verdict)
         more = _lines(text, most=most) + hint
         if shown and len(more) > left:
             break
@@ -141,7 +141,7 @@ def _look_at(findings: Sequence[Finding], room: int) -> list[Answer]:
     return lines
 
 
-def _with_its_end(finding: Finding, most: int) -> str:
+def _shorten_finding(finding: Finding, most: int) -> str:
     """Shorten a finding to ``most`` lines, keeping its ending, which names the active fault."""
     text = one_line(f"{finding.check}: {finding.message}")
     ending = one_line(finding.during)
@@ -170,7 +170,9 @@ def _again(argv: Sequence[str]) -> list[Answer]:
         else:
             lines[-1] += f" {part}"
     if len(lines) > _COMMAND:
-        return [Answer("again", "the command is long: `raftfleet analyze` prints it")]
+        return [
+            Answer("again", "the command is too long to show here; `raftfleet analyze` prints it")
+        ]
     return [Answer("" if number else "again", line) for number, line in enumerate(lines)]
 
 

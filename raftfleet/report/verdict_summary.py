@@ -133,7 +133,7 @@ def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
     clusters = journal.of(ClusterDescribed)
     return VerdictSummary(
         run=judgement.run,
-        whole=_together(judgement, drills),
+        whole=_combined(judgement, drills),
         drills=drills,
         argv=run[0].argv if run else (),
         exit_code=ended[-1].exit_code if ended else None,
@@ -154,44 +154,54 @@ def cluster_in_words(journal: Journal) -> str:
 
 def answers(drill: DrillJudgement, declared: DrillStarted) -> DrillAnswers:
     """Return the key results of one drill."""
-    failovers = tuple(one for one in drill.failovers if one.outcome in _MEASURED and one.elected)
+    failovers = tuple(
+        failover
+        for failover in drill.failovers
+        if failover.outcome in _MEASURED and failover.elected
+    )
     return DrillAnswers(
         drill=drill.drill,
         verdict=drill.verdict,
         seconds=drill.end - drill.start,
         failovers=failovers,
         slowest=_slowest(failovers),
-        unexpected=tuple(one for one in failovers if one.versus_promise in {"below", "above"}),
-        not_replaced=tuple(one for one in drill.failovers if one.outcome not in _MEASURED),
+        unexpected=tuple(
+            failover for failover in failovers if failover.versus_promise in {"below", "above"}
+        ),
+        not_replaced=tuple(
+            failover for failover in drill.failovers if failover.outcome not in _MEASURED
+        ),
         failover_limit=_limit(drill, declared, "failover", "failover-in-interval"),
-        outage=_longest(one for one in drill.outages if not one.via),
+        outage=_longest(outage for outage in drill.outages if not outage.via),
         shortest_outage=drill.shortest_outage,
-        outage_of_one=_longest(one for one in drill.outages if one.via),
+        outage_of_one=_longest(outage for outage in drill.outages if outage.via),
         outage_limit=_limit(drill, declared, "outage", "progress"),
         acknowledged=drill.evidence["acknowledged_writes"],
         lost=drill.stores.lost,
         lost_as_configured=drill.stores.lost_as_configured,
-        oldest_lost=max((one.oldest for one in drill.stores.failovers), default=0.0),
+        oldest_lost=max((failover.oldest for failover in drill.stores.failovers), default=0.0),
         unread=tuple(drill.stores.not_read),
         exits=drill.exits,
-        unclean=tuple(one for one in drill.exits if not is_clean(one)),
-        look_at=_by_weight(drill.findings if drill.completed else _without_followers(drill)),
+        unclean=tuple(exit_ for exit_ in drill.exits if not is_clean(exit_)),
+        look_at=_by_importance(drill.findings if drill.completed else _without_consequences(drill)),
         upgrades=drill.upgrades,
         applied_changes=drill.applied_changes,
         outage_bounds=longest_bounds(outage for outage in drill.outages if not outage.via),
-        unobserved_outage=_longest(one for one in drill.outages if one.gaps and not one.via),
+        unobserved_outage=_longest(
+            outage for outage in drill.outages if outage.gaps and not outage.via
+        ),
         damaged=drill.damaged,
         lost_contact=drill.lost_contact,
     )
 
 
-def is_clean(one: Exit) -> bool:
+def is_clean(exit_: Exit) -> bool:
     """Return whether an exit was graceful, or was caused by the drill's SIGKILL or member removal."""
-    killed = one.kind is ExitClass.KILLED and one.signal == "KILL"
-    return one.kind is ExitClass.GRACEFUL or killed or one.process.ended_by_removal
+    killed = exit_.kind is ExitClass.KILLED and exit_.signal == "KILL"
+    return exit_.kind is ExitClass.GRACEFUL or killed or exit_.process.ended_by_removal
 
 
-def _together(judgement: Judgement, drills: Sequence[DrillAnswers]) -> DrillAnswers:
+def _combined(judgement: Judgement, drills: Sequence[DrillAnswers]) -> DrillAnswers:
     """Combine the results of all drills: take the worst of each measurement and sum the counts."""
     failovers = tuple(failover for drill in drills for failover in drill.failovers)
     lost: dict[str, int] = {}
@@ -217,12 +227,12 @@ def _together(judgement: Judgement, drills: Sequence[DrillAnswers]) -> DrillAnsw
         lost_as_configured=sum(drill.lost_as_configured for drill in drills),
         oldest_lost=max((drill.oldest_lost for drill in drills), default=0.0),
         unread=tuple(dict.fromkeys(node for drill in drills for node in drill.unread)),
-        exits=tuple(one for drill in drills for one in drill.exits),
-        unclean=tuple(one for drill in drills for one in drill.unclean),
-        look_at=_by_weight(findings),
+        exits=tuple(exit_ for drill in drills for exit_ in drill.exits),
+        unclean=tuple(exit_ for drill in drills for exit_ in drill.unclean),
+        look_at=_by_importance(findings),
         upgrades=Upgrades(
             steps=tuple(step for drill in drills for step in drill.upgrades.steps),
-            mixed=tuple(sorted({one for drill in drills for one in drill.upgrades.mixed})),
+            mixed=tuple(sorted({version for drill in drills for version in drill.upgrades.mixed})),
             seconds=sum(drill.upgrades.seconds for drill in drills),
         ),
         applied_changes=_worst_changes(drills),
@@ -237,37 +247,39 @@ def _together(judgement: Judgement, drills: Sequence[DrillAnswers]) -> DrillAnsw
 
 def _worst_changes(drills: Sequence[DrillAnswers]) -> tuple[AppliedChanges, ...]:
     """Return for each API server the drill in which it failed longest."""
-    found: dict[str, AppliedChanges] = {}
-    for one in (one for drill in drills for one in drill.applied_changes):
-        known = found.get(one.server)
-        if known is None or _seconds_failed(one) > _seconds_failed(known):
-            found[one.server] = one
-    return tuple(found.values())
+    worst: dict[str, AppliedChanges] = {}
+    for changes in (changes for drill in drills for changes in drill.applied_changes):
+        known = worst.get(changes.server)
+        if known is None or _seconds_failed(changes) > _seconds_failed(known):
+            worst[changes.server] = changes
+    return tuple(worst.values())
 
 
-def _seconds_failed(one: AppliedChanges) -> float:
-    return one.failed.hi if one.failed else 0.0
+def _seconds_failed(changes: AppliedChanges) -> float:
+    return changes.failed.hi if changes.failed else 0.0
 
 
 def _slowest(failovers: Iterable[Failover]) -> Failover | None:
     """Return the slowest failover. A failover that never completed counts as the slowest."""
 
-    def length(one: Failover) -> tuple[float, float]:
-        assert one.elected is not None  # noqa: S101 - measured failovers have it
-        return one.elected.hi, one.elected.lo
+    def length(failover: Failover) -> tuple[float, float]:
+        assert failover.elected is not None  # noqa: S101 - measured failovers have it
+        return failover.elected.hi, failover.elected.lo
 
     return max(failovers, key=length, default=None)
 
 
 def _longest(outages: Iterable[Outage | None]) -> Outage | None:
-    return max((one for one in outages if one), key=lambda one: one.seconds, default=None)
+    return max(
+        (outage for outage in outages if outage), key=lambda outage: outage.seconds, default=None
+    )
 
 
 def _limit(drill: DrillJudgement, declared: DrillStarted, name: str, check: str) -> Limit | None:
     """Return the user's limit ``name`` with its verdict, or None if the user did not set it."""
     if name not in declared.stated:
         return None
-    about = [one for one in drill.findings if one.stated and one.check == check]
+    about = [finding for finding in drill.findings if finding.stated and finding.check == check]
     seconds, counted, verdict = declared.budget[name], drill.longest.get(name), Verdict.of(about)
     if verdict is Verdict.PASS and (drill.damaged or (counted and counted.hi > seconds)):
         verdict = Verdict.INCONCLUSIVE
@@ -288,17 +300,25 @@ def _worst_limit(limits: Iterable[Limit | None]) -> Limit | None:
     )
 
 
-def _without_followers(drill: DrillJudgement) -> Iterator[Finding]:
+def _without_consequences(drill: DrillJudgement) -> Iterator[Finding]:
     """Yield an aborted drill's findings, without missing evidence that follows from the abort."""
     first = next(iter(drill.of(Severity.GAP)), None)
-    yield from (one for one in drill.findings if one.severity is not Severity.GAP or one is first)
+    yield from (
+        finding
+        for finding in drill.findings
+        if finding.severity is not Severity.GAP or finding is first
+    )
 
 
-def _by_weight(findings: Iterable[Finding]) -> tuple[Finding, ...]:
+def _by_importance(findings: Iterable[Finding]) -> tuple[Finding, ...]:
     """Return findings without the notes, the most important first."""
 
-    def weight(one: Finding) -> tuple[int, int]:
-        place = _FIRST.index(one.check) if one.check in _FIRST else len(_FIRST)
-        return _WEIGHT.index(one.severity), place if one.severity is Severity.VIOLATION else 0
+    def weight(finding: Finding) -> tuple[int, int]:
+        place = _FIRST.index(finding.check) if finding.check in _FIRST else len(_FIRST)
+        return _WEIGHT.index(
+            finding.severity
+        ), place if finding.severity is Severity.VIOLATION else 0
 
-    return tuple(sorted((one for one in findings if one.severity in _WEIGHT), key=weight))
+    return tuple(
+        sorted((finding for finding in findings if finding.severity in _WEIGHT), key=weight)
+    )

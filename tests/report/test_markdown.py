@@ -20,7 +20,7 @@ def test_it_has_the_answers_of_the_terminal() -> None:
     text = markdown(GLANCE)
     assert text.startswith("### verdict: PASS")
     assert all(f"| {one.about} |" in text for one in answers_in_words(GLANCE))
-    assert "Again: `raftfleet drill" in text
+    assert "To run it again: `raftfleet drill" in text
 
 
 def test_what_hosts_say_stays_text() -> None:

@@ -46,7 +46,7 @@ def test_every_output_marks_simulated_nodes(
     outputs = [
         (long_summary, "simulated robustmq"),
         (screen, "simulated robustmq"),
-        (screen, "not those of the real product"),
+        (screen, "ran a simulator"),
         (markdown(summarize_verdict(judgement, journal)), "simulated robustmq"),
         (run_page(judgement, journal), "simulated robustmq"),
         (junit_xml(journal), f'name="simulated" value="{",".join(nodes)}"'),

@@ -48,21 +48,18 @@ def test_a_run_at_a_glance(paper: io.StringIO, terminal: Terminal) -> None:
             "3.75-6.75",
             "s",
             "inside",
-            "stop,",
+            "stop",
+            "(timed",
             "from",
-            "its",
-            "exit",
+            "exit)",
         ]
     )
     assert rows["n1"] == ["n1", "graceful", "0.199-0.201", "s", "SIGINT", "0"]
-    assert (
-        "evidence: stops 1 of 1, failovers 1, leader_stops 1, strikes 1, 3 nodes and 1 groups seen"
-        in text
-    )
+    assert "evidence: stops 1 (minimum 1), failovers 1, leader_stops 1" in text
     assert "verdict: PASS" in text
     assert "cluster: told, n1 (127.0.0.1), n2 (127.0.0.1), n3 (127.0.0.1)" in text
-    assert "time: 12.2 s, of which raftfleet's own 8.0 s (waiting for the cluster 4.2 s)" in text
-    assert text.endswith("run folder: runs/told\n")
+    assert "time: 12.2 s (8.0 s in raftfleet, 4.2 s waiting for the cluster)" in text
+    assert text.endswith("run directory: runs/told\n")
 
 
 def test_a_missing_log_is_named_with_the_next_step(paper: io.StringIO, terminal: Terminal) -> None:
@@ -134,7 +131,7 @@ def test_a_drill_on_a_cluster_that_is_down_names_the_command_that_helps_and_no_m
 def test_a_run_without_a_drill_has_no_verdict(paper: io.StringIO, terminal: Terminal) -> None:
     text = summary(Story().running().journal(), paper, terminal)
     assert "verdict" not in text
-    assert "run folder" in text
+    assert "run directory" in text
 
 
 def test_text_in_names_is_harmless(paper: io.StringIO, terminal: Terminal) -> None:
@@ -157,7 +154,7 @@ def test_the_picture_shows_every_nodes_own_view(
         "process",
         "group",
         "role",
-        "names",
+        "leader",
         "term",
         "applied",
         "log",

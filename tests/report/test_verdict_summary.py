@@ -25,9 +25,9 @@ def test_a_drill_that_stops_a_leader() -> None:
     story.writes(4.8, "refused", via="n2").elect("n2", "a", term=2)
     story.writes(1, "refused", via="n2").elect("n3", "b", term=2)
     story.writes(1, via="n2").writer_stops("n2")
-    glance = seen(story.end())
-    (drill,) = glance.drills
-    assert (glance.whole.verdict, drill.drill, drill.verdict) == (Verdict.PASS, "told", "pass")
+    summary = seen(story.end())
+    (drill,) = summary.drills
+    assert (summary.whole.verdict, drill.drill, drill.verdict) == (Verdict.PASS, "told", "pass")
     assert [one.group for one in drill.failovers] == ["a", "b"]
     assert drill.slowest is not None
     assert (drill.slowest.group, drill.slowest.new_leader) == ("b", "n3")
@@ -40,7 +40,7 @@ def test_a_drill_that_stops_a_leader() -> None:
     assert [one.node for one in drill.exits] == ["n1"]
     assert drill.unclean == ()
     assert drill.look_at == ()
-    assert glance.nodes == ("n1", "n2", "n3")
+    assert summary.nodes == ("n1", "n2", "n3")
 
 
 def test_a_limit_that_was_broken_and_a_promise_that_was_not_kept() -> None:
@@ -68,11 +68,11 @@ def test_several_drills_together() -> None:
     story = Story().running().drill("leader-moves")
     story.stop("n1").let(5).elect("n2", term=2).let(1).start("n1", term=2, leader="n2").end()
     story.drill("leader-moves").stop("n2").let(6).elect("n3", term=3).let(1).end()
-    glance = seen(story)
-    assert [one.slowest.group for one in glance.drills if one.slowest] == ["data", "data"]
-    assert glance.whole.slowest is glance.drills[1].slowest
-    assert [one.node for one in glance.whole.exits] == ["n1", "n2"]
-    assert glance.whole.drill == ""
+    summary = seen(story)
+    assert [one.slowest.group for one in summary.drills if one.slowest] == ["data", "data"]
+    assert summary.whole.slowest is summary.drills[1].slowest
+    assert [one.node for one in summary.whole.exits] == ["n1", "n2"]
+    assert summary.whole.drill == ""
 
 
 def test_exits_before_the_drill_are_set_up() -> None:
@@ -81,6 +81,6 @@ def test_exits_before_the_drill_are_set_up() -> None:
 
 
 def test_a_run_without_a_drill_has_nothing_to_answer() -> None:
-    glance = seen(Story().running())
-    assert glance.drills == ()
-    assert glance.whole.slowest is None
+    summary = seen(Story().running())
+    assert summary.drills == ()
+    assert summary.whole.slowest is None
