@@ -1,8 +1,8 @@
-"""Compares two runs: what got worse or better, beyond what is measured and beyond chance.
+"""Compare two runs and report which verdicts, findings and durations got worse or better.
 
-Elections draw their timeouts at random, so one failover that took longer than another says nothing.
-Durations differ when a split of all of them at random into two groups of these sizes is rarely as
-uneven; two whose intervals overlap count as equal.
+Election timeouts are randomized, so a single slower failover proves nothing. Durations are
+therefore compared with a one-sided permutation test on their ranks, at the 5% level. Two
+durations whose intervals overlap count as a tie.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ _WORST_FIRST: Final = (Verdict.FAIL, Verdict.INCONCLUSIVE, Verdict.PASS)
 
 
 class Difference(Record, frozen=True):
-    """Something that differs between two runs of a drill; ``worse`` is None when it may be chance."""
+    """A difference between two runs of a drill. ``worse`` is None if it is not significant."""
 
     drill: str
     text: str
@@ -67,7 +67,7 @@ def not_compared(old: Judgement, new: Judgement) -> Iterator[str]:
 
 
 def differences(old: Judgement, new: Judgement) -> Iterator[Difference]:
-    """Yield what differs in the drills that both runs have."""
+    """Yield the differences in verdicts, findings and durations of the drills that both runs have."""
     for drill in dict.fromkeys(one.drill for one in new.drills):
         before = [one for one in old.drills if one.drill == drill]
         after = [one for one in new.drills if one.drill == drill]
@@ -80,7 +80,7 @@ def _verdicts(
     drill: str, before: Sequence[DrillJudgement], after: Sequence[DrillJudgement]
 ) -> Iterator[Difference]:
     was, now = (min((o.verdict for o in one), key=_WORST_FIRST.index) for one in (before, after))
-    # A run that lacks evidence cannot show that a problem is gone.
+    # An inconclusive run cannot show that a problem is gone.
     conclusive = all(judged.verdict is not Verdict.INCONCLUSIVE for judged in after)
     worse = _WORST_FIRST.index(now) < _WORST_FIRST.index(was)
     if was is not now and (worse or conclusive):
@@ -118,7 +118,7 @@ def _durations(
 
 
 def _measured(drills: Sequence[DrillJudgement]) -> dict[str, list[Interval]]:
-    """Return everything that was timed, by what it was."""
+    """Return all measured durations, keyed by a description such as "rejoin"."""
     found: dict[str, list[Interval]] = {}
     for drill in drills:
         for failover in drill.failovers:
@@ -126,9 +126,9 @@ def _measured(drills: Sequence[DrillJudgement]) -> dict[str, list[Interval]]:
                 what = f"failover of {failover.group} after {failover.cause}"
                 found.setdefault(what, []).append(failover.elected)
         for outage in drill.outages:
-            # A short observation gap in which no write failed is no sample of an outage.
+            # A short observation gap in which no write failed does not count as an outage.
             if not outage.via and (outage.confirmed or outage.cause):
-                # Writes may have been taken again before the next was sent.
+                # The cluster may have recovered before the workload sent its next write.
                 bounds = outage.bounds
                 seen = Interval(max(0.0, bounds.lo - drill.shortest_outage), bounds.hi)
                 found.setdefault("outage of writes", []).append(seen)
@@ -146,9 +146,9 @@ def _median(durations: Sequence[Interval]) -> Interval:
 
 
 def _change(old: Sequence[Interval], new: Sequence[Interval]) -> float:
-    """Return how rarely chance makes such a difference, negative when ``new`` is shorter.
+    """Return the signed p-value of a permutation test on the ranks of two sets of durations.
 
-    0 when neither is longer.
+    The result is positive if ``new`` is longer, negative if it is shorter, and 0 if neither is.
     """
     every = [*new, *old]
     longer = [sum((a.lo > b.hi) - (a.hi < b.lo) for b in every) for a in every]
@@ -161,8 +161,8 @@ def _change(old: Sequence[Interval], new: Sequence[Interval]) -> float:
 
 
 def _splits(values: Sequence[int], size: int) -> list[int]:
-    """Return the sums of all groups of this size, or of many at random where there are too many."""
+    """Return the sums of all subsets of ``size`` values, or of a random sample if too many exist."""
     if math.comb(len(values), size) <= _SPLITS:
         return [sum(group) for group in combinations(values, size)]
-    chance = random.Random(0)  # noqa: S311 - not a secret; the same runs always compare alike
+    chance = random.Random(0)  # noqa: S311 - seeded, so that a comparison is reproducible
     return [sum(chance.sample(values, size)) for _ in range(_SPLITS)]

@@ -1,4 +1,4 @@
-"""How a file differs, as `--diff` shows it: a unified diff between before and after."""
+"""The output of `--diff`: a unified diff of a file before and after a task."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _STYLES: Final = {"+": "green", "-": "red", "@": "cyan"}
 
 
 def diff_lines(result: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
-    """Yield the lines of a result's diff, or diffs, each with its style; none where none is."""
+    """Yield a (line, style) pair for each line of the diffs in a task result, if it has any."""
     diff = result.get("diff")
     for one in diff if isinstance(diff, list | tuple) else [diff]:
         if isinstance(one, Mapping) and ("before" in one or "after" in one):

@@ -1,4 +1,4 @@
-"""Events for programs: each as one line of JSON, as in the journal; the recap is the last."""
+"""The output of `--output jsonl`: one JSON object per journal event, followed by the recap."""
 
 from __future__ import annotations
 
@@ -20,9 +20,10 @@ __all__ = ["JsonLines"]
 
 
 class JsonLines:
-    """A listener for `Recorder.subscribe`; a closed pipe is not an error.
+    """Prints a run's events as JSON lines. Pass it to `Recorder.subscribe` as a listener.
 
-    `finish` writes the last line: ``{"event": "recap", "hosts": {HOST: counters}, "exit_code": N}``.
+    A closed pipe is ignored. `finish` writes the last line:
+    ``{"event": "recap", "hosts": {HOST: counters}, "exit_code": N}``.
     """
 
     def __init__(self, file: IO[str] | None = None) -> None:
@@ -42,17 +43,17 @@ class JsonLines:
         self._write(encode(event).decode("utf-8", "backslashreplace"))
 
     def error(self, error: RunError) -> None:
-        """Print what went wrong outside of a run, unless the run has said it."""
+        """Print an error that was raised outside a run, unless it was already printed as an event."""
         if (error.message, error.where) not in self._errors:
             self(error)
 
     def more(self, kind: str, **fields: Any) -> None:
-        """Print a line that is no event of a journal: an answer to a question about a playbook."""
+        """Print an object that is not a journal event, such as the output of `--list-tasks`."""
         line = {"event": kind, **fields}
         self._write(json.dumps(line, ensure_ascii=False, default=str, separators=(",", ":")))
 
     def finish(self, code: ExitCode | int) -> None:
-        """Print the recap, once."""
+        """Print the recap with the exit code. Further calls do nothing."""
         if not self._finished:
             self.more("recap", hosts=self._recap.plain(), exit_code=int(code))
         self._finished = True

@@ -1,10 +1,11 @@
-"""A run for CI servers: JUnit XML, drawn from the journal alone.
+"""JUnit XML reports for CI servers, computed from a run's journal.
 
-One suite for each play, one case for each task on each host (its class is the task's place), one
-for each drill's verdict, and one for whatever else went wrong. After them one suite for each drill,
-with a case for each check. A failed task or a violation is a
-failure; a host that is unreachable, and a drill that is inconclusive, are errors: what was to be
-tested could not be.
+Each play is a test suite, with a test case for each task on each host and for each drill's
+verdict. A task's class name is its file and line. Errors outside of tasks get their own suite.
+Each drill is also a suite, with a test case for each check.
+
+A failed task or a violation is a JUnit failure. An unreachable host or an inconclusive drill is
+a JUnit error, because the test could not be carried out.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ if TYPE_CHECKING:
 
 __all__ = ["junit_xml", "series_junit_xml"]
 
-_NO_XML: Final = re.compile("[\ufffe\uffff]")  # what `plain` leaves and XML has not
+_NO_XML: Final = re.compile("[\ufffe\uffff]")  # not escaped by `plain`, but invalid in XML
 _BAD: Final = {
     Verdict.FAIL: ("failure", Severity.VIOLATION),
     Verdict.INCONCLUSIVE: ("error", Severity.GAP),
@@ -42,9 +43,9 @@ _BAD: Final = {
 
 
 class _Case(Record, frozen=True):
-    """A test case; ``kind`` is failure, error, skipped, or nothing when it passed.
+    """A JUnit test case. ``kind`` is "failure", "error", "skipped", or "" if it passed.
 
-    One that passed may have a ``text`` all the same.
+    The ``text`` of a passed case is written as its `system-out`.
     """
 
     name: str
@@ -64,12 +65,12 @@ class _Suite(Record):
     cases: list[_Case] = field(default_factory=list)
 
     def count(self, kind: str) -> int:
-        """How many cases are of this kind."""
+        """Return the number of test cases of this kind, such as "failure"."""
         return sum(case.kind == kind for case in self.cases)
 
     @property
     def seconds(self) -> float:
-        """How long it took."""
+        """The duration of the test suite in seconds."""
         return max(0.0, self.ended - self.began)
 
 
@@ -80,7 +81,7 @@ def junit_xml(journal: Journal) -> str:
 
 
 def series_junit_xml(series: Series) -> str:
-    """Return a series as JUnit XML: a suite with a case for each run, and one for all together."""
+    """Return a repeated drill as JUnit XML, with a test case per run and one for the whole series."""
     judged = [run.judgement for run in series.runs]
     began = next((drill.ended_at for one in judged for drill in one.drills), 0.0)
     suite = _Suite(f"series {series.name}", 0.0, began)
@@ -164,7 +165,7 @@ def _add_case(suite: ET.Element, case: _Case) -> None:
 
 
 def _clean(text: str, *, lines: bool = False) -> str:
-    """Return text that XML can hold and no terminal or log takes for more than text."""
+    """Escape control characters and replace characters that are invalid in XML."""
     shown = plain(text) if lines else one_line(text)
     return _NO_XML.sub("\ufffd", shown)
 
@@ -257,7 +258,7 @@ def _judged_case(name: str, seconds: float, verdict: Verdict, findings: Sequence
 
 
 def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> _Suite:
-    """Return a drill as a suite: every check that it expects or that found something is a case."""
+    """Return a drill's suite, with a case for each check that it declares or that did not pass."""
     suite = _Suite(f"drill {drill.drill}", drill.start, started.wall, drill.end)
     kinds = {severity: (kind, verdict) for verdict, (kind, severity) in _BAD.items()}
     found = [one.check for one in drill.findings if one.severity in kinds]

@@ -1,4 +1,4 @@
-"""While a drill runs on a terminal: a line for each node, and the current step with its time left."""
+"""The live display during a drill: each node's state, and the current step with its time left."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ if TYPE_CHECKING:
 __all__ = ["LiveNodes"]
 
 _EVERY = 0.2
-"""Seconds between two looks: nobody reads faster."""
+"""The minimum time between redraws, in seconds."""
 _NAMES = 24
 _STATES = {ProcessState.ALIVE: "up", ProcessState.UNKNOWN: "no answer"}
 
 
 class LiveNodes:
-    """Keeps the lines below all others, from a drill's beginning to its end.
+    """Shows each node's state at the bottom of the terminal while a drill runs.
 
-    Nothing redraws them but the events of the run, of which a drill has several each second.
+    There is no timer. Events trigger the redraws, and a drill produces several per second.
     """
 
     def __init__(self, terminal: Terminal) -> None:
@@ -36,7 +36,7 @@ class LiveNodes:
         self._drawn = 0.0
 
     def __call__(self, event: ev.Event) -> None:
-        """Take an event; draw the lines anew if they were covered, or are old."""
+        """Apply an event, and redraw the display if it was erased or is out of date."""
         self._picture = advance(self._picture, event)
         if isinstance(event, ev.TaskStarted):
             self._task = event
@@ -53,7 +53,7 @@ class LiveNodes:
             self._terminal.below([*self._nodes(event.t), self._step(event.t)])
 
     def _asks(self) -> bool:
-        """Whether the current task may have a question, which the lines must not cover."""
+        """Return whether the current task is `pause`, whose prompt the display must not overwrite."""
         return self._task is not None and self._task.module.rpartition(".")[2] == "pause"
 
     def _nodes(self, now: float) -> list[str]:
@@ -88,7 +88,7 @@ class LiveNodes:
         )
 
     def _step(self, now: float) -> str:
-        """Return what is waited for, or else the task, and how long that may still take."""
+        """Return the status line: the current wait with its remaining time, or else the current task."""
         drill = self._picture.drill
         head = f"{one_line(drill.drill)}, {now - drill.t:.0f} s" if drill else ""
         if self._waits:

@@ -1,6 +1,6 @@
-"""How a task's result on one host is shown, in the words of Ansible's default output.
+"""Format a task's result on one host like Ansible's default output.
 
-Failures are shown in readable lines, where Ansible prints one line of JSON.
+Unlike Ansible, which prints a failure as one line of JSON, this prints it as several lines.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ STYLES: Final = {
 }
 _WORDS: Final = {"skipped": "skipping", "timed_out": "timed out"}
 _OUTPUT_LINES: Final = 20
-_WIDE: Final = 3  # from this verbosity on JSON is spread over lines
+_WIDE: Final = 3  # the verbosity at which JSON is pretty-printed
 _SHOWING_RESULTS: Final = {"debug", "assert"}
 """Modules that are used only for the result that they print."""
 _OUTPUTS: Final = {"stdout", "stderr"}
@@ -45,9 +45,10 @@ _NOT_OF_DEBUG: Final = {
 def result_lines(
     result: TaskResult, *, module: str = "", where: str = "", verbose: int = 0
 ) -> Iterator[str]:
-    """Yield the lines for one result; ``module`` is the bare name of the task's.
+    """Yield the output lines for a task's result on one host.
 
-    ``where`` is the task's place, shown with a failure.
+    ``module`` is the task's module name without its collection. ``where`` is the task's file and
+    line, which is printed with a failure.
     """
     host, item = _where(result), result.item
     label = "" if item is None else f"(item={one_line(item)})"
@@ -73,7 +74,7 @@ def outcome(result: TaskResult) -> str:
 
 
 def what_becomes_of_failure(result: TaskResult) -> Iterator[str]:
-    """Yield the consequence of a failure that does not end the run."""
+    """Yield "...ignoring" or "...rescuing" if a task's failure was ignored or rescued."""
     if result.ignored:
         yield "...ignoring"
     elif result.rescued:
@@ -81,7 +82,7 @@ def what_becomes_of_failure(result: TaskResult) -> Iterator[str]:
 
 
 def _where(result: TaskResult) -> str:
-    """Return the host, and the one it was delegated to."""
+    """Return the host name, followed by the `delegate_to` host if there is one."""
     host = one_line(result.host)
     return f"{host} -> {one_line(result.delegated)}" if result.delegated else host
 
@@ -96,16 +97,16 @@ def _details(result: TaskResult, module: str, verbose: int) -> Iterator[str]:
 
 
 def _of_debug(values: dict[str, Any]) -> dict[str, Any]:
-    """Return what was asked for: the message alone, or the variable and the item of the loop."""
+    """Return the values that `debug` prints: the message, or else the variable and the loop item."""
     if "msg" in values:
         return {"msg": values["msg"]}
     return {key: value for key, value in values.items() if key not in _NOT_OF_DEBUG}
 
 
 def _everything(values: dict[str, Any], *, wide: bool) -> str:
-    """Return a result without what other lines show already."""
+    """Return a result as JSON, without the keys that other output lines already show."""
     shown = {key: value for key, value in values.items() if key not in _SHOWN_ELSEWHERE}
-    for key in _OUTPUTS & shown.keys():  # the journal holds them once
+    for key in _OUTPUTS & shown.keys():  # the journal omits the derived *_lines keys
         shown[f"{key}_lines"] = str(shown[key]).splitlines()
     return _json(shown, wide=wide)
 
@@ -116,7 +117,7 @@ def _json(value: object, *, wide: bool = False) -> str:
     )
     try:
         return dump(sort_keys=True)
-    except TypeError:  # keys of several types have no order
+    except TypeError:  # keys of mixed types cannot be sorted
         return dump()
 
 
@@ -147,7 +148,7 @@ def _indented(text: str) -> str:
 
 
 def _output(values: dict[str, Any], *, whole: bool) -> Iterator[str]:
-    """Yield what a failed command was, and the end of what it printed."""
+    """Yield the failed assertion or command, and the last lines of the command's output."""
     if "assertion" in values:
         yield f"    assertion: {one_line(values['assertion'])}"
     command = values.get("cmd")

@@ -1,4 +1,4 @@
-"""A repeated drill on the terminal: a line for each run, and the result of all."""
+"""Terminal output of a repeated drill (`--repeat`): a line per run, and the overall verdict."""
 
 from __future__ import annotations
 
@@ -30,9 +30,9 @@ _TEXT = 70
 
 
 def show_run_of_series(series: Series, each: float, out: Terminal) -> None:
-    """Print the latest run, how many there are, and how long the others take at ``each`` seconds."""
+    """Print the latest run's result and the time remaining, assuming ``each`` seconds per run."""
     if series.stopped:
-        return  # the result says why
+        return  # the final verdict reports why the series stopped
     run, left = series.runs[-1], series.wanted - len(series.runs)
     verdict = run.judgement.verdict
     parts = [f"{len(series.runs)} of {series.wanted}", str(verdict)]
@@ -48,7 +48,7 @@ def show_run_of_series(series: Series, each: float, out: Terminal) -> None:
 
 
 def show_series(series: Series, folder: Path, out: Terminal) -> None:
-    """Print the result of a series: one verdict, how durations are spread, the worst run."""
+    """Print the verdict of a repeated drill, with percentiles, the worst run and the findings."""
     out.line()
     out.line(headline(series), f"bold {_COLOURS[series.judgement().verdict]}")
     for what in ("failover", "outage"):
@@ -67,7 +67,7 @@ def show_series(series: Series, folder: Path, out: Terminal) -> None:
 
 
 def headline(series: Series) -> str:
-    """Return the verdict for all runs, what they did, and how many passed."""
+    """Return the `verdict:` line of a repeated drill, with the number of runs per verdict."""
     judgement = series.judgement()
     drills = " ".join(dict.fromkeys(one.drill for one in judgement.drills)) or "no run"
     cluster = next((run.cluster for run in series.runs if run.cluster), None)
@@ -81,7 +81,7 @@ def headline(series: Series) -> str:
 
 
 class Spread(NamedTuple):
-    """A percentile, or the worst of all runs, in words."""
+    """One formatted row of a distribution of durations: a percentile, or the worst run."""
 
     name: str
     seconds: str
@@ -89,7 +89,7 @@ class Spread(NamedTuple):
 
 
 def spread(series: Series, what: str) -> Iterator[Spread]:
-    """Yield how the slowest ``failover`` or longest ``outage`` of all runs are spread."""
+    """Yield the percentiles and the maximum of each run's longest ``failover`` or ``outage``."""
     for one in series.percentiles(what):
         name, limit = f"p{one.percent:g}", _limit(series, what, one)
         if one.known:
@@ -112,7 +112,7 @@ def spread(series: Series, what: str) -> Iterator[Spread]:
 
 
 def _limit(series: Series, what: str, found: Percentile) -> str:
-    """Say how a percentile stands to the limits that people set for it."""
+    """Return text that states whether a percentile meets each limit that the user set for it."""
     words = {True: "is kept", False: "is BROKEN", None: "may be kept or not"}
     return "".join(
         f"; your limit of {limit.seconds:g} s {words[found.within(limit.seconds)]}"
@@ -122,7 +122,7 @@ def _limit(series: Series, what: str, found: Percentile) -> str:
 
 
 def problems(series: Series) -> list[tuple[Severity, str]]:
-    """Return what to look at, the most important first; what a check found in several runs is said once."""
+    """Return the findings of all runs, most severe first, merging repeats of the same check."""
     found = [(one.severity, _in_words(one)) for one in series.findings]
     first: dict[tuple[Severity, str], tuple[str, Finding]] = {}
     runs: Counter[tuple[Severity, str]] = Counter()
