@@ -1,4 +1,4 @@
-"""The live view: events as they come, in the shape that users of Ansible know."""
+"""Live terminal output of a run, in the format of `ansible-playbook`."""
 
 from __future__ import annotations
 
@@ -22,16 +22,17 @@ __all__ = ["ClusterLines", "LiveConsole", "recap_lines"]
 
 
 _MEGABYTE = 1_000_000
-_PLACES = 2  # from this verbosity on each task is shown with its file and line
-_COMMANDS = 3  # and from this one on commands are shown
+_PLACES = 2  # the verbosity at which each task's file and line are shown
+_COMMANDS = 3  # the verbosity at which connections and remote commands are shown
 
 
 class LiveConsole:
-    """A listener for `Recorder.subscribe`; used as a context manager, it ends with the recap.
+    """Prints a run's events as they occur. Pass it to `Recorder.subscribe` as a listener.
 
-    ``verbose`` counts the ``-v``: from 1 on whole results and every wait are shown, from 2 on the
-    file and line of a task, from 3 on connections and what is done through them. With ``nodes`` a
-    terminal also shows how each node is doing while a drill runs.
+    Used as a context manager, it prints the play recap on exit. ``verbose`` is the number of
+    ``-v`` options: 1 adds complete results and every wait, 2 adds each task's file and line, and
+    3 adds connections and remote commands. With ``nodes``, an interactive terminal also shows
+    each node's current state during a drill.
     """
 
     def __init__(
@@ -59,7 +60,7 @@ class LiveConsole:
         self.recap()
 
     def __call__(self, event: ev.Event) -> None:
-        """Show one event, if it is worth a line."""
+        """Print an event. Events that have no terminal representation are ignored."""
         self._recap.add(event)
         if self._included is not None and not self._same_inclusion(event):
             self._show_included()
@@ -72,7 +73,7 @@ class LiveConsole:
             self._nodes(event)
 
     def recap(self) -> None:
-        """Print the results of the run on each host."""
+        """Print the play recap: the counts of task results for each host."""
         if not self._recap.hosts:
             return
         self._terminal.header("PLAY RECAP")
@@ -128,7 +129,7 @@ class LiveConsole:
         if event.item is not None:
             self._items.add(key)
         elif key in self._items and event.status != "skipped":
-            for line in what_becomes_of_failure(event):  # its items were shown one by one
+            for line in what_becomes_of_failure(event):  # its loop items were already printed
                 self._terminal.line(line, STYLES.get(outcome(event), ""))
             return
         self._warn(event)
@@ -141,14 +142,14 @@ class LiveConsole:
             self._terminal.line(line, STYLES.get(outcome(event), ""))
 
     def _position(self, task: ev.TaskStarted) -> str:
-        """Return the file and line of a task, once; nothing when its header has shown them."""
+        """Return a task's file and line, or "" if they have already been printed."""
         if self._verbose >= _PLACES or task.task in self._placed:
             return ""
         self._placed.add(task.task)
         return task.where
 
     def _warn(self, event: ev.TaskResult) -> None:
-        """Show what a module warned of, each once."""
+        """Print the warnings in a module's result, unless they were printed before."""
         warnings = event.result.get("warnings")
         for warning in warnings if isinstance(warnings, list) else []:
             self._warning(str(warning))
@@ -161,7 +162,7 @@ class LiveConsole:
             self._warned.add(text)
             self._terminal.line(f"[WARNING]: {one_line(text)}", "bright_magenta")
 
-    # --- inclusions: one line for all hosts that include the same ------------------------------
+    # --- includes: one line for all hosts that include the same file ---------------------------
 
     def _same_inclusion(self, event: ev.Event) -> bool:
         first = self._included[0] if self._included else None
@@ -207,7 +208,7 @@ def _mode(*, check: bool) -> str:
 
 
 _VIEWS: dict[type[ev.Event], Callable[[LiveConsole, Any], None]] = {
-    ev.PlayStarted: LiveConsole._play,  # noqa: SLF001 - the table of its own views
+    ev.PlayStarted: LiveConsole._play,  # noqa: SLF001 - dispatch table of the class above
     ev.PlayEnded: LiveConsole._play_ended,  # noqa: SLF001
     ev.HostConnected: LiveConsole._connected,  # noqa: SLF001
     ev.TaskCommand: LiveConsole._command,  # noqa: SLF001
@@ -218,12 +219,12 @@ _VIEWS: dict[type[ev.Event], Callable[[LiveConsole, Any], None]] = {
 }
 
 
-_NAMES: Final = 26  # columns for names at least
+_NAMES: Final = 26  # minimum width of the host name column
 _COUNTED: Final = {**STYLES, "rescued": "green", "ignored": "blue"}
 
 
 def recap_lines(hosts: Mapping[str, Mapping[str, int]]) -> Iterator[list[tuple[str, str]]]:
-    """Yield each host's line of the recap in parts with their styles; columns are aligned."""
+    """Yield each host's line of the play recap as (text, style) pairs, with aligned columns."""
     names = {host: one_line(host) for host in hosts}
     width = max([_NAMES, *map(cells, names.values())])
     for host, counters in hosts.items():
@@ -240,7 +241,7 @@ def recap_lines(hosts: Mapping[str, Mapping[str, int]]) -> Iterator[list[tuple[s
 
 
 class ClusterLines:
-    """Shows events of drills, nodes, waits and the cluster lock; others are ignored."""
+    """Prints the events that concern drills, nodes, waits and the cluster lock."""
 
     def __init__(self, terminal: Terminal, *, verbose: int = 0) -> None:
         self._terminal = terminal
@@ -249,7 +250,7 @@ class ClusterLines:
         self._waits: dict[int, ev.WaitBegan] = {}
 
     def __call__(self, event: ev.Event) -> None:
-        """Show one event, if it is worth a line."""
+        """Print an event. Events that have no terminal representation are ignored."""
         show = _CLUSTER_VIEWS.get(type(event))
         if show is not None:
             show(self, event)
@@ -279,7 +280,7 @@ class ClusterLines:
         self._terminal.line(f"  {event.node} is still alive after {event.waited:.1f} s", "red")
 
     def _seen(self, event: ev.StatusSeen) -> None:
-        """Show every new leader; those that already lead when watching begins are not shown."""
+        """Print each newly elected leader. The leaders at the start of observation are not printed."""
         for group, status in event.groups.items():
             if status.role is not Role.LEADER or status.term is None:
                 continue
@@ -325,7 +326,7 @@ class ClusterLines:
 
 
 _CLUSTER_VIEWS: dict[type[ev.Event], Callable[[ClusterLines, Any], None]] = {
-    ev.DrillStarted: ClusterLines._drill,  # noqa: SLF001 - the table of its own views
+    ev.DrillStarted: ClusterLines._drill,  # noqa: SLF001 - dispatch table of the class above
     ev.DrillEnded: ClusterLines._drill_ended,  # noqa: SLF001
     ev.NodeReady: ClusterLines._ready,  # noqa: SLF001
     ev.NodeExited: ClusterLines._exited,  # noqa: SLF001
