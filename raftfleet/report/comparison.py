@@ -27,8 +27,8 @@ if TYPE_CHECKING:
 
 __all__ = ["Difference", "differences", "not_compared", "why_incomparable"]
 
-_RARE: Final = 0.05
-_SPLITS: Final = 20_000
+_SIGNIFICANCE_LEVEL: Final = 0.05
+_MAX_PERMUTATIONS: Final = 20_000
 _WORST_FIRST: Final = (Verdict.FAIL, Verdict.INCONCLUSIVE, Verdict.PASS)
 
 
@@ -45,9 +45,9 @@ def why_incomparable(old: ClusterDescribed | None, new: ClusterDescribed | None)
     if old is None or new is None:
         return ""
     if old.system != new.system:
-        return f"the runs drilled different products: {old.product} and {new.product}"
+        return f"the runs tested different products: {old.product} and {new.product}"
     if bool(old.simulated) != bool(new.simulated):
-        return f"only one of the runs drilled a simulator: {old.product} and {new.product}"
+        return f"only one of the runs used a simulator: {old.product} and {new.product}"
     return ""
 
 
@@ -68,9 +68,9 @@ def not_compared(old: Judgement, new: Judgement) -> Iterator[str]:
 
 def differences(old: Judgement, new: Judgement) -> Iterator[Difference]:
     """Yield the differences in verdicts, findings and durations of the drills that both runs have."""
-    for drill in dict.fromkeys(one.drill for one in new.drills):
-        before = [one for one in old.drills if one.drill == drill]
-        after = [one for one in new.drills if one.drill == drill]
+    for drill in dict.fromkeys(judged.drill for judged in new.drills):
+        before = [judged for judged in old.drills if judged.drill == drill]
+        after = [judged for judged in new.drills if judged.drill == drill]
         if before:
             yield from _verdicts(drill, before, after)
             yield from _durations(drill, before, after)
@@ -79,7 +79,9 @@ def differences(old: Judgement, new: Judgement) -> Iterator[Difference]:
 def _verdicts(
     drill: str, before: Sequence[DrillJudgement], after: Sequence[DrillJudgement]
 ) -> Iterator[Difference]:
-    was, now = (min((o.verdict for o in one), key=_WORST_FIRST.index) for one in (before, after))
+    was, now = (
+        min((judged.verdict for judged in run), key=_WORST_FIRST.index) for run in (before, after)
+    )
     # An inconclusive run cannot show that a problem is gone.
     conclusive = all(judged.verdict is not Verdict.INCONCLUSIVE for judged in after)
     worse = _WORST_FIRST.index(now) < _WORST_FIRST.index(was)
@@ -88,18 +90,18 @@ def _verdicts(
     old, new = _problems(before), _problems(after)
     for check in sorted(old.keys() | new.keys()):
         if check not in old or (conclusive and check not in new):
-            text = new.get(check) or f"no longer: {old[check]}"
+            text = new.get(check) or f"resolved: {old[check]}"
             yield Difference(drill, f"{check}: {one_line(text)}", check in new)
 
 
 def _problems(drills: Sequence[DrillJudgement]) -> dict[str, str]:
     """Return the first violation or warning of each check."""
-    found: dict[str, str] = {}
+    messages: dict[str, str] = {}
     for drill in drills:
-        for one in drill.findings:
-            if one.severity in {Severity.VIOLATION, Severity.WARNING}:
-                found.setdefault(one.check, one.message)
-    return found
+        for finding in drill.findings:
+            if finding.severity in {Severity.VIOLATION, Severity.WARNING}:
+                messages.setdefault(finding.check, finding.message)
+    return messages
 
 
 def _durations(
@@ -111,38 +113,40 @@ def _durations(
         if change == 0:
             continue
         sizes = f"{len(new[what])} and {len(old[what])}"
-        counted = f"medians of {sizes}" if sizes != "1 and 1" else "one each"
+        counted = f"medians of {sizes} samples" if sizes != "1 and 1" else "one sample each"
         text = f"{what}: {seconds(_median(new[what]))}, was {seconds(_median(old[what]))}"
-        rare = abs(change) <= _RARE
+        rare = abs(change) <= _SIGNIFICANCE_LEVEL
         yield Difference(drill, f"{text} ({counted})", change > 0 if rare else None)
 
 
 def _measured(drills: Sequence[DrillJudgement]) -> dict[str, list[Interval]]:
     """Return all measured durations, keyed by a description such as "rejoin"."""
-    found: dict[str, list[Interval]] = {}
+    durations: dict[str, list[Interval]] = {}
     for drill in drills:
         for failover in drill.failovers:
             if failover.elected:
                 what = f"failover of {failover.group} after {failover.cause}"
-                found.setdefault(what, []).append(failover.elected)
+                durations.setdefault(what, []).append(failover.elected)
         for outage in drill.outages:
             # A short observation gap in which no write failed does not count as an outage.
             if not outage.via and (outage.confirmed or outage.cause):
                 # The cluster may have recovered before the workload sent its next write.
                 bounds = outage.bounds
                 seen = Interval(max(0.0, bounds.lo - drill.shortest_outage), bounds.hi)
-                found.setdefault("outage of writes", []).append(seen)
-        for one in drill.exits:
-            if one.latency:
-                found.setdefault(f"exit by {one.signal}", []).append(one.latency)
+                durations.setdefault("write outage", []).append(seen)
+        for exit_ in drill.exits:
+            if exit_.latency:
+                durations.setdefault(f"exit by {exit_.signal}", []).append(exit_.latency)
         for rejoin in drill.rejoins:
             if rejoin.lasted:
-                found.setdefault("rejoin", []).append(rejoin.lasted)
-    return found
+                durations.setdefault("rejoin", []).append(rejoin.lasted)
+    return durations
 
 
 def _median(durations: Sequence[Interval]) -> Interval:
-    return Interval(median(one.lo for one in durations), median(one.hi for one in durations))
+    return Interval(
+        median(duration.lo for duration in durations), median(duration.hi for duration in durations)
+    )
 
 
 def _change(old: Sequence[Interval], new: Sequence[Interval]) -> float:
@@ -152,17 +156,17 @@ def _change(old: Sequence[Interval], new: Sequence[Interval]) -> float:
     """
     every = [*new, *old]
     longer = [sum((a.lo > b.hi) - (a.hi < b.lo) for b in every) for a in every]
-    found = sum(longer[: len(new)])
-    if found == 0:
+    observed = sum(longer[: len(new)])
+    if observed == 0:
         return 0.0
     splits = _splits(longer, len(new))
-    as_uneven = sum(one >= found if found > 0 else one <= found for one in splits)
-    return math.copysign(max(as_uneven, 1) / len(splits), found)
+    as_uneven = sum(total >= observed if observed > 0 else total <= observed for total in splits)
+    return math.copysign(max(as_uneven, 1) / len(splits), observed)
 
 
 def _splits(values: Sequence[int], size: int) -> list[int]:
     """Return the sums of all subsets of ``size`` values, or of a random sample if too many exist."""
-    if math.comb(len(values), size) <= _SPLITS:
+    if math.comb(len(values), size) <= _MAX_PERMUTATIONS:
         return [sum(group) for group in combinations(values, size)]
     chance = random.Random(0)  # noqa: S311 - seeded, so that a comparison is reproducible
-    return [sum(chance.sample(values, size)) for _ in range(_SPLITS)]
+    return [sum(chance.sample(values, size)) for _ in range(_MAX_PERMUTATIONS)]

@@ -9,7 +9,7 @@ from raftfleet.journal.values import Role
 
 from .diffs import diff_lines
 from .live_nodes import LiveNodes
-from .results import STYLES, outcome, result_lines, what_becomes_of_failure
+from .results import STYLES, outcome, result_lines, failure_handling_lines
 from .terminal import Terminal
 from .text import cells, one_line, seconds
 
@@ -22,8 +22,8 @@ __all__ = ["ClusterLines", "LiveConsole", "recap_lines"]
 
 
 _MEGABYTE = 1_000_000
-_PLACES = 2  # the verbosity at which each task's file and line are shown
-_COMMANDS = 3  # the verbosity at which connections and remote commands are shown
+_SHOW_TASK_PATH = 2  # the verbosity at which each task's file and line are shown
+_SHOW_COMMANDS = 3  # the verbosity at which connections and remote commands are shown
 
 
 class LiveConsole:
@@ -101,7 +101,7 @@ class LiveConsole:
         through = f" ({one_line(event.through)})" if event.through else ""
         mode = _mode(check=event.check)
         self._terminal.header(f"{word} [{one_line(event.name)}]{through}{mode}")
-        if self._verbose >= _PLACES and event.where:
+        if self._verbose >= _SHOW_TASK_PATH and event.where:
             self._terminal.line(f"task path: {event.where}", "dim")
 
     def _progress(self, event: ev.TaskProgress) -> None:
@@ -129,7 +129,7 @@ class LiveConsole:
         if event.item is not None:
             self._items.add(key)
         elif key in self._items and event.status != "skipped":
-            for line in what_becomes_of_failure(event):  # its loop items were already printed
+            for line in failure_handling_lines(event):  # its loop items were already printed
                 self._terminal.line(line, STYLES.get(outcome(event), ""))
             return
         self._warn(event)
@@ -143,7 +143,7 @@ class LiveConsole:
 
     def _position(self, task: ev.TaskStarted) -> str:
         """Return a task's file and line, or "" if they have already been printed."""
-        if self._verbose >= _PLACES or task.task in self._placed:
+        if self._verbose >= _SHOW_TASK_PATH or task.task in self._placed:
             return ""
         self._placed.add(task.task)
         return task.where
@@ -191,12 +191,12 @@ class LiveConsole:
     # --- connections, for -vvv -----------------------------------------------------------------
 
     def _connected(self, event: ev.HostConnected) -> None:
-        if self._verbose >= _COMMANDS:
+        if self._verbose >= _SHOW_COMMANDS:
             text = f"<{one_line(event.host)}> CONNECTED {event.address} in {event.seconds:.2f} s"
             self._terminal.line(text, "bright_blue")
 
     def _command(self, event: ev.TaskCommand) -> None:
-        if self._verbose >= _COMMANDS:
+        if self._verbose >= _SHOW_COMMANDS:
             who = f" ({event.become})" if event.become else ""
             word = {"put": "PUT", "get": "FETCH"}.get(event.what, "EXEC")
             text = f"<{one_line(event.host)}> {word}{who} {event.line}"
@@ -219,14 +219,14 @@ _VIEWS: dict[type[ev.Event], Callable[[LiveConsole, Any], None]] = {
 }
 
 
-_NAMES: Final = 26  # minimum width of the host name column
+_HOST_WIDTH: Final = 26  # minimum width of the host name column
 _COUNTED: Final = {**STYLES, "rescued": "green", "ignored": "blue"}
 
 
 def recap_lines(hosts: Mapping[str, Mapping[str, int]]) -> Iterator[list[tuple[str, str]]]:
     """Yield each host's line of the play recap as (text, style) pairs, with aligned columns."""
     names = {host: one_line(host) for host in hosts}
-    width = max([_NAMES, *map(cells, names.values())])
+    width = max([_HOST_WIDTH, *map(cells, names.values())])
     for host, counters in hosts.items():
         bad = counters["failed"] or counters["unreachable"]
         style = STYLES["failed"] if bad else STYLES["changed" if counters["changed"] else "ok"]
@@ -256,13 +256,11 @@ class ClusterLines:
             show(self, event)
 
     def _drill(self, event: ev.DrillStarted) -> None:
-        self._terminal.line(f"  drill {one_line(event.drill)} begins", "bold")
+        self._terminal.line(f"  drill {one_line(event.drill)} started", "bold")
 
     def _drill_ended(self, event: ev.DrillEnded) -> None:
         if event.aborted:
-            self._terminal.line(
-                f"  drill {event.drill} did not run to its end: {event.aborted}", "red"
-            )
+            self._terminal.line(f"  drill {event.drill} was aborted: {event.aborted}", "red")
 
     def _ready(self, event: ev.NodeReady) -> None:
         seen = f", seen by {', '.join(event.seen_by)}" if event.seen_by else ""
@@ -271,13 +269,13 @@ class ClusterLines:
     def _exited(self, event: ev.NodeExited) -> None:
         status = "an unknown status" if event.status is None else f"status {event.status}"
         if event.latency is None:
-            self._terminal.line(f"  {event.node} ended by itself with {status}", "red")
+            self._terminal.line(f"  {event.node} exited unexpectedly with {status}", "red")
             return
         after = f"{seconds(event.latency)} after SIG{event.signal.removeprefix('SIG')}"
         self._terminal.line(f"  {event.node} exited with {status}, {after}", "dim")
 
     def _not_exited(self, event: ev.NodeNotExited) -> None:
-        self._terminal.line(f"  {event.node} is still alive after {event.waited:.1f} s", "red")
+        self._terminal.line(f"  {event.node} is still running after {event.waited:.1f} s", "red")
 
     def _seen(self, event: ev.StatusSeen) -> None:
         """Print each newly elected leader. The leaders at the start of observation are not printed."""
@@ -286,7 +284,9 @@ class ClusterLines:
                 continue
             known = self._terms.get(group)
             if known is not None and status.term > known:
-                self._terminal.line(f"  {group}: {event.node} leads term {status.term}", "dim")
+                self._terminal.line(
+                    f"  {group}: {event.node} is leader in term {status.term}", "dim"
+                )
             self._terms[group] = max(status.term, known or 0)
 
     def _began(self, event: ev.WaitBegan) -> None:
@@ -307,7 +307,7 @@ class ClusterLines:
             self._terminal.line(f"  waited {took:.2f} s for {began.what}", "dim")
 
     def _lost(self, event: ev.HostLost) -> None:
-        self._terminal.line(f"  {event.host} does not answer: {one_line(event.reason)}", "red")
+        self._terminal.line(f"  {event.host} is unreachable: {one_line(event.reason)}", "red")
 
     def _locked(self, event: ev.LockAcquired) -> None:
         if event.after:

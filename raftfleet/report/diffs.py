@@ -20,11 +20,11 @@ _STYLES: Final = {"+": "green", "-": "red", "@": "cyan"}
 def diff_lines(result: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
     """Yield a (line, style) pair for each line of the diffs in a task result, if it has any."""
     diff = result.get("diff")
-    for one in diff if isinstance(diff, list | tuple) else [diff]:
-        if isinstance(one, Mapping) and ("before" in one or "after" in one):
-            yield from _unified(one, result)
-        elif isinstance(one, Mapping) and isinstance(one.get("prepared"), str):
-            yield from ((line, "") for line in one["prepared"].splitlines())
+    for entry in diff if isinstance(diff, list | tuple) else [diff]:
+        if isinstance(entry, Mapping) and ("before" in entry or "after" in entry):
+            yield from _unified(entry, result)
+        elif isinstance(entry, Mapping) and isinstance(entry.get("prepared"), str):
+            yield from ((line, "") for line in entry["prepared"].splitlines())
 
 
 def _unified(diff: Mapping[str, Any], result: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
@@ -37,7 +37,7 @@ def _unified(diff: Mapping[str, Any], result: Mapping[str, Any]) -> Iterator[tup
     if before == after:
         yield f"--- {shown[0]}", "bold"
         yield f"+++ {shown[1]}", "bold"
-        yield " (what differs is masked)", "dim"
+        yield " (only masked secrets differ)", "dim"
         return
     for number, line in enumerate(difflib.unified_diff(before, after, shown[0], shown[1])):
         style = "bold" if number < 2 else _STYLES.get(line[:1], "")

@@ -83,12 +83,15 @@ def junit_xml(journal: Journal) -> str:
 def series_junit_xml(series: Series) -> str:
     """Return a repeated drill as JUnit XML, with a test case per run and one for the whole series."""
     judged = [run.judgement for run in series.runs]
-    began = next((drill.ended_at for one in judged for drill in one.drills), 0.0)
+    began = next((drill.ended_at for judgement in judged for drill in judgement.drills), 0.0)
     suite = _Suite(f"series {series.name}", 0.0, began)
-    for one in judged:
-        seconds = sum(drill.end - drill.start for drill in one.drills)
-        findings = [*one.findings, *(finding for drill in one.drills for finding in drill.findings)]
-        suite.cases.append(_judged_case(one.run, seconds, one.verdict, findings))
+    for judgement in judged:
+        seconds = sum(drill.end - drill.start for drill in judgement.drills)
+        findings = [
+            *judgement.findings,
+            *(finding for drill in judgement.drills for finding in drill.findings),
+        ]
+        suite.cases.append(_judged_case(judgement.run, seconds, judgement.verdict, findings))
         suite.ended += seconds
     together = Verdict.of(series.findings)
     suite.cases.append(_judged_case("all runs together", 0.0, together, series.findings))
@@ -118,7 +121,7 @@ def _counts(suites: Sequence[_Suite]) -> dict[str, str]:
 
 
 def _add_suite(
-    root: ET.Element, suite: _Suite, number: int, said: Sequence[tuple[str, str]]
+    root: ET.Element, suite: _Suite, number: int, run_properties: Sequence[tuple[str, str]]
 ) -> None:
     stamp = dt.datetime.fromtimestamp(suite.wall, tz=dt.UTC)
     attributes = {
@@ -132,7 +135,7 @@ def _add_suite(
     }
     element = ET.SubElement(root, "testsuite", attributes)
     properties = ET.SubElement(element, "properties")
-    for name, value in said:
+    for name, value in run_properties:
         ET.SubElement(properties, "property", name=_clean(name), value=_clean(value))
     for case in suite.cases:
         _add_case(element, case)
@@ -199,7 +202,7 @@ def _suites(journal: Journal, judgement: Judgement) -> list[_Suite]:
         elif isinstance(event, ev.RunError):
             wrong.cases.append(_error_case(event))
     if journal.cut_short:
-        message = "the run was cut short: its journal has no end"
+        message = "the run was cut short: its journal does not record the end of the run"
         wrong.cases.append(_Case("run", "raftfleet", 0.0, "error", message, message, "cut-short"))
     return [*suites, *([wrong] if wrong.cases else []), *checks]
 
@@ -229,7 +232,7 @@ def _task_case(
         return _Case(name, where, result.seconds)
     kind = "failure" if result.status == "failed" else "error"
     failed = [item for item in items if item.status == result.status] or [result]
-    text = "\n".join(line for one in failed for line in result_lines(one))
+    text = "\n".join(line for item in failed for line in result_lines(item))
     return _Case(name, where, result.seconds, kind, message, text, result.status)
 
 
@@ -261,15 +264,19 @@ def _checks_suite(drill: DrillJudgement, started: ev.DrillStarted) -> _Suite:
     """Return a drill's suite, with a case for each check that it declares or that did not pass."""
     suite = _Suite(f"drill {drill.drill}", drill.start, started.wall, drill.end)
     kinds = {severity: (kind, verdict) for verdict, (kind, severity) in _BAD.items()}
-    found = [one.check for one in drill.findings if one.severity in kinds]
-    for check in dict.fromkeys([*started.expects, *started.forbids, *found]):
-        bad = [one for one in drill.findings if one.check == check and one.severity in kinds]
+    not_passed = [finding.check for finding in drill.findings if finding.severity in kinds]
+    for check in dict.fromkeys([*started.expects, *started.forbids, *not_passed]):
+        bad = [
+            finding
+            for finding in drill.findings
+            if finding.check == check and finding.severity in kinds
+        ]
         where = f"raftfleet.drill.{drill.drill}"
         if not bad:
             suite.cases.append(_Case(check, where, 0.0))
             continue
-        worst = min(bad, key=lambda one: list(kinds).index(one.severity))
+        worst = min(bad, key=lambda finding: list(kinds).index(finding.severity))
         kind, verdict = kinds[worst.severity]
-        text = "\n".join(one.message for one in bad)
+        text = "\n".join(finding.message for finding in bad)
         suite.cases.append(_Case(check, where, 0.0, kind, worst.message, text, str(verdict)))
     return suite

@@ -16,10 +16,10 @@ if TYPE_CHECKING:
 
 __all__ = ["LiveNodes"]
 
-_EVERY = 0.2
+_REDRAW_INTERVAL = 0.2
 """The minimum time between redraws, in seconds."""
 _NAMES = 24
-_STATES = {ProcessState.ALIVE: "up", ProcessState.UNKNOWN: "no answer"}
+_STATES = {ProcessState.ALIVE: "up", ProcessState.UNKNOWN: "no response"}
 
 
 class LiveNodes:
@@ -30,14 +30,14 @@ class LiveNodes:
 
     def __init__(self, terminal: Terminal) -> None:
         self._terminal = terminal
-        self._picture = ClusterState()
+        self._cluster_state = ClusterState()
         self._task: ev.TaskStarted | None = None
         self._waits: dict[int, ev.WaitBegan] = {}
         self._drawn = 0.0
 
     def __call__(self, event: ev.Event) -> None:
         """Apply an event, and redraw the display if it was erased or is out of date."""
-        self._picture = advance(self._picture, event)
+        self._cluster_state = advance(self._cluster_state, event)
         if isinstance(event, ev.TaskStarted):
             self._task = event
         elif isinstance(event, ev.TaskResult):
@@ -46,22 +46,22 @@ class LiveNodes:
             self._waits[event.wait] = event
         elif isinstance(event, ev.WaitEnded):
             self._waits.pop(event.wait, None)
-        if self._picture.drill is None or self._asks():
+        if self._cluster_state.drill is None or self._may_prompt():
             self._terminal.clear()
-        elif self._terminal.covered or event.t - self._drawn > _EVERY:
+        elif self._terminal.covered or event.t - self._drawn > _REDRAW_INTERVAL:
             self._drawn = event.t
             self._terminal.below([*self._nodes(event.t), self._step(event.t)])
 
-    def _asks(self) -> bool:
+    def _may_prompt(self) -> bool:
         """Return whether the current task is `pause`, whose prompt the display must not overwrite."""
         return self._task is not None and self._task.module.rpartition(".")[2] == "pause"
 
     def _nodes(self, now: float) -> list[str]:
-        cluster = self._picture.cluster
-        return aligned([self._node(one.name, now) for one in cluster.nodes] if cluster else [])
+        cluster = self._cluster_state.cluster
+        return aligned([self._node(node.name, now) for node in cluster.nodes] if cluster else [])
 
     def _node(self, name: str, now: float) -> tuple[str, ...]:
-        cluster_state, shown = self._picture, shortened(one_line(name), _NAMES)
+        cluster_state, shown = self._cluster_state, shortened(one_line(name), _NAMES)
         process_state = cluster_state.process_state(name, now)
         if process_state is ProcessState.DOWN:
             return shown, "down", "", "", ""
@@ -70,12 +70,15 @@ class LiveNodes:
             fault.kind for fault in cluster_state.faults.values() if name in fault.targets
         ]:
             state += f", {faults[-1]}"
-        groups = {group: sight.status for group, sight in cluster_state.node(name).groups.items()}
+        groups = {
+            group: observation.status
+            for group, observation in cluster_state.node(name).groups.items()
+        }
         leads = [one_line(group) for group in cluster_state.leads(name, now)]
-        role = f"leads {', '.join(leads)}" if leads else "follows"
+        role = f"leader of {', '.join(leads)}" if leads else "follower"
         if cluster_state.leaderless:
             serves = all(status.role is Role.PEER for status in groups.values())
-            role = "takes writes" if serves else "takes no writes"
+            role = "writable" if serves else "not writable"
         terms = sorted({status.term for status in groups.values() if status.term is not None})
         applied = sum(status.last_applied or 0 for status in groups.values())
         term = "-".join(str(term) for term in dict.fromkeys([*terms[:1], *terms[-1:]]))
@@ -89,7 +92,7 @@ class LiveNodes:
 
     def _step(self, now: float) -> str:
         """Return the status line: the current wait with its remaining time, or else the current task."""
-        drill = self._picture.drill
+        drill = self._cluster_state.drill
         head = f"{one_line(drill.drill)}, {now - drill.t:.0f} s" if drill else ""
         if self._waits:
             wait = list(self._waits.values())[-1]

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from raftfleet.journal.events import TaskResult
 
-__all__ = ["STYLES", "outcome", "result_lines", "what_becomes_of_failure"]
+__all__ = ["STYLES", "failure_handling_lines", "outcome", "result_lines"]
 
 STYLES: Final = {
     "ok": "green",
@@ -64,7 +64,7 @@ def result_lines(
             *_details(result, module, verbose),
         ]
         yield " => ".join(shown)
-    yield from what_becomes_of_failure(result)
+    yield from failure_handling_lines(result)
 
 
 def outcome(result: TaskResult) -> str:
@@ -73,7 +73,7 @@ def outcome(result: TaskResult) -> str:
     return "timed_out" if waited else result.status
 
 
-def what_becomes_of_failure(result: TaskResult) -> Iterator[str]:
+def failure_handling_lines(result: TaskResult) -> Iterator[str]:
     """Yield "...ignoring" or "...rescuing" if a task's failure was ignored or rescued."""
     if result.ignored:
         yield "...ignoring"
@@ -134,7 +134,7 @@ def _failure(result: TaskResult, host: str, label: str, verbose: int) -> Iterato
 
 
 def _why(values: dict[str, Any]) -> str:
-    text = _text(values.get("msg") or values.get("censored") or "it failed without a message")
+    text = _text(values.get("msg") or values.get("censored") or "the task failed without a message")
     code = values.get("rc")
     return f"{text} (rc {code})" if code not in (None, 0) else text
 
@@ -162,6 +162,6 @@ def _output(values: dict[str, Any], *, whole: bool) -> Iterator[str]:
         lines = text.strip("\r\n").splitlines()
         cut = 0 if whole else max(0, len(lines) - _OUTPUT_LINES)
         if cut:
-            yield f"    {name}: ({cut} lines before these; -v shows all)"
+            yield f"    {name}: ({cut} earlier lines omitted; -v shows all)"
         for line in lines[cut:]:
             yield f"    {name}: {line}"

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from raftfleet.analysis.percentiles import CERTAINTY, values_needed
 from raftfleet.checks import Severity, Verdict
+from raftfleet.record import Record
 
 from .text import aligned, one_line, seconds, wrapped
 
@@ -52,16 +53,16 @@ def show_series(series: Series, folder: Path, out: Terminal) -> None:
     out.line()
     out.line(headline(series), f"bold {_COLOURS[series.judgement().verdict]}")
     for what in ("failover", "outage"):
-        rows = [(one.name, one.seconds, one.more) for one in spread(series, what)]
+        rows = [(row.name, row.seconds, row.note) for row in spread(series, what)]
         for number, line in enumerate(aligned(rows) or ["none was measured"]):
             out.parts((f"{'' if number else what:<10}", "dim"), (line, ""))
-    found = problems(series)
-    for number, (severity, text) in enumerate(found[:_SHOWN]):
+    findings = problems(series)
+    for number, (severity, text) in enumerate(findings[:_SHOWN]):
         colour = "red" if severity is Severity.VIOLATION else "yellow"
         for more, line in enumerate(wrapped(text, _TEXT, most=4)):
             out.parts((f"{'' if number + more else 'look at':<10}", "dim"), (line, colour))
-    if len(found) > _SHOWN:
-        out.line(f"{'':<10}and {len(found) - _SHOWN} more: {folder / 'summary.json'}")
+    if len(findings) > _SHOWN:
+        out.line(f"{'':<10}and {len(findings) - _SHOWN} more: {folder / 'summary.json'}")
     page = folder / "report.html"
     out.parts((f"{'report':<10}", "dim"), (str(page if page.exists() else folder), ""))
 
@@ -69,34 +70,36 @@ def show_series(series: Series, folder: Path, out: Terminal) -> None:
 def headline(series: Series) -> str:
     """Return the `verdict:` line of a repeated drill, with the number of runs per verdict."""
     judgement = series.judgement()
-    drills = " ".join(dict.fromkeys(one.drill for one in judgement.drills)) or "no run"
+    drills = " ".join(dict.fromkeys(drill.drill for drill in judgement.drills)) or "no run"
     cluster = next((run.cluster for run in series.runs if run.cluster), None)
     on = f" on {cluster.product}" if cluster else ""
     counts = Counter(run.judgement.verdict for run in series.runs)
     words = {Verdict.PASS: "passed", Verdict.FAIL: "failed", Verdict.INCONCLUSIVE: "inconclusive"}
-    parts = [f"{counts[one]} {word}" for one, word in words.items() if counts[one]]
+    parts = [f"{counts[verdict]} {word}" for verdict, word in words.items() if counts[verdict]]
     counted = f"{len(series.runs)} of {series.wanted} runs"
     runs = ": ".join(filter(None, [counted, ", ".join(parts)]))
     return f"verdict: {str(judgement.verdict).upper()}  {one_line(f'{drills}{on}')}, {runs}"
 
 
-class Spread(NamedTuple):
+class Spread(Record, frozen=True):
     """One formatted row of a distribution of durations: a percentile, or the worst run."""
 
     name: str
     seconds: str
-    more: str
+    note: str
 
 
 def spread(series: Series, what: str) -> Iterator[Spread]:
     """Yield the percentiles and the maximum of each run's longest ``failover`` or ``outage``."""
-    for one in series.percentiles(what):
-        name, limit = f"p{one.percent:g}", _limit(series, what, one)
-        if one.known:
-            more = f"{CERTAINTY * 100:g} % sure: {seconds(one.between)}{limit}"
-            yield Spread(name, seconds(one.seconds), more)
+    for percentile in series.percentiles(what):
+        name, limit = f"p{percentile.percent:g}", _limit(series, what, percentile)
+        if percentile.known:
+            more = f"{CERTAINTY * 100:g}% confidence interval: {seconds(percentile.between)}{limit}"
+            yield Spread(name, seconds(percentile.seconds), more)
         else:
-            yield Spread(name, "?", f"takes {values_needed(one.percent)} runs to tell{limit}")
+            yield Spread(
+                name, "?", f"needs at least {values_needed(percentile.percent)} runs{limit}"
+            )
     measured = [(took, run) for run in series.runs if (took := run.longest(what))]
     if measured:
         worst, run = max(measured, key=lambda pair: (pair[0].hi, pair[0].lo))
@@ -107,35 +110,42 @@ def spread(series: Series, what: str) -> Iterator[Spread]:
         longest = max(totals, key=lambda total: (total.hi, total.lo), default=worst)
         if longest.hi > worst.hi:
             yield Spread(
-                "total", seconds(longest), "with the time in which the drill left no quorum"
+                "total",
+                seconds(longest),
+                "including time in which the drill itself had broken the quorum",
             )
 
 
-def _limit(series: Series, what: str, found: Percentile) -> str:
+def _limit(series: Series, what: str, percentile: Percentile) -> str:
     """Return text that states whether a percentile meets each limit that the user set for it."""
-    words = {True: "is kept", False: "is BROKEN", None: "may be kept or not"}
+    words = {True: "is met", False: "is EXCEEDED", None: "is undecided"}
     return "".join(
-        f"; your limit of {limit.seconds:g} s {words[found.within(limit.seconds)]}"
+        f"; your limit of {limit.seconds:g} s {words[percentile.within(limit.seconds)]}"
         for limit in series.limits
-        if (limit.what, limit.percent) == (what, found.percent)
+        if (limit.what, limit.percent) == (what, percentile.percent)
     )
 
 
 def problems(series: Series) -> list[tuple[Severity, str]]:
     """Return the findings of all runs, most severe first, merging repeats of the same check."""
-    found = [(one.severity, _in_words(one)) for one in series.findings]
+    described = [(finding.severity, _in_words(finding)) for finding in series.findings]
     first: dict[tuple[Severity, str], tuple[str, Finding]] = {}
     runs: Counter[tuple[Severity, str]] = Counter()
     for judged in (run.judgement for run in series.runs):
-        findings = [*judged.findings, *(one for drill in judged.drills for one in drill.findings)]
-        for key, one in {(one.severity, one.check): one for one in reversed(findings)}.items():
-            first.setdefault(key, (judged.run, one))
+        findings = [
+            *judged.findings,
+            *(finding for drill in judged.drills for finding in drill.findings),
+        ]
+        for key, finding in {
+            (finding.severity, finding.check): finding for finding in reversed(findings)
+        }.items():
+            first.setdefault(key, (judged.run, finding))
             runs[key] += 1
-    for key, (run, one) in first.items():
+    for key, (run, finding) in first.items():
         where = f"in {run}" if runs[key] == 1 else f"in {runs[key]} runs, first in {run}"
-        found.append((one.severity, f"{where}: {_in_words(one)}"))
-    shown = [one for one in found if one[0] in _WEIGHT]
-    return sorted(shown, key=lambda one: _WEIGHT.index(one[0]))
+        described.append((finding.severity, f"{where}: {_in_words(finding)}"))
+    shown = [problem for problem in described if problem[0] in _WEIGHT]
+    return sorted(shown, key=lambda problem: _WEIGHT.index(problem[0]))
 
 
 def _in_words(finding: Finding) -> str:

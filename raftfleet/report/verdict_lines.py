@@ -108,11 +108,11 @@ def _upgrade(upgrades: Upgrades) -> Iterator[Answer]:
     steps = upgrades.steps
     if not steps:
         return
-    failed = [one for one in steps if one.ended is None]
+    failed = [step for step in steps if step.ended is None]
     upgraded = [step for step in steps if not step.back]
     back = [step for step in steps if step.back]
-    text = f"{sum(one.ended is not None for one in upgraded)} of {len(upgraded)} nodes upgraded"
-    text += f", {sum(one.ended is not None for one in back)} rolled back" if back else ""
+    text = f"{sum(step.ended is not None for step in upgraded)} of {len(upgraded)} nodes upgraded"
+    text += f", {sum(step.ended is not None for step in back)} rolled back" if back else ""
     costly = [(step.outage, step.node) for step in steps if step.outage]
     if bounds := longest_bounds(outage for outage, _ in costly):
         _, node = max(costly, key=lambda pair: pair[0].seconds)
@@ -211,7 +211,7 @@ def _with_limit(text: str, verdict: Verdict, limit: Limit | None) -> tuple[str, 
     }
     text += f"; your limit of {limit.seconds:g} s {how[limit.verdict]}"
     if limit.total and limit.counted and limit.counted.hi < limit.total.hi - _ROUNDING:
-        text += f" (only {duration_range(limit.counted)} counts: for the rest, the drill itself had broken the quorum)"
+        text += f" (only {duration_range(limit.counted)} counts: the drill had broken the quorum for the rest)"
     return text, Verdict.worst([verdict, limit.verdict])
 
 
@@ -330,6 +330,16 @@ def _clean(exits: Sequence[Exit]) -> str:
     return f"{len(exits)} clean exits{f', the slowest in {time}' if time else ''}"
 
 
+def _lost_cell(drill: DrillAnswers) -> str:
+    if any(drill.lost.values()):
+        return str(max(drill.lost.values()))
+    if drill.lost_as_configured:
+        return f"{drill.lost_as_configured} as configured"
+    if not drill.acknowledged:
+        return "no writes"
+    return "unknown" if drill.unread or not drill.lost else "none"
+
+
 def row_in_words(drill: DrillAnswers) -> dict[str, str]:
     """Return a drill's cells in the table that summarizes several drills, by column name."""
     expected = outage = failover = exits = "-"
@@ -346,13 +356,7 @@ def row_in_words(drill: DrillAnswers) -> dict[str, str]:
         failover = "unknown"
     if drill.outage_bounds:
         outage = duration_range(drill.outage_bounds)
-    lost = "unknown" if drill.unread or not drill.lost else "none"
-    if any(drill.lost.values()):
-        lost = str(max(drill.lost.values()))
-    elif drill.lost_as_configured:
-        lost = f"{drill.lost_as_configured} as configured"
-    elif not drill.acknowledged:
-        lost = "no writes"
+    lost = _lost_cell(drill)
     if drill.exits:
         exits = f"{len(drill.unclean)} not clean" if drill.unclean else "clean"
     if drill.damaged:

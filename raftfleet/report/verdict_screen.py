@@ -32,14 +32,15 @@ _COLOURS = {Verdict.PASS: "green", Verdict.INCONCLUSIVE: "yellow", Verdict.FAIL:
 _WIDTH, _HEIGHT = 80, 23
 _LABEL = 10
 _TEXT = _WIDTH - _LABEL
-_NAME = 18
+_NAME, _MIN_NAME = 18, 10
+"""The width of a drill's name in the table. It shrinks if the other columns need the space."""
 _COMMAND = 3
 """The maximum number of lines for the command. For a longer one the screen refers to `analyze`."""
 _LOOK_AT = 4
 """The number of lines that are reserved for findings."""
 _FINDINGS = 3
-_ANSWER = 3
-"""The maximum number of lines per label: enough for a range, its explanation and the limit."""
+_ANSWER, _OUTAGE = 3, 4
+"""The maximum number of lines per label. An outage can have a range, a cause and a limit."""
 
 
 def show_end(
@@ -78,14 +79,23 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
     answers = answers_in_words(summary)
     if several:  # the table shows the remaining measurements
         answers = [
-            one
-            for one in answers
-            if one.about in {"simulated", "upgrade", "failover", "expected", "kubectl", "hashes"}
+            answer
+            for answer in answers
+            if answer.about in {"simulated", "upgrade", "failover", "expected", "kubectl", "hashes"}
         ]
-    above = [line for answer in answers for line in _lines(answer, most=_ANSWER)]
+    above = [
+        line
+        for answer in answers
+        for line in _lines(answer, most=_OUTAGE if answer.about == "outage" else _ANSWER)
+    ]
     below = [Answer("report", str(_report(folder)))] if folder else []
     below += _again(summary.argv)
-    room = _HEIGHT - 2 - len(above) - sum(-(-(_LABEL + cells(one.text)) // _WIDTH) for one in below)
+    room = (
+        _HEIGHT
+        - 2
+        - len(above)
+        - sum(-(-(_LABEL + cells(answer.text)) // _WIDTH) for answer in below)
+    )
     table = _table(summary.drills, room - _LOOK_AT) if several else []
 
     out.line()
@@ -122,7 +132,7 @@ def _lines(answer: Answer, *, most: int = 2) -> list[Answer]:
 def _look_at(findings: Sequence[Finding], room: int) -> list[Answer]:
     """Return the most important findings in at most ``room`` lines, one finding per check."""
     firsts = {finding.check: finding for finding in reversed(findings)}
-    chosen = [one for one in findings if one is firsts[one.check]][:_FINDINGS]
+    chosen = [finding for finding in findings if finding is firsts[finding.check]][:_FINDINGS]
     lines: list[Answer] = []
     shown = 0
     for finding in chosen:
@@ -184,6 +194,8 @@ def _table(drills: Sequence[DrillAnswers], room: int) -> list[tuple[str, Verdict
     chosen = sorted(range(len(drills)), key=lambda n: order.index(drills[n].verdict))[:most]
     rows = [row_in_words(drills[number]) for number in sorted(chosen)]
     cut = [[shortened(text, _NAME) for text in row.values()] for row in rows]
+    others = max(map(cells, aligned([["", *row[1:]] for row in [list(rows[0]), *cut]])))
+    cut = [[shortened(name, max(_MIN_NAME, _WIDTH - others)), *rest] for name, *rest in cut]
     verdicts = [Verdict.PASS, *(drills[number].verdict for number in sorted(chosen))]
     table = list(zip(aligned([list(rows[0]), *cut]), verdicts, strict=True))
     if len(drills) > most:

@@ -74,7 +74,7 @@ def test_a_new_violation_and_a_worse_verdict_are_said(judged: Judgement) -> None
 
 @pytest.mark.parametrize(
     ("cluster", "reason"),
-    [({"system": "etcd"}, "different products"), ({"simulated": ["n1"]}, "drilled a simulator")],
+    [({"system": "etcd"}, "different products"), ({"simulated": ["n1"]}, "used a simulator")],
 )
 def test_runs_of_different_products_are_refused(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], cluster: dict[str, object], reason: str

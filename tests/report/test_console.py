@@ -200,16 +200,16 @@ def test_the_cluster_says_what_becomes_of_it(paper: io.StringIO, terminal: Termi
     for part in (
         "drill told begins",
         "n1 exited with status 0, 0.199-0.201 s after SIGINT",
-        "data: n2 leads term 2",
+        "data: n2 is leader in term 2",
         "n1 is up (pid 101)",
-        "n3 is still alive after 2.0 s",
-        "n3 ended by itself with status 1",
+        "n3 is still running after 2.0 s",
+        "n3 exited unexpectedly with status 1",
         "waited 2.0 s for n3 to exit; last seen: alive",
         "n2: log /srv/n2/server.log is missing: no such file",
-        "did not run to its end: enough",
+        "was aborted: enough",
     ):
         assert part in text
-    assert "leads term 1" not in text, "a leader that was there before is no news"
+    assert "is leader in term 1" not in text, "a leader that was there before is no news"
 
 
 def test_without_a_terminal_there_is_neither_colour_nor_passing_text(

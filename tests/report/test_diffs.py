@@ -43,7 +43,7 @@ def test_values_that_are_no_text_are_compared_as_json() -> None:
 
 
 def test_what_differs_only_in_a_secret_says_so() -> None:
-    assert text({"before": "********", "after": "********"})[2] == " (what differs is masked)"
+    assert text({"before": "********", "after": "********"})[2] == " (only masked secrets differ)"
 
 
 def test_several_diffs_are_shown_one_after_the_other() -> None:

@@ -81,7 +81,7 @@ def test_each_node_has_a_line_and_the_step_has_its_time_left(glass: Glass) -> No
         "n3  up    follows     term 2  applied 10",
         "told, 8 s, at most 57 s more: waiting for n1 to catch up",
     ]
-    assert "  data: n2 leads term 2" in glass.lines[:-4], "plain lines stay above"
+    assert "  data: n2 is leader in term 2" in glass.lines[:-4], "plain lines stay above"
     glass.write("error: said by somebody else\n")
     console(ev.TaskStarted(task=2, name="Go on", module="raft_wait", t=story.now + 1))
     assert "error: said by somebody else" in glass.lines

@@ -46,8 +46,8 @@ def test_the_result_is_a_verdict_the_percentiles_and_the_worst_run(series: Serie
     lines = shown(series).splitlines()
     assert lines[1] == "verdict: FAIL  a-remove, 50 of 50 runs: 48 passed, 2 failed"
     assert lines[2].split()[:4] == ["failover", "p50", "1.24", "s"]
-    assert lines[2].endswith("your limit of 2 s is kept")
-    assert " ".join(lines[4].split()) == "p99 ? takes 230 runs to tell"
+    assert lines[2].endswith("your limit of 2 s is met")
+    assert " ".join(lines[4].split()) == "p99 ? needs at least 230 runs"
     assert " ".join(lines[5].split()) == "worst 1.49 s in run-49"
     assert lines[6] == "outage    none was measured"
     assert "in 2 runs, first in run-7: writes-survive" in lines[7]
