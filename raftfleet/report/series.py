@@ -94,7 +94,7 @@ def spread(series: Series, what: str) -> Iterator[Spread]:
     for percentile in series.percentiles(what):
         name, limit = f"p{percentile.percent:g}", _limit(series, what, percentile)
         if percentile.known:
-            more = f"{CERTAINTY * 100:g}% confidence interval: {seconds(percentile.between)}{limit}"
+            more = f"{CERTAINTY * 100:g}% CI {seconds(percentile.between)}{limit}"
             yield Spread(name, seconds(percentile.seconds), more)
         else:
             yield Spread(

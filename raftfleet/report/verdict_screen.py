@@ -6,6 +6,7 @@ length of names and the number of drills, nodes and findings.
 
 from __future__ import annotations
 
+import math
 import shlex
 from typing import TYPE_CHECKING
 
@@ -39,8 +40,8 @@ _COMMAND = 3
 _LOOK_AT = 4
 """The number of lines that are reserved for findings."""
 _FINDINGS = 3
-_ANSWER, _OUTAGE = 3, 4
-"""The maximum number of lines per label. An outage can have a range, a cause and a limit."""
+_ANSWER = (4, 3)
+"""The maximum number of lines per label: the first of these values with which the screen fits."""
 
 
 def show_end(
@@ -83,19 +84,14 @@ def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | N
             for answer in answers
             if answer.about in {"simulated", "upgrade", "failover", "expected", "kubectl", "hashes"}
         ]
-    above = [
-        line
-        for answer in answers
-        for line in _lines(answer, most=_OUTAGE if answer.about == "outage" else _ANSWER)
-    ]
     below = [Answer("report", str(_report(folder)))] if folder else []
     below += _again(summary.argv)
-    room = (
-        _HEIGHT
-        - 2
-        - len(above)
-        - sum(-(-(_LABEL + cells(answer.text)) // _WIDTH) for answer in below)
-    )
+    room = _HEIGHT - 2 - sum(math.ceil((_LABEL + cells(line.text)) / _WIDTH) for line in below)
+    for most in _ANSWER:
+        above = [line for answer in answers for line in _lines(answer, most=most)]
+        if len(above) <= room - _LOOK_AT:
+            break
+    room -= len(above)
     table = _table(summary.drills, room - _LOOK_AT) if several else []
 
     out.line()

@@ -65,7 +65,7 @@ def test_what_may_be_lost_is_a_warning_that_counts_it(ask: Ask) -> None:
     (words,) = [one for one in answers_in_words(glance) if one.about == "lost"]
     assert words.verdict is Verdict.PASS
     assert words.text == (
-        "yes, as configured: 2 of 3 acknowledged writes, the oldest from 0.3 s before a leader was lost"
+        "yes, as configured: 2 of 3 acknowledged writes, the oldest written 0.3 s before the leader was lost"
     )
     assert row_in_words(glance.drills[0])["lost"] == "2 as configured"
 

@@ -64,7 +64,7 @@ def test_an_election_while_the_link_was_down_is_a_wide_range() -> None:
     assert failover.elected is not None
     assert 1.09 in failover.elected
     shown = lines(judgement, journal)
-    assert shown["expected"].startswith("not known")
+    assert "not known whether within range" in shown["expected"]
     assert shown["outage"].startswith("0.8-26.6 s")
     (drill,) = judgement.drills
     assert drill.of(Severity.WARNING) == ()
@@ -118,8 +118,8 @@ def test_a_demotion_in_failsafe_mode_fails_and_breaks_the_limit(recorded: bool) 
     assert (demotion.check, demotion.node) == ("progress", "10.77.37.12")
     assert ("inferred" not in demotion.message) is recorded
     text = lines(judgement, journal)["outage"]
-    assert text.startswith("81.9 s without a write")
-    assert "your limit of 30 s is BROKEN" in text
+    assert text.startswith("81.9 s without an acknowledged write")
+    assert "your limit of 30 s is EXCEEDED" in text
 
 
 def test_without_failsafe_mode_the_line_shows_the_outage_and_the_part_that_counts() -> None:
@@ -127,5 +127,5 @@ def test_without_failsafe_mode_the_line_shows_the_outage_and_the_part_that_count
     judgement = judge(journal)
     assert judgement.drills[0].of(Severity.VIOLATION) == ()
     text = lines(judgement, journal)["outage"]
-    assert text.startswith("81.9 s without a write")
-    assert "your limit of 30 s is kept (it counts " in text
+    assert text.startswith("81.9 s without an acknowledged write")
+    assert "your limit of 30 s is met (only " in text

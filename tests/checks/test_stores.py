@@ -374,4 +374,4 @@ def test_a_loss_in_an_incomplete_read_is_shown_as_a_lower_bound() -> None:
     cluster = story().write("k", "1").let(0.5)
     values: dict[str, str | None] = {"k": None}
     cluster.record(ev.StoreRead(node="n2", round=1, sent=cluster.now, values=values, unread=9))
-    assert "n2 lacks at least 1 of" in verdict_lines(cluster.end().journal())["lost"]
+    assert "n2 is missing at least 1 of" in verdict_lines(cluster.end().journal())["lost"]

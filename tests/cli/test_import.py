@@ -29,10 +29,10 @@ def test_the_folder_is_judged_without_its_recording(
     assert run(["analyze", "latest", "--runs", str(runs)]) == 0
     shown = capsys.readouterr().out
     assert "DRILL [made]" in shown
-    assert "stop, from its exit" in shown
+    assert "stop (timed from exit)" in shown
     assert "writes through" in shown
     assert f"imported from: {recording}" in shown
-    assert "of which raftfleet's own" not in shown
+    assert "s in raftfleet" not in shown
 
 
 def test_the_run_folder_is_its_owners_only(

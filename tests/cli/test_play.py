@@ -110,7 +110,10 @@ def test_report_shows_a_run_as_it_was_shown_then(
     run(["play", "play.yml", "-i", "hosts.yml", "--runs", "runs", "--junit", "then.xml"])
     then = capsys.readouterr().out
     assert run(["report", "--junit", "now.xml"]) == 0
-    assert capsys.readouterr().out.rpartition("run folder")[0] == then.rpartition("run folder")[0]
+    assert (
+        capsys.readouterr().out.rpartition("run directory")[0]
+        == then.rpartition("run directory")[0]
+    )
     assert (project / "now.xml").read_text() == (project / "then.xml").read_text()
     assert run(["report", "--output", "jsonl"]) == 0
     events = lines(capsys)

@@ -44,7 +44,7 @@ def test_drills_are_listed_with_verdict_and_worst_failover(
     assert head.split() == ["run", "verdict", "worst", "failover"]
     assert first.split()[:2] == ["1-a-remove-aaaa", "pass"]
     assert " s " in first
-    assert second.split()[:3] == ["2-crash-bbbb", "no", "end"]
+    assert second.split()[:3] == ["2-crash-bbbb", "unfinished", "-"]
     assert others == "1 runs without a drill: --all shows them"
 
 

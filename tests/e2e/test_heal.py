@@ -126,7 +126,7 @@ def test_the_next_drill_gets_in_after_expiry_and_heals_first(cluster: Fleet) -> 
     expire_lock(cluster)
     output = cluster.run(*drill)
     assert output.code == 0, output.text
-    healed, _, drilled = output.text.partition("drill a-remove begins")
+    healed, _, drilled = output.text.partition("drill a-remove started")
     assert "took over the cluster lock of " in healed
     assert f"{victim} was stopped for the time being by" in healed
     assert f"{victim} started" in healed

@@ -123,7 +123,7 @@ def test_settings_are_changed_and_taken_back(etcd: Fleet) -> None:
 def test_a_package_upgrades_all_nodes(etcd: Fleet) -> None:
     code, text = upgrade(etcd, NEW_PACKAGE, OLD_PACKAGE, "one_way=true")
     assert code == 0, text
-    assert f"3.4.23 and {NEWER} ran side by side" in text
+    assert f"mixed versions (3.4.23 and {NEWER}) ran for" in text
 
 
 def test_patroni_gets_its_next_major_version_and_goes_back(tmp_path: Path) -> None:
@@ -135,4 +135,4 @@ def test_patroni_gets_its_next_major_version_and_goes_back(tmp_path: Path) -> No
         assert output.code == 0, output.text
         code, text = upgrade(fleet, NEW_PATRONI, OLD_PATRONI, "back=all")
     assert code == 0, text
-    assert "3 of 3 nodes upgraded, 3 went back" in text
+    assert "3 of 3 nodes upgraded, 3 rolled back" in text

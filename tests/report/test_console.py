@@ -198,7 +198,7 @@ def test_the_cluster_says_what_becomes_of_it(paper: io.StringIO, terminal: Termi
     shown(cluster.end(missing=["n2"], aborted="enough").journal().events, terminal)
     text = paper.getvalue()
     for part in (
-        "drill told begins",
+        "drill told started",
         "n1 exited with status 0, 0.199-0.201 s after SIGINT",
         "data: n2 is leader in term 2",
         "n1 is up (pid 101)",

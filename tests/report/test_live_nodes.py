@@ -77,8 +77,8 @@ def test_each_node_has_a_line_and_the_step_has_its_time_left(glass: Glass) -> No
     console = shown(story.let(3), glass)
     assert glass.lines[-4:] == [
         "n1  down",
-        "n2  up    leads data  term 2  applied 10",
-        "n3  up    follows     term 2  applied 10",
+        "n2  up    leader of data  term 2  applied 10",
+        "n3  up    follower        term 2  applied 10",
         "told, 8 s, at most 57 s more: waiting for n1 to catch up",
     ]
     assert "  data: n2 is leader in term 2" in glass.lines[:-4], "plain lines stay above"
@@ -94,7 +94,7 @@ def test_a_node_that_is_cut_off_says_so(glass: Glass) -> None:
     story = Story().running().drill("leader-moves").fault("partition", "n1", peers=["n2", "n3"])
     story.let(1).say("n2", role=Role.CANDIDATE, leader=None, term=2).let(1)
     shown(story, glass)
-    assert any(re.match(r"n1  up, partition +leads data", line) for line in glass.lines)
+    assert any(re.match(r"n1  up, partition +leader of data", line) for line in glass.lines)
 
 
 def test_a_task_that_may_ask_somebody_has_the_terminal_for_itself(glass: Glass) -> None:

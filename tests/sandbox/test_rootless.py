@@ -248,7 +248,7 @@ def test_an_ordinary_user_sees_the_whole_demo_pass(user: OrdinaryUser) -> None:
     done = user.raftfleet("demo", "--name", NAME)
     assert done.returncode == 0, done.stdout + done.stderr
     assert "verdict: PASS" in done.stdout
-    assert "expected  yes: " in done.stdout, "no failover was timed"
+    assert "from the configuration: within range" in done.stdout, "no failover was timed"
     assert residue(user) == []
 
 
