@@ -1,4 +1,4 @@
-"""Reports as pages for browsers: a run with its timeline, a series, and all runs of a folder."""
+"""HTML reports: a run with its timeline, a repeated drill, and the index of all runs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`index.html` of a folder of runs: every run, and how failover times went over the months."""
+"""The `index.html` of a runs directory: a list of all runs and a chart of their failover times."""
 
 from __future__ import annotations
 
@@ -26,7 +26,11 @@ _NAME: Final = re.compile(r"(\d{8}T\d{6}Z)-(.*)-[0-9a-f]{4}")
 
 
 class _Run(Record, frozen=True):
-    """A run with drills: ``began`` is Unix time, ``what`` the drills, ``page`` its report or ""."""
+    """One run in the index.
+
+    ``began`` is in Unix time. ``what`` names the drills. ``page`` is the relative path of the
+    run's report, or "" if it has none.
+    """
 
     name: str
     what: str
@@ -39,12 +43,12 @@ class _Run(Record, frozen=True):
 
     @property
     def when(self) -> str:
-        """When it began, for people."""
+        """The start time of the run in UTC, formatted for display."""
         return datetime.fromtimestamp(self.began, tz=UTC).strftime("%Y-%m-%d %H:%M")
 
 
 def all_runs_page(runs: Path) -> str:
-    """Return the page of all runs with drills, the newest first."""
+    """Return the HTML index of all runs that had drills, newest first."""
     rows = [_run(row) for row in reversed(run_rows(runs)) if row.verdict]
     return render("index.html", "all_runs.js", runs=rows, points=[asdict(one) for one in rows])
 
@@ -53,7 +57,7 @@ def _run(row: RunRow) -> _Run:
     folder = row.folder
     if named := _NAME.fullmatch(folder.name):
         stamp = datetime.strptime(named[1], "%Y%m%dT%H%M%SZ").replace(tzinfo=UTC).timestamp()
-    else:  # somebody gave it another name
+    else:  # the directory was renamed
         stamp = folder.stat().st_mtime
     drills = named[2] if named else folder.name
     return _Run(

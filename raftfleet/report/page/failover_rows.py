@@ -1,4 +1,4 @@
-"""The failovers of a run as rows: each one's phases beside what its timing promises."""
+"""The failover table of the HTML report: each failover's phases and its expected range."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _MEASURED = {Outcome.ELECTED, Outcome.CENSORED}
 
 
 class Phase(Record, frozen=True):
-    """A part of a failover, from ``start`` to ``end`` seconds after the leader was gone."""
+    """One phase of a failover, from ``start`` to ``end`` seconds after the leader was lost."""
 
     kind: str
     text: str
@@ -28,7 +28,7 @@ class Phase(Record, frozen=True):
 
 
 class FailoverRow(Record, frozen=True):
-    """A failover with its phases, in order, as far as they were seen."""
+    """A failover and its observed phases, in chronological order."""
 
     drill: str
     failover: Failover
@@ -36,14 +36,14 @@ class FailoverRow(Record, frozen=True):
 
     @property
     def until(self) -> float:
-        """Seconds after the leader was gone until which there is something to draw."""
+        """The extent of the row's chart, in seconds after the leader was lost."""
         promised = self.failover.predicted.hi if self.failover.predicted else 0.0
         known = [one.end for one in self.phases] + [promised, _elected(self.failover)]
         return max(end for end in known if math.isfinite(end))
 
 
 def failover_rows(judgement: Judgement) -> list[FailoverRow]:
-    """Return the measured failovers of all drills, in order."""
+    """Return the measured failovers of all drills, in chronological order."""
     return [
         FailoverRow(drill.drill, failover, tuple(_phases(failover, drill.timelines)))
         for drill in judgement.drills
@@ -57,7 +57,7 @@ def _elected(failover: Failover) -> float:
 
 
 def _phases(failover: Failover, timelines: Sequence[Timeline]) -> Iterator[Phase]:
-    """Yield the phases one after another: each begins when the one before is over."""
+    """Yield a failover's phases. Each phase begins where the previous one ended."""
     for one in timelines:
         if (one.victim, one.gone) == (failover.victim, failover.counted_from):
             moved = next(group for group in one.groups if group.group == failover.group)
@@ -70,7 +70,7 @@ def _phases(failover: Failover, timelines: Sequence[Timeline]) -> Iterator[Phase
 
 
 def _ends(one: Timeline, moved: GroupMoved) -> Iterator[tuple[str, str, float | None]]:
-    """Yield what each phase is, and when it was over."""
+    """Yield each phase's CSS class, description and end time (None if it was not observed)."""
     writes = [first.hi for first in one.first_writes.values() if first is not None]
     for kind, text, instant in (
         ("wait", "nobody stands for election yet", moved.raised),

@@ -1,7 +1,7 @@
-"""What a timeline is made of: lanes, and marks on them.
+"""The data model of the HTML timeline: horizontal lanes, and the marks drawn on them.
 
-The page draws any lane alike. What a mark means is said here, in its kind (a class of the style
-sheet) and in its text.
+The page's script draws all lanes in the same way. A mark's meaning is conveyed only by its
+``kind``, which is a CSS class, and by its text.
 """
 
 from __future__ import annotations
@@ -14,10 +14,11 @@ __all__ = ["Lane", "Mark", "in_rows"]
 
 
 class Mark(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Something that lasted from ``start`` to ``end``, or happened at ``start``.
+    """A bar on the timeline from ``start`` to ``end``, or a point event if ``end`` is None.
 
-    Both are measured instants, on the controller's clock. An ``end`` that is infinite was not seen. ``label`` is written
-    on the mark where there is room, ``brief`` where there is less. A mark of a ``group`` is hidden while another is looked at.
+    Both times are intervals on the controller's clock. An infinite ``end`` was not observed.
+    ``text`` is the tooltip. ``label`` is drawn on the mark if it fits, and ``brief`` otherwise.
+    A mark with a Raft ``group`` is hidden while the page is filtered to another group.
     """
 
     kind: str
@@ -31,10 +32,10 @@ class Mark(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Lane(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A line of the timeline.
+    """One horizontal lane of the timeline, such as a node's roles or the injected faults.
 
-    ``group``: it is about this group alone. ``by_group``: it has a row for each group. ``steps``:
-    its marks are what people step through with the keyboard.
+    ``group`` is set if the lane concerns a single Raft group. With ``by_group``, the lane has one
+    row per Raft group. With ``steps``, the Next and Previous buttons visit its marks.
     """
 
     section: str
@@ -46,7 +47,7 @@ class Lane(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 def in_rows(marks: list[Mark]) -> list[Mark]:
-    """Return marks in order, those that overlap in rows below each other."""
+    """Sort marks by start time and assign rows to them so that no two marks overlap."""
     ends: list[float] = []
     placed = []
     for mark in sorted(marks, key=lambda mark: mark.start.lo):

@@ -1,4 +1,4 @@
-"""What was done to nodes, and how each was meanwhile: starting, down, paused, cut off."""
+"""Timeline marks for injected faults and node states: starting, down, paused or partitioned."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ __all__ = ["NodeStates"]
 
 
 class NodeStates:
-    """The processes of all nodes of a run, and the faults."""
+    """Builds timeline marks from a run's node processes, faults and membership changes."""
 
     def __init__(self, journal: Journal) -> None:
         self._processes = processes_of(journal.notable)
@@ -32,7 +32,10 @@ class NodeStates:
         self._members = journal.of(ev.MemberChanged)
 
     def of_node(self, node: str, over: Interval) -> Iterator[Mark]:
-        """Yield when a node was not up as usual, until ``over`` where that still lasted."""
+        """Yield marks for the periods in which a node was starting, stopping, down or under a fault.
+
+        A period that was still in progress when the run ended lasts until ``over``.
+        """
         processes = self._processes.get(node, ())
         for place, process in enumerate(processes):
             following = processes[place + 1] if place + 1 < len(processes) else None
@@ -43,7 +46,7 @@ class NodeStates:
                 yield Mark(kind, *_span(fault, over), text=_described(fault), label=fault.kind)
 
     def done(self, over: Interval) -> list[Mark]:
-        """Return everything that was done to nodes, those that overlap below each other."""
+        """Return marks for all faults, stops, kills and membership changes, arranged in rows."""
         found = [
             Mark("fault", *_span(fault, over), text=_described(fault), label=_short(fault))
             for fault in self._faults
@@ -66,7 +69,7 @@ class NodeStates:
 
 
 def _life(process: NodeProcess, following: NodeProcess | None, over: Interval) -> Iterator[Mark]:
-    """Yield how a process began and ended, and that there was none until the next."""
+    """Yield marks for a process's startup, its shutdown, and the downtime until the next start."""
     node, pid = process.node, process.incarnation.pid
     if process.started is not None:
         up = ready_at(process) or _gone(process) or over
@@ -83,7 +86,7 @@ def _life(process: NodeProcess, following: NodeProcess | None, over: Interval) -
 
 
 def _gone(process: NodeProcess) -> Interval | None:
-    """Return when a process was gone, as far as anybody knows."""
+    """Return the interval in which a process exited, or None if no exit was observed."""
     if process.exited is not None:
         return process.exited.at
     if process.vanished is not None:

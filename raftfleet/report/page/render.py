@@ -1,4 +1,4 @@
-"""Fill in the templates of pages: each is one file that asks for nothing from the network."""
+"""Render the HTML templates. Each page is a single file that makes no network requests."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ __all__ = ["render"]
 
 
 def render(template: str, script: str, **values: object) -> str:
-    """Return a page with its style, the chart library and this script; all text in it is escaped."""
+    """Render a template with the style sheet, D3 and ``script`` inlined. Values are escaped."""
     environment = Environment(loader=FunctionLoader(_asset), autoescape=True)
     environment.filters |= {"allowed": _allowed, "seconds": seconds}
     environment.policies["json.dumps_function"] = _json
@@ -29,11 +29,11 @@ def _asset(name: str) -> str:
 
 
 def _json(value: object, **_: object) -> str:
-    """Return a value as JSON; an end that is not known is null. `tojson` makes it harmless."""
+    """Encode a value as JSON, with infinity as null. Jinja's `tojson` then escapes it for HTML."""
     return msgspec.json.encode(value).decode()
 
 
 def _allowed(text: str) -> str:
-    """Return how a page's policy names one of its own scripts or styles: nothing else may run."""
+    """Return the Content-Security-Policy hash that permits this inline script or style sheet."""
     digest = hashlib.sha256(text.encode()).digest()
     return f"'sha256-{base64.b64encode(digest).decode()}'"

@@ -1,4 +1,4 @@
-"""Who led which group when, by each node's own word."""
+"""Timeline marks for each node's role in each Raft group, as the node itself reported it."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ if TYPE_CHECKING:
 __all__ = ["Roles"]
 
 _BLINK: Final = 0.25
-"""Seconds without an answer that are not worth showing."""
+"""Gaps in a node's status responses up to this many seconds are not shown."""
 
 _COLOURS: Final = 8
 
 
 class _Held(Record):
-    """A role that a node had in a group, from ``start`` to ``end``."""
+    """A role that a node had in a Raft group, from ``start`` to ``end``."""
 
     node: str
     group: str
@@ -39,7 +39,7 @@ class _Held(Record):
 
 
 class Roles(Record):
-    """Follows what ``nodes`` say of themselves while the events go by."""
+    """Tracks the roles and terms that the nodes report, from the status events of a journal."""
 
     nodes: Sequence[str]
     held: list[_Held] = field(default_factory=list)
@@ -49,15 +49,15 @@ class Roles(Record):
     _silent: dict[str, Interval] = field(default_factory=dict)
 
     def missed(self, event: ev.StatusMissed) -> None:
-        """A node stopped answering: what it was is known until its last answer."""
+        """Record that a node stopped responding. Its role is known only up to its last response."""
         self._silent.setdefault(event.node, Interval(event.since, event.since))
 
     def saw(self, event: ev.StatusSeen) -> None:
-        """A node answered: something had changed, or it had been silent."""
+        """Record a status response, which reports a change or ends an observation gap."""
         changed = Interval(event.since, event.t)
         silent = self._silent.pop(event.node, None)
         if silent is not None and event.t - silent.lo > _BLINK:
-            changed = Interval(event.t, event.t)  # what it was before that is not known
+            changed = Interval(event.t, event.t)  # its role during the gap is unknown
             self.silences.append((event.node, silent, changed))
             for key in [key for key in self._now if key[0] == event.node]:
                 self._now.pop(key).end = silent
@@ -82,7 +82,7 @@ class Roles(Record):
             terms.append((term, node, changed))
 
     def finish(self) -> None:
-        """The journal is over: whoever is silent stays so."""
+        """Record that nodes that were not responding when the journal ended never responded again."""
         for node, silent in self._silent.items():
             self.silences.append((node, silent, None))
             for key in [key for key in self._now if key[0] == node]:
@@ -90,11 +90,11 @@ class Roles(Record):
 
     @property
     def groups(self) -> list[str]:
-        """Every group that a node showed."""
+        """The names of all Raft groups that any node reported."""
         return sorted({one.group for one in self.held})
 
     def of_node(self, node: str, over: Interval) -> Iterator[Mark]:
-        """Yield what a node was in each group; what still lasted at the end lasts until ``over``."""
+        """Yield a node's roles in each Raft group. Roles held at the end last until ``over``."""
         for one in self.held:
             if one.node == node:
                 yield Mark(
@@ -106,9 +106,9 @@ class Roles(Record):
                 )
 
     def of_group(self, group: str, over: Interval) -> Iterator[Mark]:
-        """Yield who led a group, each until the next one did.
+        """Yield marks for a Raft group's successive leaders and for each new term.
 
-        One that comes back and does not know yet that it was replaced leads nothing.
+        A stale leader that returns with an older term is not shown as leader.
         """
         leaders: list[_Held] = []
         for one in (held for held in self.held if held.group == group):
@@ -130,7 +130,7 @@ class Roles(Record):
             yield Mark(kind="term", start=seen, text=f"election: term {term}, first seen at {node}")
 
     def _kind(self, one: _Held) -> str:
-        """Return the kind of a mark: each leader has its own colour."""
+        """Return a mark's CSS classes. A leader's colour depends on the node."""
         if one.role is not Role.LEADER or one.node not in self.nodes:
             return str(one.role)
         return f"leader by-{self.nodes.index(one.node) % _COLOURS}"

@@ -1,4 +1,4 @@
-"""`report.html`: a run as one page."""
+"""The HTML report of a single run, `report.html`."""
 
 from __future__ import annotations
 
@@ -41,14 +41,14 @@ _LEGEND: Final = (
 
 
 def run_page(judgement: Judgement, journal: Journal) -> str:
-    """Return the page of a run that was judged; a pure function of its journal."""
+    """Return the HTML report of a run, computed from its judgement and journal alone."""
     glance = summarize_verdict(judgement, journal)
     drawn = timeline(judgement, journal)
     rows = failover_rows(judgement)
     run = next(iter(journal.of(ev.RunStarted)), None)
 
     def moment(lo: float, hi: float | None = None, group: str | None = None) -> str:
-        """Return a link to a moment of the timeline, with some time around it."""
+        """Return a URL fragment that zooms the timeline to this period, with a margin."""
         hi = lo if hi is None else hi
         around = max(0.2, hi - lo)
         place = f"#t={lo - drawn.zero - around:.3f}..{hi - drawn.zero + around:.3f}"
@@ -75,12 +75,12 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
 
 
 def _command(argv: Sequence[str]) -> str:
-    """Return the command line that repeats a run, empty when the journal does not say."""
+    """Return the command line that repeats a run, or "" if the journal did not record it."""
     return shlex.join([PurePath(argv[0]).name, *argv[1:]]) if argv else ""
 
 
 def _logs(journal: Journal) -> dict[str, list[str]]:
-    """Return the files of the run folder that hold what each node wrote."""
+    """Return the paths of each node's collected log files, relative to the run directory."""
     kept: dict[str, list[str]] = {}
     for one in journal.of(ev.LogCollected):
         of_node = kept.setdefault(one.node, [])

@@ -1,4 +1,4 @@
-"""The page of a series: its verdict, how durations are spread, and all runs with links to their reports."""
+"""The HTML report of a repeated drill: its verdict, percentiles, and links to each run's report."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ __all__ = ["series_page"]
 
 
 def series_page(series: Series) -> str:
-    """Return the page of a series, which lies in the folder that holds the folders of its runs."""
+    """Return the HTML report of a repeated drill. Its links are relative to the series directory."""
     measured = {what: list(spread(series, what)) for what in ("failover", "outage")}
     runs = [
         {

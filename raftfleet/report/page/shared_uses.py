@@ -1,6 +1,7 @@
-"""What clients did with a key or a lock that they share, around the moment at which that went wrong.
+"""Timeline lanes for the client operations around a linearizability or lock violation.
 
-Each use lasts from its question to its answer, so one sees which of them may have come first.
+Each operation on the shared key or lock is drawn from its request to its response, which shows
+the operations that were concurrent.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ _Use: TypeAlias = ev.SharedKeyUsed | ev.SharedLockUsed
 
 _CHECKS: Final = ("reads-and-writes-in-order", "locks-hold")
 _AROUND: Final = 30.0
-"""Seconds before and after it that are shown: longer than a lease lasts."""
+"""The number of seconds shown before and after a violation. It exceeds the duration of a lease."""
 _OUTCOMES: Final = {
     "differs": "it was not as expected",
     "refused": "refused",
@@ -33,7 +34,7 @@ _OUTCOMES: Final = {
 
 
 def shared_uses(findings: Iterable[Finding], journal: Journal) -> Iterator[Lane]:
-    """Yield a lane for each client of what went wrong, none where all went well."""
+    """Yield a lane for each client of a key or lock that has a violation."""
     wrong = {(one.node, one.t) for one in findings if one.check in _CHECKS}
     if not wrong:
         return
@@ -54,7 +55,7 @@ def _name(use: _Use) -> str:
     return use.key if isinstance(use, ev.SharedKeyUsed) else use.lock
 
 
-def _mark(use: _Use, wrong: bool) -> Mark:  # noqa: FBT001 - read where it is passed
+def _mark(use: _Use, wrong: bool) -> Mark:  # noqa: FBT001 - clear at the only call site
     did = _did(use)
     outcome = _OUTCOMES.get(use.outcome, "done")
     return Mark(

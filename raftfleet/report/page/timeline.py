@@ -1,4 +1,4 @@
-"""The timeline of a run: everything that its journal says of when, in lanes, as data for the page."""
+"""Build the data for the HTML report's timeline from a run's journal and judgement."""
 
 from __future__ import annotations
 
@@ -30,10 +30,11 @@ _LOGS: Final = "logs-clean"
 
 
 class Timeline(msgspec.Struct, frozen=True):
-    """What the page draws.
+    """The data that the timeline's script draws.
 
-    Seconds count from ``zero`` on the controller's clock, when the first drill began; ``wall`` is
-    that moment in Unix time. The run lasted over ``whole``, its drills over ``drills``.
+    All times are seconds since ``zero``, the start of the first drill on the controller's clock.
+    ``wall`` is the same instant in Unix time. ``whole`` is the time span of the run, and
+    ``drills`` is the time span of its drills.
     """
 
     zero: float
@@ -45,7 +46,7 @@ class Timeline(msgspec.Struct, frozen=True):
 
 
 def timeline(judgement: Judgement, journal: Journal) -> Timeline:
-    """Return the timeline of a run that was judged."""
+    """Return the timeline of a run."""
     began = min(journal.times, default=0.0)
     ended = max(journal.times, default=0.0)
     zero = judgement.drills[0].start if judgement.drills else began
@@ -68,7 +69,7 @@ def timeline(judgement: Judgement, journal: Journal) -> Timeline:
 
 
 def _traffic(journal: Journal, nodes: list[str]) -> tuple[Roles, WriteRuns]:
-    """Go through all events once: most of a long journal is on the disk."""
+    """Collect roles and writes in a single pass, because a long journal is read from disk."""
     roles, writes = Roles(nodes), WriteRuns()
     for event in journal.events:
         match event:
@@ -138,7 +139,7 @@ def _drill(drill: DrillJudgement) -> Mark:
 
 
 def _failover(one: Failover, drill_end: float) -> Iterator[Mark]:
-    """Yield how long a group had no leader, and when its timing promises the next one."""
+    """Yield marks for the time without a leader and for the expected range of the election."""
     cause = f"{one.cause} of {one.victim}"
     if one.outcome is Outcome.ELECTED and one.elected is not None:
         took, end = one.elected, _later(one.counted_from, one.elected)
@@ -166,12 +167,12 @@ def _failover(one: Failover, drill_end: float) -> Iterator[Mark]:
 
 
 def _later(start: Interval, passed: Interval) -> Interval:
-    """Return the moment that lies so long after another; the reverse of `Interval.minus`."""
+    """Return the instant that is ``passed`` after ``start``; the inverse of `Interval.minus`."""
     return Interval(passed.lo + start.hi, passed.hi + start.lo)
 
 
 def _length(seconds: float) -> tuple[str, str]:
-    """Return a length of time as a label, and as a brief one."""
+    """Format a duration as a mark's full label and its brief label."""
     return f"{seconds:.2f} s", f"{seconds:.0f} s" if seconds >= 10 else f"{seconds:.1f} s"
 
 

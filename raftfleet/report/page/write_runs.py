@@ -1,4 +1,4 @@
-"""Writes through each node: those that follow each other with the same outcome are one mark."""
+"""Timeline marks for writes. Consecutive writes with the same outcome are merged into one mark."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ if TYPE_CHECKING:
 __all__ = ["WriteRuns"]
 
 _PAUSE: Final = 2.0
-"""Seconds between two writes after which they are no longer one mark."""
+"""Writes that are more than this many seconds apart are not merged."""
 _LATE: Final = 1.0
-"""Seconds after which an answer stands out from the others."""
+"""A write with a latency above this many seconds is shown as slow."""
 _WORDS: Final = {
     "ok": "acknowledged",
     "late": "acknowledged late",
@@ -41,28 +41,28 @@ class _Run(Record):
 
 
 class WriteRuns(Record):
-    """Collects writes while the events go by."""
+    """Collects the writes of a journal by the node that they were sent to."""
 
     _writes: dict[str, list[tuple[float, float, str, str, int]]] = field(default_factory=dict)
 
     def add(self, event: ev.WriteEnded) -> None:
-        """Take a write."""
+        """Record a completed write."""
         late = event.outcome == "ok" and event.t - event.sent > _LATE
         one = (event.sent, event.t, "late" if late else event.outcome, event.reason, 1)
         self._writes.setdefault(event.via, []).append(one)
 
     def skipped(self, event: ev.WriteSkipped) -> None:
-        """Take slots in which nothing could be sent."""
+        """Record scheduled writes that could not be sent."""
         one = (event.intended, event.until, "skipped", event.reason, event.count)
         self._writes.setdefault(event.via, []).append(one)
 
     @property
     def vias(self) -> list[str]:
-        """The nodes that were written through."""
+        """The names of the nodes that writes were sent to."""
         return sorted(self._writes)
 
     def through(self, via: str) -> Iterator[Mark]:
-        """Yield what became of the writes through a node, in the order in which they were sent."""
+        """Yield marks for the writes sent to a node, in the order in which they were sent."""
         for run in _runs(sorted(self._writes[via])):
             writes = "1 write" if run.count == 1 else f"{run.count} writes"
             became = _WORDS.get(run.outcome, "not sent")
