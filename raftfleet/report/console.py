@@ -9,7 +9,7 @@ from raftfleet.journal.values import Role
 
 from .diffs import diff_lines
 from .live_nodes import LiveNodes
-from .results import STYLES, outcome, result_lines, failure_handling_lines
+from .results import STYLES, failure_handling_lines, outcome, result_lines
 from .terminal import Terminal
 from .text import cells, one_line, seconds
 

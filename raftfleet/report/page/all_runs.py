@@ -50,7 +50,7 @@ class _Run(Record, frozen=True):
 def all_runs_page(runs: Path) -> str:
     """Return the HTML index of all runs that had drills, newest first."""
     rows = [_run(row) for row in reversed(run_rows(runs)) if row.verdict]
-    return render("index.html", "all_runs.js", runs=rows, points=[asdict(one) for one in rows])
+    return render("index.html", "all_runs.js", runs=rows, points=[asdict(row) for row in rows])
 
 
 def _run(row: RunRow) -> _Run:

@@ -37,8 +37,8 @@ class FailoverRow(Record, frozen=True):
     @property
     def until(self) -> float:
         """The extent of the row's chart, in seconds after the leader was lost."""
-        promised = self.failover.predicted.hi if self.failover.predicted else 0.0
-        known = [one.end for one in self.phases] + [promised, _elected(self.failover)]
+        expected = self.failover.predicted.hi if self.failover.predicted else 0.0
+        known = [phase.end for phase in self.phases] + [expected, _elected(self.failover)]
         return max(end for end in known if math.isfinite(end))
 
 
@@ -58,24 +58,24 @@ def _elected(failover: Failover) -> float:
 
 def _phases(failover: Failover, timelines: Sequence[Timeline]) -> Iterator[Phase]:
     """Yield a failover's phases. Each phase begins where the previous one ended."""
-    for one in timelines:
-        if (one.victim, one.gone) == (failover.victim, failover.counted_from):
-            moved = next(group for group in one.groups if group.group == failover.group)
+    for timeline in timelines:
+        if (timeline.victim, timeline.gone) == (failover.victim, failover.counted_from):
+            moved = next(group for group in timeline.groups if group.group == failover.group)
             reached = 0.0
-            for kind, text, end in _ends(one, moved):
-                if end is not None and end - one.gone.middle > reached:
-                    yield Phase(kind, text, reached, end - one.gone.middle)
-                    reached = end - one.gone.middle
+            for kind, text, end in _ends(timeline, moved):
+                if end is not None and end - timeline.gone.middle > reached:
+                    yield Phase(kind, text, reached, end - timeline.gone.middle)
+                    reached = end - timeline.gone.middle
             return
 
 
-def _ends(one: Timeline, moved: GroupMoved) -> Iterator[tuple[str, str, float | None]]:
+def _ends(timeline: Timeline, moved: GroupMoved) -> Iterator[tuple[str, str, float | None]]:
     """Yield each phase's CSS class, description and end time (None if it was not observed)."""
-    writes = [first.hi for first in one.first_writes.values() if first is not None]
+    writes = [first.hi for first in timeline.first_writes.values() if first is not None]
     for kind, text, instant in (
-        ("wait", "nobody stands for election yet", moved.raised),
+        ("wait", "until an election starts", moved.raised),
         ("election", "election", moved.elected),
-        ("agree", "until a majority names the new leader", moved.agreed),
+        ("agree", "until a majority reports the new leader", moved.agreed),
     ):
         yield kind, text, instant.middle if instant else None
     yield "write", "until the first write was acknowledged", min(writes, default=None)

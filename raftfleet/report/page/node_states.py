@@ -45,9 +45,9 @@ class NodeStates:
                 kind = "away" if fault.isolates else "strained"
                 yield Mark(kind, *_span(fault, over), text=_described(fault), label=fault.kind)
 
-    def done(self, over: Interval) -> list[Mark]:
+    def faults(self, over: Interval) -> list[Mark]:
         """Return marks for all faults, stops, kills and membership changes, arranged in rows."""
-        found = [
+        marks = [
             Mark("fault", *_span(fault, over), text=_described(fault), label=_short(fault))
             for fault in self._faults
             if not fault.failed
@@ -58,14 +58,21 @@ class NodeStates:
                 if sent is None:
                     continue
                 word = "kill" if plain_signal(sent.signal) == "KILL" else "stop"
-                back = next((one.started.at for one in processes[place + 1 :] if one.started), over)
+                back = next(
+                    (later.started.at for later in processes[place + 1 :] if later.started), over
+                )
                 text = f"{word} {node}: SIG{plain_signal(sent.signal)} to pid {process.incarnation.pid}, until it was started again"
-                found.append(Mark("fault", sent.at, back, text, f"{word} {node}"))
-        found += [
-            Mark("fault", one.at, text=f"{one.node} is made {one.to}", label=f"{one.node} {one.to}")
-            for one in self._members
+                marks.append(Mark("fault", sent.at, back, text, f"{word} {node}"))
+        marks += [
+            Mark(
+                "fault",
+                change.at,
+                text=f"{change.node} membership changed to: {change.to}",
+                label=f"{change.node} {change.to}",
+            )
+            for change in self._members
         ]
-        return in_rows(found)
+        return in_rows(marks)
 
 
 def _life(process: NodeProcess, following: NodeProcess | None, over: Interval) -> Iterator[Mark]:
@@ -73,12 +80,14 @@ def _life(process: NodeProcess, following: NodeProcess | None, over: Interval) -
     node, pid = process.node, process.incarnation.pid
     if process.started is not None:
         up = ready_at(process) or _gone(process) or over
-        yield Mark("starting", process.started.at, up, f"{node} starts (pid {pid})", "starting")
+        yield Mark(
+            "starting", process.started.at, up, f"{node} is starting (pid {pid})", "starting"
+        )
     gone = _gone(process)
     if gone is None:
         return
     if (sent := process.ending_signal) is not None:
-        yield Mark("stopping", sent.at, gone, f"{node} is on its way out after {sent.signal}")
+        yield Mark("stopping", sent.at, gone, f"{node} is shutting down after {sent.signal}")
     back = following.started.at if following and following.started else over
     status = process.exited.status if process.exited else None
     how = "" if status is None else f", exit status {status}"
@@ -102,7 +111,7 @@ def _span(fault: FaultSpan, over: Interval) -> tuple[Interval, Interval]:
 def _described(fault: FaultSpan) -> str:
     peers = [peer for peer in fault.peers if peer not in fault.targets]
     where = f" from {_names(peers)}" if peers else ""
-    by = "; its host undid it by itself" if fault.undone_by == "deadman" else ""
+    by = "; undone automatically by the host's safety timer" if fault.undone_by == "deadman" else ""
     return f"{fault.kind} of {_names(fault.targets)}{where}{by}"
 
 

@@ -18,15 +18,20 @@ if TYPE_CHECKING:
     from raftfleet.journal import events as ev
     from raftfleet.journal.values import GroupStatus
 
-__all__ = ["Roles"]
+__all__ = ["Roles", "leader_kind"]
 
-_BLINK: Final = 0.25
+_SHORTEST_GAP: Final = 0.25
 """Gaps in a node's status responses up to this many seconds are not shown."""
 
 _COLOURS: Final = 8
 
 
-class _Held(Record):
+def leader_kind(position: int) -> str:
+    """Return the CSS classes that colour the node at this position while it is leader."""
+    return f"leader by-{position % _COLOURS}"
+
+
+class _HeldRole(Record):
     """A role that a node had in a Raft group, from ``start`` to ``end``."""
 
     node: str
@@ -42,10 +47,10 @@ class Roles(Record):
     """Tracks the roles and terms that the nodes report, from the status events of a journal."""
 
     nodes: Sequence[str]
-    held: list[_Held] = field(default_factory=list)
+    held: list[_HeldRole] = field(default_factory=list)
     terms: dict[str, list[tuple[int, str, Interval]]] = field(default_factory=dict)
     silences: list[tuple[str, Interval, Interval | None]] = field(default_factory=list)
-    _now: dict[tuple[str, str], _Held] = field(default_factory=dict)
+    _now: dict[tuple[str, str], _HeldRole] = field(default_factory=dict)
     _silent: dict[str, Interval] = field(default_factory=dict)
 
     def missed(self, event: ev.StatusMissed) -> None:
@@ -56,7 +61,7 @@ class Roles(Record):
         """Record a status response, which reports a change or ends an observation gap."""
         changed = Interval(event.since, event.t)
         silent = self._silent.pop(event.node, None)
-        if silent is not None and event.t - silent.lo > _BLINK:
+        if silent is not None and event.t - silent.lo > _SHORTEST_GAP:
             changed = Interval(event.t, event.t)  # its role during the gap is unknown
             self.silences.append((event.node, silent, changed))
             for key in [key for key in self._now if key[0] == event.node]:
@@ -74,7 +79,7 @@ class Roles(Record):
             del self._now[node, group]
         if role is None:
             return
-        now = _Held(node, group, role, term, status.leader, changed)
+        now = _HeldRole(node, group, role, term, status.leader, changed)
         self._now[node, group] = now
         self.held.append(now)
         terms = self.terms.setdefault(group, [])
@@ -91,18 +96,18 @@ class Roles(Record):
     @property
     def groups(self) -> list[str]:
         """The names of all Raft groups that any node reported."""
-        return sorted({one.group for one in self.held})
+        return sorted({held.group for held in self.held})
 
     def of_node(self, node: str, over: Interval) -> Iterator[Mark]:
         """Yield a node's roles in each Raft group. Roles held at the end last until ``over``."""
-        for one in self.held:
-            if one.node == node:
+        for held in self.held:
+            if held.node == node:
                 yield Mark(
-                    kind=self._kind(one),
-                    start=one.start,
-                    end=one.end or over,
-                    text=_role_text(one),
-                    group=one.group,
+                    kind=self._kind(held),
+                    start=held.start,
+                    end=held.end or over,
+                    text=_role_text(held),
+                    group=held.group,
                 )
 
     def of_group(self, group: str, over: Interval) -> Iterator[Mark]:
@@ -110,42 +115,46 @@ class Roles(Record):
 
         A stale leader that returns with an older term is not shown as leader.
         """
-        leaders: list[_Held] = []
-        for one in (held for held in self.held if held.group == group):
-            if one.role is Role.LEADER and (not leaders or one.term >= leaders[-1].term):
-                leaders.append(one)
-        for one, following in zip_longest(leaders, leaders[1:]):
-            end = one.end or over
+        leaders: list[_HeldRole] = []
+        for held in self.held:
+            if (
+                held.group == group
+                and held.role is Role.LEADER
+                and (not leaders or held.term >= leaders[-1].term)
+            ):
+                leaders.append(held)
+        for held, following in zip_longest(leaders, leaders[1:]):
+            end = held.end or over
             if following is not None and following.start.hi < end.hi:
                 end = following.start
             yield Mark(
-                kind=self._kind(one),
-                start=one.start,
+                kind=self._kind(held),
+                start=held.start,
                 end=end,
-                text=f"{one.node} leads {group} in term {one.term}",
-                label=f"{one.node} · term {one.term}",
-                brief=one.node,
+                text=f"{held.node} is leader of {group} in term {held.term}",
+                label=f"{held.node} · term {held.term}",
+                brief=held.node,
             )
         for term, node, seen in self.terms.get(group, ())[1:]:
             yield Mark(kind="term", start=seen, text=f"election: term {term}, first seen at {node}")
 
-    def _kind(self, one: _Held) -> str:
+    def _kind(self, held: _HeldRole) -> str:
         """Return a mark's CSS classes. A leader's colour depends on the node."""
-        if one.role is not Role.LEADER or one.node not in self.nodes:
-            return str(one.role)
-        return f"leader by-{self.nodes.index(one.node) % _COLOURS}"
+        if held.role is not Role.LEADER or held.node not in self.nodes:
+            return str(held.role)
+        return leader_kind(self.nodes.index(held.node))
 
 
-def _role_text(one: _Held) -> str:
-    match one.role:
+def _role_text(held: _HeldRole) -> str:
+    match held.role:
         case Role.LEADER:
-            return f"{one.node} leads {one.group} in term {one.term}"
+            return f"{held.node} is leader of {held.group} in term {held.term}"
         case Role.PEER:
-            return f"{one.node} takes writes"
+            return f"{held.node} accepts writes"
         case Role.WAITING:
-            return f"{one.node} takes no writes"
+            return f"{held.node} does not accept writes"
         case Role.CANDIDATE:
-            return f"{one.node} stands for election in {one.group}, term {one.term}"
+            return f"{held.node} is a candidate in {held.group}, term {held.term}"
         case _:
-            whom = f" of {one.leader}" if one.leader else " of nobody"
-            return f"{one.node} is a {one.role}{whom} in {one.group}, term {one.term}"
+            whom = f" of {held.leader}" if held.leader else " without a known leader"
+            return f"{held.node} is a {held.role}{whom} in {held.group}, term {held.term}"

@@ -14,6 +14,7 @@ from raftfleet.report.verdict_summary import summarize_verdict
 
 from .failover_rows import failover_rows
 from .render import render
+from .roles import leader_kind
 from .timeline import timeline
 
 if TYPE_CHECKING:
@@ -25,15 +26,15 @@ if TYPE_CHECKING:
 __all__ = ["run_page"]
 
 _LEGEND: Final = (
-    ("leader by-0", "leads"),
-    ("follower", "follows"),
-    ("candidate", "stands for election, or starts"),
+    ("follower", "follower"),
+    ("candidate", "candidate, or starting"),
     ("down", "down"),
-    ("away", "paused or cut off"),
-    ("leaderless", "group without a leader"),
-    ("promise", "when the next one is promised"),
+    ("away", "paused or partitioned"),
+    ("silent", "no status response"),
+    ("leaderless", "no leader"),
+    ("expected", "expected range of the election"),
     ("write ok", "writes acknowledged"),
-    ("write late", "late"),
+    ("write late", "acknowledged slowly"),
     ("write refused", "refused"),
     ("write unknown", "outcome unknown"),
     ("outage", "outage"),
@@ -42,9 +43,12 @@ _LEGEND: Final = (
 
 def run_page(judgement: Judgement, journal: Journal) -> str:
     """Return the HTML report of a run, computed from its judgement and journal alone."""
-    glance = summarize_verdict(judgement, journal)
+    summary = summarize_verdict(judgement, journal)
     drawn = timeline(judgement, journal)
     rows = failover_rows(judgement)
+    leaders = [
+        (leader_kind(position), f"{node} is leader") for position, node in enumerate(summary.nodes)
+    ]
     run = next(iter(journal.of(ev.RunStarted)), None)
 
     def moment(lo: float, hi: float | None = None, group: str | None = None) -> str:
@@ -57,19 +61,19 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
     return render(
         "report.html",
         "timeline.js",
-        glance=glance,
-        headline=headline(glance) if glance.drills else "no drill",
-        answers=answers_in_words(glance),
-        drills=[row_in_words(drill) for drill in glance.drills],
+        summary=summary,
+        headline=headline(summary) if summary.drills else "no drill",
+        answers=answers_in_words(summary),
+        drills=[row_in_words(drill) for drill in summary.drills],
         judgement=judgement,
-        by_weight=_by_weight,
+        by_severity=_by_severity,
         timeline=drawn,
         moment=moment,
-        legend=_LEGEND,
+        legend=[*leaders, *_LEGEND],
         failovers=rows,
         longest=max((row.until for row in rows), default=1.0),
         logs=_logs(journal),
-        repeat=_command(glance.argv),
+        repeat=_command(summary.argv),
         run=run,
     )
 
@@ -82,15 +86,15 @@ def _command(argv: Sequence[str]) -> str:
 def _logs(journal: Journal) -> dict[str, list[str]]:
     """Return the paths of each node's collected log files, relative to the run directory."""
     kept: dict[str, list[str]] = {}
-    for one in journal.of(ev.LogCollected):
-        of_node = kept.setdefault(one.node, [])
-        if one.kept and one.lines and one.kept not in of_node:
-            of_node.append(one.kept)
+    for log in journal.of(ev.LogCollected):
+        of_node = kept.setdefault(log.node, [])
+        if log.kept and log.lines and log.kept not in of_node:
+            of_node.append(log.kept)
     return kept
 
 
-def _by_weight(findings: Sequence[Finding]) -> list[Finding]:
+def _by_severity(findings: Sequence[Finding]) -> list[Finding]:
     """Return findings without the notes, the most severe first."""
     weights = list(Severity)
-    shown = [one for one in findings if one.severity is not Severity.NOTE]
-    return sorted(shown, key=lambda one: weights.index(one.severity))
+    shown = [finding for finding in findings if finding.severity is not Severity.NOTE]
+    return sorted(shown, key=lambda finding: weights.index(finding.severity))

@@ -27,15 +27,15 @@ _CHECKS: Final = ("reads-and-writes-in-order", "locks-hold")
 _AROUND: Final = 30.0
 """The number of seconds shown before and after a violation. It exceeds the duration of a lease."""
 _OUTCOMES: Final = {
-    "differs": "it was not as expected",
+    "differs": "the comparison failed",
     "refused": "refused",
-    "unknown": "no answer",
+    "unknown": "no response",
 }
 
 
 def shared_uses(findings: Iterable[Finding], journal: Journal) -> Iterator[Lane]:
     """Yield a lane for each client of a key or lock that has a violation."""
-    wrong = {(one.node, one.t) for one in findings if one.check in _CHECKS}
+    wrong = {(finding.node, finding.t) for finding in findings if finding.check in _CHECKS}
     if not wrong:
         return
     uses: list[_Use] = [*journal.of(ev.SharedKeyUsed), *journal.of(ev.SharedLockUsed)]
@@ -57,7 +57,7 @@ def _name(use: _Use) -> str:
 
 def _mark(use: _Use, wrong: bool) -> Mark:  # noqa: FBT001 - clear at the only call site
     did = _did(use)
-    outcome = _OUTCOMES.get(use.outcome, "done")
+    outcome = _OUTCOMES.get(use.outcome, "succeeded")
     return Mark(
         kind=f"use {'wrong' if wrong else use.outcome}",
         start=Interval(use.sent, use.sent),

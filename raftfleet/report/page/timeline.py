@@ -96,8 +96,8 @@ def _lanes(
     over: Interval,
 ) -> Iterator[Lane]:
     states = NodeStates(journal)
-    yield Lane("Run", "drill", [_drill(one) for one in judgement.drills])
-    yield Lane("Run", "faults", states.done(over), steps=True)
+    yield Lane("Run", "drill", [_drill(drill) for drill in judgement.drills])
+    yield Lane("Run", "faults", states.faults(over), steps=True)
     failovers: dict[str, list[Mark]] = {}
     for drill in judgement.drills:
         for failover in drill.failovers:
@@ -107,23 +107,25 @@ def _lanes(
         yield Lane("Leaders", group, marks, group=group, steps=True)
     for node in nodes:
         silent = [
-            Mark("silent", lo, hi or over, f"{node} does not answer", "no answer")
+            Mark("silent", lo, hi or over, f"{node} gave no status response", "no response")
             for name, lo, hi in roles.silences
             if name == node
         ]
         marks = [*silent, *roles.of_node(node, over), *states.of_node(node, over)]
         yield Lane("Nodes", node, marks, by_group=True)
-    outages = [one for drill in judgement.drills for one in drill.outages]
-    whole = [_outage(one) for one in outages if not one.via]
+    outages = [outage for drill in judgement.drills for outage in drill.outages]
+    whole = [_outage(outage) for outage in outages if not outage.via]
     yield Lane("Writes through", "any node", whole, steps=True)
     for via in writes.vias:
-        own = [_outage(one) for one in outages if one.via == via]
-        yield Lane("Writes through", via, [*own, *writes.through(via)])
+        via_outages = [_outage(outage) for outage in outages if outage.via == via]
+        yield Lane("Writes through", via, [*via_outages, *writes.through(via)])
     yield from shared_uses(_placed(judgement), journal)
-    found = [(one.check == _LOGS, _finding(one)) for one in _placed(judgement)]
-    others = [mark for of_logs, mark in found if not of_logs]
-    yield Lane("Found", "findings", in_rows(others), steps=True)
-    yield Lane("Found", "logs", [*_log_lines(journal), *(mark for logs, mark in found if logs)])
+    findings = [(finding.check == _LOGS, _finding(finding)) for finding in _placed(judgement)]
+    others = [mark for of_logs, mark in findings if not of_logs]
+    yield Lane("Findings", "checks", in_rows(others), steps=True)
+    yield Lane(
+        "Findings", "logs", [*_log_lines(journal), *(mark for logs, mark in findings if logs)]
+    )
 
 
 def _drill(drill: DrillJudgement) -> Mark:
@@ -138,32 +140,36 @@ def _drill(drill: DrillJudgement) -> Mark:
     )
 
 
-def _failover(one: Failover, drill_end: float) -> Iterator[Mark]:
+def _failover(failover: Failover, drill_end: float) -> Iterator[Mark]:
     """Yield marks for the time without a leader and for the expected range of the election."""
-    cause = f"{one.cause} of {one.victim}"
-    if one.outcome is Outcome.ELECTED and one.elected is not None:
-        took, end = one.elected, _later(one.counted_from, one.elected)
-        place = f", which is {one.versus_promise} the promise" if one.versus_promise else ""
-        text = f"{one.group} had no leader for {took.lo:.3f} to {took.hi:.3f} s after the {cause}{place}"
-        label = (duration_range(took),) * 2 if one.unobserved else _length(took.middle)
-        yield Mark("leaderless", one.counted_from, end, text, *label, group=one.group)
+    cause = f"{failover.cause} of {failover.victim}"
+    if failover.outcome is Outcome.ELECTED and failover.elected is not None:
+        took, end = failover.elected, _later(failover.counted_from, failover.elected)
+        place = (
+            f", which is {failover.versus_promise} the expected range"
+            if failover.versus_promise
+            else ""
+        )
+        text = f"{failover.group} had no leader for {took.lo:.3f} to {took.hi:.3f} s after the {cause}{place}"
+        label = (duration_range(took),) * 2 if failover.unobserved else _length(took.middle)
+        yield Mark("leaderless", failover.counted_from, end, text, *label, group=failover.group)
     else:
-        outcome = "not observed" if one.unobserved else str(one.outcome)
-        text = f"{one.group} after the {cause}: {outcome}"
+        outcome = "not observed" if failover.unobserved else str(failover.outcome)
+        text = f"{failover.group} after the {cause}: {outcome}"
         yield Mark(
             "leaderless",
-            one.counted_from,
+            failover.counted_from,
             Interval(drill_end, math.inf),
             text,
             outcome,
-            group=one.group,
+            group=failover.group,
         )
-    if one.predicted is not None and math.isfinite(one.predicted.hi):
-        lo, hi = one.predicted.lo, one.predicted.hi
-        start = Interval(one.counted_from.lo + lo, one.counted_from.hi + lo)
-        end = Interval(one.counted_from.lo + hi, one.counted_from.hi + hi)
-        text = f"promised: the next leader of {one.group} {lo:.2f} to {hi:.2f} s after the {cause}"
-        yield Mark("promise", start, end, text, group=one.group)
+    if failover.predicted is not None and math.isfinite(failover.predicted.hi):
+        lo, hi = failover.predicted.lo, failover.predicted.hi
+        start = Interval(failover.counted_from.lo + lo, failover.counted_from.hi + lo)
+        end = Interval(failover.counted_from.lo + hi, failover.counted_from.hi + hi)
+        text = f"expected from the configuration: a new leader of {failover.group} {lo:.2f} to {hi:.2f} s after the {cause}"
+        yield Mark("expected", start, end, text, group=failover.group)
 
 
 def _later(start: Interval, passed: Interval) -> Interval:
@@ -176,21 +182,23 @@ def _length(seconds: float) -> tuple[str, str]:
     return f"{seconds:.2f} s", f"{seconds:.0f} s" if seconds >= 10 else f"{seconds:.1f} s"
 
 
-def _outage(one: Outage) -> Mark:
-    via = f"through {one.via}" if one.via else "through any node"
-    cause = f", put down to: {one.cause}" if one.cause else ""
-    text = f"no write {via} was acknowledged; {one.failed} were tried in vain{cause}"
-    label = _length(one.seconds)
-    first, last = one.start, one.end
-    if one.gaps:  # only the longest confirmed part is drawn solid
-        middle = (one.start + one.end) / 2
+def _outage(outage: Outage) -> Mark:
+    via = f"through {outage.via}" if outage.via else "through any node"
+    cause = f"; attributed to: {outage.cause}" if outage.cause else ""
+    text = f"no write {via} was acknowledged; {outage.failed} attempts failed{cause}"
+    label = _length(outage.seconds)
+    first, last = outage.start, outage.end
+    if outage.gaps:  # only the longest confirmed part is drawn solid
+        middle = (outage.start + outage.end) / 2
         first, last = max(
-            one.fragments, key=lambda part: part[1] - part[0], default=(middle, middle)
+            outage.fragments, key=lambda part: part[1] - part[0], default=(middle, middle)
         )
-        label = (duration_range(one.bounds),) * 2
-        text += f"; {one.unobserved:.1f} s were not observed, so the outage was {label[0]}"
-    end = Interval(last, one.end if one.ended else math.inf)
-    return Mark("outage", Interval(one.start, first), end, text, *(("", "") if one.via else label))
+        label = (duration_range(outage.bounds),) * 2
+        text += f"; {outage.unobserved:.1f} s were not observed, so the outage was {label[0]}"
+    end = Interval(last, outage.end if outage.ended else math.inf)
+    return Mark(
+        "outage", Interval(outage.start, first), end, text, *(("", "") if outage.via else label)
+    )
 
 
 def _placed(judgement: Judgement) -> Iterator[Finding]:
@@ -198,15 +206,17 @@ def _placed(judgement: Judgement) -> Iterator[Finding]:
         yield from (finding for finding in findings if finding.t is not None)
 
 
-def _finding(one: Finding) -> Mark:
-    t = one.t or 0.0
-    text = f"{one.severity}: {one.message}"
-    return Mark(f"found {one.severity}", Interval(t, t), text=text, group=one.group or "")
+def _finding(finding: Finding) -> Mark:
+    t = finding.t or 0.0
+    text = f"{finding.severity}: {finding.message}"
+    return Mark(f"found {finding.severity}", Interval(t, t), text=text, group=finding.group or "")
 
 
 def _log_lines(journal: Journal) -> Iterator[Mark]:
-    for one in journal.of(ev.LogLine):
-        yield Mark("line", one.at, text=f"{one.node} wrote {one.level} {one.target}: {one.message}")
+    for line in journal.of(ev.LogLine):
+        yield Mark(
+            "line", line.at, text=f"{line.node} logged {line.level} {line.target}: {line.message}"
+        )
 
 
 def _counted_from(zero: float, lane: Lane) -> Lane:

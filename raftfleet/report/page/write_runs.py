@@ -25,9 +25,9 @@ _LATE: Final = 1.0
 """A write with a latency above this many seconds is shown as slow."""
 _WORDS: Final = {
     "ok": "acknowledged",
-    "late": "acknowledged late",
+    "late": "acknowledged slowly",
     "refused": "refused",
-    "unknown": "of unknown outcome",
+    "unknown": "with unknown outcome",
 }
 
 
@@ -48,13 +48,13 @@ class WriteRuns(Record):
     def add(self, event: ev.WriteEnded) -> None:
         """Record a completed write."""
         late = event.outcome == "ok" and event.t - event.sent > _LATE
-        one = (event.sent, event.t, "late" if late else event.outcome, event.reason, 1)
-        self._writes.setdefault(event.via, []).append(one)
+        write = (event.sent, event.t, "late" if late else event.outcome, event.reason, 1)
+        self._writes.setdefault(event.via, []).append(write)
 
     def skipped(self, event: ev.WriteSkipped) -> None:
         """Record scheduled writes that could not be sent."""
-        one = (event.intended, event.until, "skipped", event.reason, event.count)
-        self._writes.setdefault(event.via, []).append(one)
+        write = (event.intended, event.until, "skipped", event.reason, event.count)
+        self._writes.setdefault(event.via, []).append(write)
 
     @property
     def vias(self) -> list[str]:

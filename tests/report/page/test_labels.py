@@ -90,4 +90,4 @@ def test_a_label_without_room_gets_shorter_and_its_mark_says_the_rest(
     page = open_page(html)
     assert page.locator(".labels text.by-1").all_text_contents() == ["n2"] * 3
     page.locator(".plot .leader.by-1").first.tap()
-    assert "n2 leads data_0 in term 2" in page.locator("#about").inner_text()
+    assert "n2 is leader of data_0 in term 2" in page.locator("#about").inner_text()

@@ -88,7 +88,22 @@ def test_the_view_zooms_and_moves_by_wheel_drag_and_keys(html: str, open_page: O
     assert keyed[1] - keyed[0] == pytest.approx((before[1] - before[0]) / 2, abs=1e-3)
 
 
-def test_events_are_gone_through_with_a_key(html: str, open_page: Open) -> None:
+def test_the_legend_shows_the_colour_of_each_leader(html: str, open_page: Open) -> None:
+    page = open_page(html)
+    fill = "mark => getComputedStyle(mark).fill"
+    legend = [
+        page.locator(".legend li", has_text=f"{node} is leader").locator("rect").evaluate(fill)
+        for node in ("n1", "n2", "n3")
+    ]
+    assert len(set(legend)) == 3
+    drawn = page.locator(".plot .leader").evaluate_all(
+        f"all => all.map(mark => [mark.__data__.item.mark.text.split(' ')[0], ({fill})(mark)])"
+    )
+    assert len({node for node, _ in drawn}) > 1
+    assert all(colour == legend[int(node[1]) - 1] for node, colour in drawn)
+
+
+def test_keys_go_to_the_next_and_previous_event(html: str, open_page: Open) -> None:
     page = open_page(html)
     page.locator("#timeline").focus()
     page.keyboard.press("n")

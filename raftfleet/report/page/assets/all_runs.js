@@ -1,5 +1,5 @@
 "use strict";
-// Draws the slowest failover of each run over the time in which the runs were.
+// Draws the slowest failover of each run against the date of the run.
 (() => {
   const all = JSON.parse(document.getElementById("runs").textContent);
   const svg = d3.select("#history"), filter = document.getElementById("what");

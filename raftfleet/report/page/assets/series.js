@@ -1,5 +1,5 @@
 "use strict";
-// Draws how long the runs of a series took: a mark for each, in the order of their lengths.
+// Draws the cumulative distribution of a repeated drill's failovers and outages, one mark per run.
 (() => {
   const series = JSON.parse(document.getElementById("series").textContent);
   const HEIGHT = 240, LEFT = 48, BELOW = 24, TOP = 14;
@@ -10,7 +10,7 @@
     const runs = series.runs.filter((run) => run[what])
       .sort((a, b) => (a[what][1] ?? Infinity) - (b[what][1] ?? Infinity) || a[what][0] - b[what][0]);
     const limits = series.limits.filter((limit) => limit.what === what);
-    const longest = d3.max([...runs.map(({ [what]: [lo, hi] }) => hi ?? lo), ...limits.map((one) => one.seconds)]);
+    const longest = d3.max([...runs.map(({ [what]: [lo, hi] }) => hi ?? lo), ...limits.map((limit) => limit.seconds)]);
     const x = d3.scaleLinear([0, longest * 1.02 || 1], [LEFT, width - 20]).nice();
     const y = d3.scaleLinear([0, 100], [HEIGHT - BELOW, TOP]);
     const end = (seconds) => x(seconds ?? x.domain()[1]);
@@ -21,10 +21,10 @@
     svg.append("g").attr("transform", `translate(${LEFT},0)`)
       .call(d3.axisLeft(y).tickValues([0, 25, 50, 75, 100]).tickFormat((value) => `${value} %`).tickSize(LEFT - width));
     const bands = svg.append("g").selectAll("rect")
-      .data(series.percentiles[what].filter((one) => one.known)).join("rect").attr("class", "between")
-      .attr("x", (one) => x(one.between[0])).attr("width", (one) => end(one.between[1]) - x(one.between[0]))
-      .attr("y", (one) => y(one.percent) - 5).attr("height", 10);
-    bands.append("title").text((one) => `p${one.percent}`);
+      .data(series.percentiles[what].filter((percentile) => percentile.known)).join("rect").attr("class", "between")
+      .attr("x", (percentile) => x(percentile.between[0])).attr("width", (percentile) => end(percentile.between[1]) - x(percentile.between[0]))
+      .attr("y", (percentile) => y(percentile.percent) - 5).attr("height", 10);
+    bands.append("title").text((percentile) => `p${percentile.percent}`);
     const marks = svg.append("g").selectAll("a").data(runs).join("a")
       .attr("href", (run) => run.page.split("/").map(encodeURIComponent).join("/"))
       .attr("class", (run) => run.verdict);
@@ -33,8 +33,8 @@
       .attr("y", (_, number) => y(100 * (number + 1) / runs.length) - 2).attr("height", 4).attr("rx", 2);
     marks.append("title").text((run) => run.name);
     svg.append("g").selectAll("line").data(limits).join("line").attr("class", "limit")
-      .attr("x1", (one) => x(one.seconds)).attr("x2", (one) => x(one.seconds))
-      .attr("y1", HEIGHT - BELOW).attr("y2", TOP).append("title").text((one) => one.source);
+      .attr("x1", (limit) => x(limit.seconds)).attr("x2", (limit) => x(limit.seconds))
+      .attr("y1", HEIGHT - BELOW).attr("y2", TOP).append("title").text((limit) => limit.source);
   }
 
   for (const chart of document.querySelectorAll("svg.spread")) {

@@ -1,6 +1,6 @@
 "use strict";
-// Draws the timeline that stands in #timeline-data, and moves the view over it.
-// What a mark means is said in its text and kind: nothing here knows of leaders or outages.
+// Draws the timeline from the JSON in #timeline-data, and handles panning and zooming.
+// All marks are drawn in the same way. Their meaning comes from their text and CSS class (`kind`).
 (() => {
   const data = JSON.parse(document.getElementById("timeline-data").textContent);
   const box = document.getElementById("timeline");
@@ -9,8 +9,8 @@
   const filter = document.getElementById("group");
 
   const LANE = 22, GROUP_ROW = 7, GAP = 4, SECTION = 20, STRIP = 26, AXIS = 24, SHORTEST = 0.002;
-  // Which part of its row a mark takes, from top to bottom; all of it where nothing is said.
-  const PART = { write: [0.28, 0.72], promise: [0.84, 1], strained: [0.8, 1], term: [0, 0.4] };
+  // The vertical extent of a mark as fractions of its row. Kinds that are not listed fill the row.
+  const PART = { write: [0.28, 0.72], expected: [0.84, 1], strained: [0.8, 1], term: [0, 0.4] };
 
   const [first, last] = data.whole;
   const whole = [first, Math.max(last, first + 0.1)];
@@ -22,7 +22,7 @@
   let view = usual, group = "", current = null, width = 0, left = 0;
   let x = d3.scaleLinear(), lanes = [];
 
-  // --- words ----------------------------------------------------------------------------------
+  // --- texts ----------------------------------------------------------------------------------
 
   const number = (value) => value.toFixed(3);
   const between = ([lo, hi]) =>
@@ -35,9 +35,9 @@
     const { start, end } = mark;
     const at = `${between(start)} · ${clock(start[0])}`;
     if (!end) return [`at ${at}`];
-    if (end[1] === null) return [`from ${at}`, "not over when watching ended"];
+    if (end[1] === null) return [`from ${at}`, "still in progress when observation ended"];
     const took = [Math.max(0, end[0] - start[1]), end[1] - start[0]];
-    return [`from ${at}`, `to ${between(end)}, so it took ${between(took)}`];
+    return [`from ${at}`, `to ${between(end)}, duration ${between(took)}`];
   }
 
   function tick(t, step) {
@@ -60,7 +60,7 @@
     return widths.get(key);
   }
 
-  // Both ends of a long name tell it from others.
+  // Elide the middle of a long name, because names usually differ at their start or end.
   function shorten(name, room) {
     let kept = name.length, short = name;
     while (kept > 2 && widthOf(short) > room) {
@@ -70,20 +70,20 @@
     return short;
   }
 
-  // Round moments, as many as there is room for.
+  // Return axis ticks at round times, as many as fit without overlapping.
   function ticks() {
     const [from, to] = view, date = (t) => new Date(t * 1000);
     for (let count = Math.max(2, Math.floor((width - left) / 90)); ; count -= 1) {
       const at = to - from < 120 ? x.ticks(count)
         : d3.utcTicks(date(from), date(to), count).map((moment) => moment / 1000);
       const step = at.length > 1 ? at[1] - at[0] : 1;
-      const found = at.map((t) => ({ t, text: tick(t, step) }));
-      const widest = d3.max(found, ({ text }) => widthOf(text)) || 0;
-      if (count < 2 || x(from + step) - x(from) > 1.5 * widest + 8) return found;
+      const result = at.map((t) => ({ t, text: tick(t, step) }));
+      const widest = d3.max(result, ({ text }) => widthOf(text)) || 0;
+      if (count < 2 || x(from + step) - x(from) > 1.5 * widest + 8) return result;
     }
   }
 
-  // --- where everything lies -------------------------------------------------------------------
+  // --- layout ----------------------------------------------------------------------------------
 
   const headings = ["whole run", ...data.lanes.flatMap((lane) => [lane.section.toUpperCase(), lane.name])];
   const shown = (mark) => !group || !mark.group || mark.group === group;
@@ -112,21 +112,21 @@
 
   const partOf = (mark) => PART[mark.kind.split(" ")[0]] || [0, 1];
 
-  function place(one, mark) {
+  function place(track, mark) {
     const [top, bottom] = partOf(mark);
-    const row = one.split ? data.groups.indexOf(mark.group) : mark.row || 0;
-    const all = one.split && !mark.group;
-    const y = one.y + (all ? 0 : row * one.row), height = all ? one.height : one.row;
-    const air = one.split || all ? 0.5 : 1;
+    const row = track.split ? data.groups.indexOf(mark.group) : mark.row || 0;
+    const all = track.split && !mark.group;
+    const y = track.y + (all ? 0 : row * track.row), height = all ? track.height : track.row;
+    const air = track.split || all ? 0.5 : 1;
     return { y: y + top * height + air, height: (bottom - top) * height - 2 * air };
   }
 
-  // Of marks of a kind that are thinner than a pixel and lie on each other, one is drawn.
+  // Return the marks in view. Overlapping marks of one kind that are under 2 pixels wide are merged.
   function visible() {
-    const found = [];
-    for (const one of lanes) {
+    const result = [];
+    for (const track of lanes) {
       const thin = new Map();
-      one.marks.forEach((mark, index) => {
+      track.marks.forEach((mark, index) => {
         const [from, sure] = mark.start, end = mark.end || mark.start;
         const until = end[1] === null ? whole[1] : end[1];
         if (until < view[0] || from > view[1]) return;
@@ -139,13 +139,13 @@
             return;
           }
         }
-        const item = { one, mark, a, b, more: 0, key: `${one.lane.section}/${one.lane.name}/${index}` };
+        const item = { track, mark, a, b, more: 0, key: `${track.lane.section}/${track.lane.name}/${index}` };
         item.solid = mark.end && end[0] > sure ? [x(sure), x(end[0])] : null;
         if (b - a < 2) thin.set(spot, item);
-        found.push(item);
+        result.push(item);
       });
     }
-    return found;
+    return result;
   }
 
   // --- drawing ---------------------------------------------------------------------------------
@@ -164,17 +164,17 @@
   function drawFrame() {
     const height = layOut();
     svg.attr("viewBox", `0 0 ${width} ${height}`).attr("width", width).attr("height", height);
-    const heads = lanes.filter((one, place) => !place || lanes[place - 1].section !== one.section);
+    const heads = lanes.filter((track, place) => !place || lanes[place - 1].section !== track.section);
     sections.selectAll("text").data(heads).join("text")
-      .attr("class", "section").attr("x", 0).attr("y", (one) => one.y - 6)
-      .text((one) => one.section);
+      .attr("class", "section").attr("x", 0).attr("y", (track) => track.y - 6)
+      .text((track) => track.section);
     names.selectAll("text.name").data(lanes).join("text")
-      .attr("class", "name").attr("x", 0).attr("y", (one) => one.y + Math.min(one.height, LANE) / 2 + 4)
-      .text((one) => shorten(one.lane.name, left - 8))
-      .append("title").text((one) => one.lane.name);
+      .attr("class", "name").attr("x", 0).attr("y", (track) => track.y + Math.min(track.height, LANE) / 2 + 4)
+      .text((track) => shorten(track.lane.name, left - 8))
+      .append("title").text((track) => track.lane.name);
     names.selectAll("rect").data(lanes).join("rect")
       .attr("class", "lane").attr("x", left).attr("width", width - left)
-      .attr("y", (one) => one.y).attr("height", (one) => one.height);
+      .attr("y", (track) => track.y).attr("height", (track) => track.height);
     drawStrip();
   }
 
@@ -190,67 +190,67 @@
       drawn.push({ a, b, kind: mark.kind });
     }
     strip.selectAll("rect").data([{ a: left, b: width, kind: "ground" }, ...drawn]).join("rect")
-      .attr("class", (one) => one.kind).attr("x", (one) => one.a).attr("y", 2)
-      .attr("width", (one) => Math.max(1, one.b - one.a)).attr("height", STRIP - 6);
+      .attr("class", (bar) => bar.kind).attr("x", (bar) => bar.a).attr("y", 2)
+      .attr("width", (bar) => Math.max(1, bar.b - bar.a)).attr("height", STRIP - 6);
     strip.selectAll("text").data(["whole run"]).join("text")
       .attr("class", "name").attr("x", 0).attr("y", STRIP / 2 + 3).text(String);
     brush.extent([[left, 1], [width - 1, STRIP - 3]]);
     brushing.call(brush);
   }
 
-  // A mark, and what is uncertain of its beginning and its end once that is wide enough to be seen.
+  // Return a mark's rectangle, plus overlays for its uncertain start and end if they are wide enough.
   function shapes(item) {
-    const { mark, key, solid } = item, { y, height } = place(item.one, mark);
+    const { mark, key, solid } = item, { y, height } = place(item.track, mark);
     const a = Math.min(item.a, width - 2), b = Math.max(item.b, a + (mark.end ? 2 : 3));
     const look = `mark ${mark.kind}${b - a < 6 ? " thin" : ""}${mark === current ? " current" : ""}`;
-    const found = [{ key, item, a, b, y, height, look }];
-    if (!solid) return found;
+    const result = [{ key, item, a, b, y, height, look }];
+    if (!solid) return result;
     const [from, to] = solid.map((at) => Math.max(a, Math.min(b, at)));
-    if (from - a > 2) found.push({ key: `${key} from`, a, b: from, y, height, look: "unsure" });
-    if (b - to > 2) found.push({ key: `${key} to`, a: to, b, y, height, look: "unsure" });
-    return found;
+    if (from - a > 2) result.push({ key: `${key} from`, a, b: from, y, height, look: "unsure" });
+    if (b - to > 2) result.push({ key: `${key} to`, a: to, b, y, height, look: "unsure" });
+    return result;
   }
 
   // --- labels ----------------------------------------------------------------------------------
 
-  // What is left of a stretch beside others.
+  // Return the parts of the range [from, to] that the ranges in `others` do not cover.
   function free([from, to], others) {
-    const found = [];
+    const result = [];
     for (const [a, b] of d3.sort(others, ([start]) => start)) {
-      if (a > from) found.push([from, Math.min(a, to)]);
+      if (a > from) result.push([from, Math.min(a, to)]);
       from = Math.max(from, b);
     }
-    return [...found, [from, to]];
+    return [...result, [from, to]];
   }
 
-  // Each label is written where its own mark is seen, or else beside it where the row is empty; a
-  // shorter one where only that fits. What has no room at all is said when its mark is pointed at.
-  function written(items) {
-    const found = [];
-    const rows = d3.group(items.filter(({ one }) => !one.split), ({ one }) => one, ({ mark }) => mark.row || 0);
+  // Place each label on the visible part of its mark, or else in free space next to the mark. Use the
+  // brief label if the full one does not fit. If neither fits, the mark has only its tooltip.
+  function placeLabels(items) {
+    const result = [];
+    const rows = d3.group(items.filter(({ track }) => !track.split), ({ track }) => track, ({ mark }) => mark.row || 0);
     for (const row of [...rows.values()].flatMap((several) => [...several.values()])) {
       const taken = [];
-      const under = (several) => several.filter(({ mark }) => partOf(mark)[0] < 0.75) // where text is
+      const under = (several) => several.filter(({ mark }) => partOf(mark)[0] < 0.75) // at the height of labels
         .map(({ a, b }) => [a, Math.max(b, a + 3)]);
       row.forEach((item, index) => {
         const { mark, a, b } = item;
         if (!mark.label) return;
-        const own = free([a, b], [...under(row.slice(index + 1)), ...taken]);
+        const onMark = free([a, b], [...under(row.slice(index + 1)), ...taken]);
         const others = under(row.filter((other) => other !== item));
         const beside = free([b, width], [...others, ...taken]).filter(([from]) => from === b);
         for (const [stretches, text] of [
-          [own, mark.label], [own, mark.brief], [beside, mark.label], [beside, mark.brief],
+          [onMark, mark.label], [onMark, mark.brief], [beside, mark.label], [beside, mark.brief],
         ]) {
           const needed = text ? widthOf(text, 600) + 8 : Infinity; // some kinds are bold
           const stretch = stretches.find(([from, to]) => to - from >= needed);
           if (!stretch) continue;
-          found.push({ item, text, from: stretch[0] });
+          result.push({ item, text, from: stretch[0] });
           taken.push([stretch[0], stretch[0] + needed]);
           return;
         }
       });
     }
-    return found;
+    return result;
   }
 
   function draw() {
@@ -268,14 +268,14 @@
       .attr("class", (shape) => shape.look)
       .attr("x", (shape) => shape.a).attr("width", (shape) => shape.b - shape.a)
       .attr("y", (shape) => shape.y).attr("height", (shape) => shape.height);
-    labels.selectAll("text").data(written(items), ({ item }) => item.key).join("text")
+    labels.selectAll("text").data(placeLabels(items), ({ item }) => item.key).join("text")
       .attr("class", ({ item }) => item.mark.kind)
       .attr("x", ({ from }) => from + 5)
-      .attr("y", ({ item }) => item.one.y + (item.mark.row || 0) * item.one.row + LANE / 2 + 4)
+      .attr("y", ({ item }) => item.track.y + (item.mark.row || 0) * item.track.row + LANE / 2 + 4)
       .text(({ text }) => text);
   }
 
-  // --- moving the view -------------------------------------------------------------------------
+  // --- pan and zoom ----------------------------------------------------------------------------
 
   const zoom = d3.zoom()
     .filter((event) => (event.type === "wheel" ? event.ctrlKey || event.metaKey : !event.button))
@@ -320,7 +320,7 @@
     show([middle - half, middle + half]);
   }
 
-  // --- links: the address always leads back to what is seen ------------------------------------
+  // --- links: the URL fragment records the current view ----------------------------------------
 
   let waiting = 0;
   function remember() {
@@ -345,9 +345,9 @@
     return true;
   }
 
-  // --- what is pointed at ----------------------------------------------------------------------
+  // --- tooltips --------------------------------------------------------------------------------
 
-  function tell(mark, more, px, py) {
+  function showTooltip(mark, more, px, py) {
     const lines = [mark.text, ...times(mark)];
     if (more) lines.push(`and ${more} more here: zoom in`);
     note.replaceChildren(...lines.map((text) => {
@@ -367,20 +367,20 @@
     line.attr("visibility", "hidden");
   }
 
-  svg.on("pointermove click", (event) => { // a finger only taps
+  svg.on("pointermove click", (event) => { // touch screens have no hover
     const [px, py] = d3.pointer(event, svg.node());
     line.attr("visibility", px > left ? "visible" : "hidden")
       .attr("x1", px).attr("x2", px).attr("y1", STRIP + AXIS - 3).attr("y2", svg.attr("height"));
     const { item } = d3.select(event.target).datum() || {};
-    if (item) tell(item.mark, item.more, px, py);
+    if (item) showTooltip(item.mark, item.more, px, py);
     else if (!current) note.hidden = true;
   });
   svg.on("pointerleave", hide);
 
   function steps() {
-    return lanes.filter((one) => one.lane.steps)
-      .flatMap((one) => one.marks.map((mark) => ({ one, mark })))
-      .filter(({ mark }) => !/^(promise|leader |term)/.test(mark.kind))
+    return lanes.filter((track) => track.lane.steps)
+      .flatMap((track) => track.marks.map((mark) => ({ track, mark })))
+      .filter(({ mark }) => !/^(expected|leader |term)/.test(mark.kind))
       .sort((a, b) => a.mark.start[0] - b.mark.start[0]);
   }
 
@@ -389,7 +389,7 @@
     if (!all.length) return;
     const now = all.findIndex(({ mark }) => mark === current);
     const next = now >= 0 ? now + by : by > 0 ? 0 : all.length - 1;
-    const { one, mark } = all[(next + all.length) % all.length];
+    const { track, mark } = all[(next + all.length) % all.length];
     const end = mark.end ? mark.end[1] ?? whole[1] : mark.start[1];
     const length = Math.max(end - mark.start[0], 0.05);
     const small = length < (view[1] - view[0]) / 50;
@@ -398,8 +398,8 @@
     }
     current = mark;
     draw();
-    const { y, height } = place(one, mark);
-    tell(mark, 0, Math.max(left, x(mark.start[0])), y + height - 14);
+    const { y, height } = place(track, mark);
+    showTooltip(mark, 0, Math.max(left, x(mark.start[0])), y + height - 14);
   }
 
   const keys = {
@@ -423,7 +423,7 @@
     move(sideways / 1000);
   }, { passive: false });
 
-  // --- begin -----------------------------------------------------------------------------------
+  // --- setup -----------------------------------------------------------------------------------
 
   for (const name of data.groups) filter.add(new Option(name, name));
   filter.parentElement.hidden = data.groups.length < 2;
