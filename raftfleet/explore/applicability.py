@@ -89,7 +89,9 @@ def _why_unsupported_on(control: Control, kind: str, node: str) -> str:
         return FillDisk([node]).missing(control)
     if kind == "busy host" and _is_this_machine(control, node):
         return f"{node} runs on the controller, so loading its CPUs would stall raftfleet's own observation"
-    return next((fault.lacking(control, node) for fault in injected_by([KINDS[kind][0]])), "")
+    return next(
+        (fault.why_unsupported(control, node) for fault in injected_by([KINDS[kind][0]])), ""
+    )
 
 
 def _is_this_machine(control: Control, node: str) -> bool:

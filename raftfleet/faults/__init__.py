@@ -14,7 +14,7 @@ from .pause import Pause
 from .power_off import PowerOff
 from .remove_member import RemoveMember
 from .reset_host import ResetHost
-from .residue import undo_first, undo_leftovers
+from .residue import undo_first, undo_residue
 from .slow_link import SlowLink
 from .stop import Stop
 
@@ -40,5 +40,5 @@ __all__ = [
     "strikes",
     "undo",
     "undo_first",
-    "undo_leftovers",
+    "undo_residue",
 ]

@@ -11,8 +11,8 @@ fault_lacks() {
   elif ! command -v python3 >/dev/null; then
     echo "lacks python3, which is needed to shift a clock: apt-get install python3"
   else
-    lacking=$(clocks lacks 0 2>&1) && [ -z "$lacking" ] ||
-      echo "lacks ${lacking:-a kernel that supports shifting the clock of a single process}"
+    problem=$(clocks lacks 0 2>&1) && [ -z "$problem" ] ||
+      echo "lacks ${problem:-a kernel that supports shifting the clock of a single process}"
   fi
 }
 

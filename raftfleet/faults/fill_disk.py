@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, ClassVar, Final, Self
 
 from raftfleet.cluster.host_faults import FaultPlan
 
-from .host_fault import HostFault, functions_of, lacking_with_data, neighbour
+from .host_fault import HostFault, functions_of, missing_for_disk_fault, neighbour
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -42,16 +42,16 @@ class FillDisk(HostFault):
         return cls(nodes, root_disk=True)
 
     @classmethod
-    def lacking(cls, control: Control, node: str) -> str:
+    def why_unsupported(cls, control: Control, node: str) -> str:
         """Return why the node's data disk cannot be filled, even with ``root_disk`` set."""
-        return lacking_with_data(control, cls.of_all([node]).plan(control))
+        return missing_for_disk_fault(control, cls.of_all([node]).plan(control))
 
     def missing(self, control: Control) -> str:
         """Return why the disks cannot be filled, for example because two nodes share a host."""
         for target in self.targets:
             if other := neighbour(control, target):
                 return f"{target} and {other} share a host, so a full disk could affect both"
-        return lacking_with_data(control, self.plan(control))
+        return missing_for_disk_fault(control, self.plan(control))
 
     def plan(self, control: Control) -> FaultPlan:
         """Return the host script and the data directory of each target node."""

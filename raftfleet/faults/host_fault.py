@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from raftfleet.cluster import Control
     from raftfleet.cluster.host_faults import FaultPlan
 
-__all__ = ["HostFault", "functions_of", "lacking_with_data", "neighbour"]
+__all__ = ["HostFault", "functions_of", "missing_for_disk_fault", "neighbour"]
 
 
 def functions_of(*scripts: str) -> str:
@@ -33,7 +33,7 @@ def neighbour(control: Control, target: str) -> str:
     return next((node.name for node in others if node.identity.machine == machine), "")
 
 
-def lacking_with_data(control: Control, plan: FaultPlan) -> str:
+def missing_for_disk_fault(control: Control, plan: FaultPlan) -> str:
     """Return why a disk fault cannot run: an unknown data directory or a missing prerequisite."""
     for name, given in plan.variables.items():
         if not given["data"]:
@@ -63,7 +63,7 @@ class HostFault:
         raise NotImplementedError
 
     @classmethod
-    def lacking(cls, control: Control, node: str) -> str:
+    def why_unsupported(cls, control: Control, node: str) -> str:
         """Return why the node's host does not support this kind of fault, or "" if it does."""
         return control.host_faults.lacking(cls.of_all([node]).plan(control))
 

@@ -33,7 +33,7 @@ class KillProcess(HostFault):
         self.process = process
 
     @classmethod
-    def lacking(cls, control: Control, node: str) -> str:
+    def why_unsupported(cls, control: Control, node: str) -> str:
         """Return why the node has no supervised process that can be killed, or "" if it has one."""
         return cls([node]).missing(control)
 

@@ -44,7 +44,7 @@ class LoseStore(HostFault):
         return super().missing(control)
 
     @classmethod
-    def lacking(cls, control: Control, node: str) -> str:
+    def why_unsupported(cls, control: Control, node: str) -> str:
         """Return why the node cannot be partitioned from its coordinator, or "" if it can."""
         return cls([node]).missing(control)
 

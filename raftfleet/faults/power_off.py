@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, ClassVar, Final
 from raftfleet.cluster.concurrently import on_each
 from raftfleet.cluster.host_faults import FaultPlan
 
-from .host_fault import HostFault, functions_of, lacking_with_data
+from .host_fault import HostFault, functions_of, missing_for_disk_fault
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -31,10 +31,10 @@ class PowerOff(HostFault):
 
     def missing(self, control: Control) -> str:
         """Return why a power loss cannot be simulated safely on the target nodes, or "" if it can."""
-        return lacking_with_data(control, self.plan(control))
+        return missing_for_disk_fault(control, self.plan(control))
 
     @classmethod
-    def lacking(cls, control: Control, node: str) -> str:
+    def why_unsupported(cls, control: Control, node: str) -> str:
         """Return why a power loss cannot be simulated on this node, or "" if it can."""
         return cls([node]).missing(control)
 

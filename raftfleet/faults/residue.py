@@ -14,10 +14,10 @@ if TYPE_CHECKING:
     from raftfleet.cluster import Control
     from raftfleet.cluster.heal import Leftover
 
-__all__ = ["undo_first", "undo_leftovers"]
+__all__ = ["undo_first", "undo_residue"]
 
 
-def undo_leftovers(
+def undo_residue(
     control: Control, residue: Sequence[Leftover], report: Callable[[str], None]
 ) -> None:
     """Undo the residue of interrupted runs, and pass a message for each step to ``report``.
@@ -63,4 +63,4 @@ def undo_first(control: Control) -> None:
 
     for record in residue:
         report(record.describe())
-    undo_leftovers(control, residue, report)
+    undo_residue(control, residue, report)

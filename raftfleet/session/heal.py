@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from raftfleet.checks import judge
 from raftfleet.cluster.heal import take_over
 from raftfleet.errors import ExitCode, worst
-from raftfleet.faults import undo_leftovers
+from raftfleet.faults import undo_residue
 from raftfleet.journal import failover_obstacles
 from raftfleet.journal.events import RunEnded
 from raftfleet.systems.protocol import AccessError
@@ -43,7 +43,7 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
         report(one.describe())
     control.look_at_reachable()
     before = session.recorder.cluster_state
-    undo_leftovers(control, left, report)
+    undo_residue(control, left, report)
     for error in failed.values():
         say(f"not looked at: {error.message}")
     codes = [error.exit_code for error in failed.values()]

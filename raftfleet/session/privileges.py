@@ -85,7 +85,9 @@ def faults_lacking(
 
     def ask(node: Node) -> dict[tuple[str, str], str]:
         try:
-            return {(kind.kind, node.name): kind.lacking(cluster, node.name) for kind in kinds}
+            return {
+                (kind.kind, node.name): kind.why_unsupported(cluster, node.name) for kind in kinds
+            }
         except UnreachableError as error:
             return {("", node.name): f"not asked what its host lacks: {error.message}"}
 
