@@ -14,7 +14,8 @@ PACKAGE = Path(raftfleet.__file__).parent
 
 LAYERS = (
     ("record",),
-    ("errors", "clock", "encodings"),
+    ("errors", "clock", "encodings", "redaction"),
+    ("debug_log",),
     ("transport", "inventory", "journal", "sandbox", "shipped", "entry_points"),
     ("playbook", "analysis"),
     ("checks",),

@@ -5,6 +5,8 @@ from __future__ import annotations
 import gzip
 from typing import TYPE_CHECKING
 
+from raftfleet.debug_log import DEBUG_LOG, OLDER_DEBUG_LOG
+
 from .reader import JOURNAL
 from .run_folder import write_file
 
@@ -17,7 +19,8 @@ __all__ = ["pack"]
 def pack(folder: Path) -> None:
     """Gzip the journal, logs and metrics of a finished run. `read_journal` can still read it."""
     metrics = (folder / "metrics.om", folder / "raftfleet.prom")
-    for file in (folder / JOURNAL, *metrics, *(folder / "logs").rglob("*")):
+    logs = (folder / DEBUG_LOG, folder / OLDER_DEBUG_LOG, *(folder / "logs").rglob("*"))
+    for file in (folder / JOURNAL, *metrics, *logs):
         if file.is_file() and file.suffix != ".gz":
             write_file(file.with_name(f"{file.name}.gz"), gzip.compress(file.read_bytes()))
             file.unlink()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import os
 import threading
 from collections import deque
@@ -29,6 +30,8 @@ if TYPE_CHECKING:
     from raftfleet.clock import Clock
 
 __all__ = ["Recorder", "Wait"]
+
+_log = logging.getLogger(__name__)
 
 T = TypeVar("T")
 E = TypeVar("E", bound=Event)
@@ -275,6 +278,7 @@ class Recorder:
             except Exception as error:  # noqa: BLE001 - a view that breaks must not break the run
                 self._listeners.remove(listener)
                 if not isinstance(error, OSError):  # the reader closed the pipe
+                    _log.exception("a listener of the journal failed")
                     self.broken.append(error)
 
 

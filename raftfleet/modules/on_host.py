@@ -96,6 +96,7 @@ class OnHost:
             resumable=resumable or patient,
             patient=patient,
             may_leave_children=may_leave_children,
+            label=line,
         )
         seconds = self.left if within is None else min(within, self.left)
         deadline = Deadline.after(seconds, context.clock)

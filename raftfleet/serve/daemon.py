@@ -213,7 +213,11 @@ class Daemon:
                 str(error) if isinstance(error, RaftfleetError) else f"internal error: {error!r}"
             )
             self._self_metrics.reloaded(None)
-            _log.error("reload failed, keeping the previous configuration", extra={"error": detail})
+            _log.error(
+                "reload failed, keeping the previous configuration",
+                extra={"error": detail},
+                exc_info=not isinstance(error, RaftfleetError),
+            )
             return
         self._use(schedules, watch, wall)
         self._self_metrics.reloaded(wall)
@@ -282,6 +286,7 @@ class Daemon:
         except RaftfleetError as error:
             result = DrillResult(error.exit_code, message=str(error))
         except Exception as error:  # noqa: BLE001 - a bug fails one run, not the daemon
+            _log.exception("internal error in raftfleet", extra={"schedule": schedule.name})
             result = DrillResult(ExitCode.DEFECT, message=f"internal error in raftfleet: {error!r}")
         finally:
             live, self._live = self._live, None

@@ -7,7 +7,9 @@ import re
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, TextIO
 
+from raftfleet.debug_log import TRACEBACK_HINT, debug_handler, format_exception
 from raftfleet.journal import events as ev
+from raftfleet.redaction import redact
 
 if TYPE_CHECKING:
     from raftfleet.journal import Recorder
@@ -15,10 +17,12 @@ if TYPE_CHECKING:
 __all__ = ["ClusterLog", "log_to"]
 
 _log = logging.getLogger(__name__)
-_USUAL = vars(logging.makeLogRecord({})).keys()
+_USUAL = vars(logging.makeLogRecord({})).keys() | {"message", "asctime"}
 """The standard attributes of a log record. All others come from ``extra``."""
+_FREE_TEXT = frozenset({"error", "why", "traceback"})
+"""The fields in which secrets are masked. Other fields have fixed values that programs match on."""
 _PLAIN = re.compile(r"[^\s\"=\\]+")
-_UNPRINTABLE = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029]")
+_UNPRINTABLE = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
 
 
 class KeyValues(logging.Formatter):
@@ -30,14 +34,27 @@ class KeyValues(logging.Formatter):
         values = {
             "ts": stamp.replace("+00:00", "Z"),
             "level": "warn" if record.levelname == "WARNING" else record.levelname.lower(),
-            "msg": record.msg,
+            "msg": record.getMessage(),
             **{name: value for name, value in vars(record).items() if name not in _USUAL},
         }
+        if record.exc_info and record.exc_info[1]:
+            if debug_handler() is None:
+                values["hint"] = TRACEBACK_HINT
+            else:
+                values["traceback"] = format_exception(record.exc_info[1])
+        for name in values.keys() & (_FREE_TEXT | ({"msg"} if record.args else set())):
+            values[name] = redact(str(values[name]))
         return " ".join(f"{name}={_quoted(str(value))}" for name, value in values.items())
 
 
 def log_to(file: TextIO) -> logging.Handler:
-    """Send this package's log to a stream. Write errors, as on a closed stream, are ignored."""
+    """Send this package's log to a stream. Write errors, as on a closed stream, are ignored.
+
+    With `--debug`, the log of all packages already goes to stderr, and only its format is changed.
+    """
+    if (handler := debug_handler()) is not None:
+        handler.setFormatter(KeyValues())
+        return handler
     logging.raiseExceptions = False
     handler = logging.StreamHandler(file)
     handler.setFormatter(KeyValues())

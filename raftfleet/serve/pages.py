@@ -100,7 +100,9 @@ class Pages:
         except RaftfleetError as error:
             return text(500, str(error))
         except Exception as error:  # noqa: BLE001 - a bug fails one request, not the daemon
-            _log.error("internal error in raftfleet", extra={"page": page, "error": repr(error)})
+            _log.exception(
+                "internal error in raftfleet", extra={"page": page, "error": repr(error)}
+            )
             return text(500, f"internal error in raftfleet: {type(error).__name__}")
 
     def _page(self, request: Request, page: str, path: str, query: str) -> Reply:

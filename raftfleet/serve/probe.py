@@ -7,6 +7,7 @@ leaders and terms, and have applied all entries.
 
 from __future__ import annotations
 
+import logging
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -40,6 +41,8 @@ if TYPE_CHECKING:
     from .watch import Watch
 
 __all__ = ["ProbeResult", "Target", "Targets", "probe", "unconnected_transports"]
+
+_log = logging.getLogger(__name__)
 
 
 _FORKS = 64
@@ -111,6 +114,7 @@ def _query_nodes(target: Target, recorder: Recorder, clock: Clock, timeout: floa
         except RaftfleetError as error:
             return error.message
         except Exception as error:  # noqa: BLE001 - one node's bad response must not hide the rest
+            _log.debug("%s: invalid status response", node.name, exc_info=True)
             return f"invalid response: {error!r}"
         return {group: with_node_names(status, names) for group, status in statuses.items()}
 

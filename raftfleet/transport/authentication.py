@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import getpass
+import logging
 import os
 import socket
 from pathlib import Path
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Keyring"]
 
+_log = logging.getLogger(__name__)
 _MAX_KEYS_LISTED = 6  # maximum number of keys listed in an error
 
 
@@ -194,6 +196,7 @@ class Keyring:
         tried: list[str] = []
         for candidate in self._candidates:
             tried.append(candidate.label)
+            _log.debug("%s: logging in as %s with %s", self._host, self._user, candidate.label)
             try:
                 remaining_methods = transport.auth_publickey(self._user, candidate.key)
             except paramiko.BadAuthenticationType as error:

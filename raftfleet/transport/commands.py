@@ -12,6 +12,7 @@ from raftfleet.clock import Deadline, SystemClock
 from raftfleet.errors import RaftfleetError, TaskError, UnreachableError
 from raftfleet.transport import files, shell
 from raftfleet.transport.capture import Capture, Lines
+from raftfleet.transport.command_log import CommandLog
 from raftfleet.transport.protocol import Exited, Lost, Outcome, Signalled, TimedOut
 from raftfleet.transport.running_command import Broken, BytesFeed, PrefixedFeed
 from raftfleet.transport.stream import CommandStream
@@ -69,6 +70,18 @@ class CommandTransport(abc.ABC):
         capture: Capture | None = None,
     ) -> Outcome:
         """Run a command to completion, writing its stdout to ``out``."""
+        log = CommandLog(self._host, command)
+        try:
+            outcome = self._complete(command, feed, out, timeout, capture)
+        except Exception as error:
+            log.failed(error)
+            raise
+        log.ended(outcome)
+        return outcome
+
+    def _complete(
+        self, command: Command, feed: Feed, out: Sink, timeout: float, capture: Capture | None
+    ) -> Outcome:
         began = time.monotonic()
         deadline = Deadline.after(timeout, _CLOCK)
         try:
@@ -120,8 +133,19 @@ class CommandTransport(abc.ABC):
 
         Raises UnreachableError if the command has not started within ``timeout`` seconds.
         """
-        deadline = Deadline.after(timeout, _CLOCK)
+        log = CommandLog(self._host, command)
         lines = Lines()
+        try:
+            running = self._start_stream(command, lines, Deadline.after(timeout, _CLOCK))
+        except Exception as error:
+            log.failed(error)
+            raise
+        log.started()
+        stream = CommandStream(running, lines, self._unregister, log.ended)
+        self._register(stream)
+        return stream
+
+    def _start_stream(self, command: Command, lines: Lines, deadline: Deadline) -> Running:
         feed = None if command.keeps_input else _with_environment(command, BytesFeed(b""))
         try:
             running = self._begin(command, feed, lines, deadline)
@@ -137,9 +161,7 @@ class CommandTransport(abc.ABC):
         except BaseException:
             running.close()
             raise
-        stream = CommandStream(running, lines, self._unregister)
-        self._register(stream)
-        return stream
+        return running
 
     def _wait_for_start(self, command: Command, running: Running, deadline: Deadline) -> None:
         in_time = running.drive(deadline, lambda: running.started)

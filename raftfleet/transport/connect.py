@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import logging
 import random
 import socket
 import threading
@@ -26,6 +27,8 @@ if TYPE_CHECKING:
     from raftfleet.transport.route import Jumps
 
 __all__ = ["connect"]
+
+_log = logging.getLogger(__name__)
 
 ATTEMPTS = 3
 MAX_CONCURRENT_ATTEMPTS = (
@@ -51,6 +54,7 @@ def connect(host: str, options: SshOptions, deadline: Deadline, jumps: Jumps = (
         with Keyring(host, options, deadline) as keyring:
             return _connect_with_retries(host, options, keyring, deadline, jumps)
     except UnreachableError as error:
+        _log.debug("%s: cannot connect: %s", host, error.message)
         if options.jump is None or error.message.startswith((f"{host} ", f"{host}:")):
             raise
         raise _jump_failed(host, options.jump.name, error) from error
@@ -72,10 +76,13 @@ def _connect_with_retries(
     host: str, options: SshOptions, keyring: Keyring, deadline: Deadline, jumps: Jumps
 ) -> SshConnection:
     for attempt in range(1, ATTEMPTS + 1):
+        _log.debug("%s: connecting to %s%s, attempt %d", host, options, _route(options), attempt)
+        began = time.monotonic()
         try:
             with _throttle(host, options, deadline):
-                return _attempt(host, options, keyring, deadline, jumps)
+                connection = _attempt(host, options, keyring, deadline, jumps)
         except (paramiko.SSHException, OSError, EOFError) as error:
+            _log.debug("%s: attempt %d failed: %r", host, attempt, error)
             # Add jitter so that hosts are not all retried at the same moment.
             pause = random.uniform(0.1, 0.3) * attempt  # noqa: S311 - not a secret
             if attempt == ATTEMPTS or deadline.left <= pause:
@@ -85,7 +92,17 @@ def _connect_with_retries(
                     reason = f"{reason}: {error}"
                 raise _unreachable(host, options, error, reason) from error
             time.sleep(pause)
+        else:
+            _log.debug("%s: connected after %.3f s", host, time.monotonic() - began)
+            return connection
     raise AssertionError  # pragma: no cover - the last attempt returns or raises
+
+
+def _route(options: SshOptions) -> str:
+    """Describe the route for the log. A ProxyCommand is not shown, as it can contain credentials."""
+    if options.jump is not None:
+        return f" via {options.jump.name}"
+    return "" if options.proxy_command is None else " via a ProxyCommand"
 
 
 @contextlib.contextmanager

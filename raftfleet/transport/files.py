@@ -62,7 +62,8 @@ class _TransferJob(Record):
 
         Any other outcome raises an exception.
         """
-        outcome = self.perform(Command(line, become=self.become), feed, out, self.deadline.left)
+        command = Command(line, become=self.become, label=action())
+        outcome = self.perform(command, feed, out, self.deadline.left)
         if isinstance(outcome, Exited) and outcome.status in {0, shell.PART_GONE}:
             return outcome.status
         error = _failed(self.host, action(), outcome, self.timeout)

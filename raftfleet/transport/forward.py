@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import logging
 import socket
 import struct
 import threading
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Forwarder"]
 
+_log = logging.getLogger(__name__)
 _BLOCK = 64 * 1024
 
 
@@ -78,7 +80,8 @@ class Forwarder:
         """Relay one connection in both directions until both sides have closed it."""
         try:
             link, channel = self._tunnel()
-        except (UnreachableError, Broken, Refused, TimeoutError):
+        except (UnreachableError, Broken, Refused, TimeoutError) as error:
+            _log.debug("cannot forward a connection through %s: %r", self._name, error)
             # Reset the connection, so that the client does not see an empty response.
             client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             self._close_client(client)

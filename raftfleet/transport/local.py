@@ -216,7 +216,11 @@ class _Process:
         if self._finished:  # the process group ID may have been reused
             return self._child.returncode is not None
         output = Capture()
-        command = Command(shell.kill_script(self._child.pid), become=self._become)
+        command = Command(
+            shell.kill_script(self._child.pid),
+            become=self._become,
+            label=f"kill process group {self._child.pid}",
+        )
         ending = _Process(command, BytesFeed(b""), output)
         try:
             ending.drive(Deadline.after(END_TIMEOUT, _CLOCK))

@@ -47,6 +47,8 @@ class Command:
     command. The command is finished when it has exited and produced no output for one second.
 
     With ``keeps_input``, `Transport.open` leaves stdin open for `Stream.send`.
+
+    The debug log shows ``label`` instead of ``line`` if it is set, for example a script's name.
     """
 
     line: str
@@ -57,6 +59,7 @@ class Command:
     patient: bool = False
     may_leave_children: bool = False
     keeps_input: bool = False
+    label: str = field(default="", compare=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

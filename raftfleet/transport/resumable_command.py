@@ -159,7 +159,7 @@ def _recorded(command: Command, token: str, size: int, since: float, forget: str
     }
     head = " ".join(f"rf_{name}={value}" for name, value in variables.items())
     line = f"{head}\nset -- {quote(command.line)}{_SCRIPT}"
-    return replace(command, line=line, resumable=False)
+    return replace(command, line=line, resumable=False, label=command.label or command.line)
 
 
 def _timed(outcome: Outcome, began: float, timeout: float) -> Outcome:

@@ -8,6 +8,7 @@ if the connection breaks. No session stays occupied, and threads share no SFTP c
 from __future__ import annotations
 
 import errno
+import logging
 import threading
 import time
 from typing import TYPE_CHECKING
@@ -33,6 +34,8 @@ if TYPE_CHECKING:
     from raftfleet.transport.ssh_connection import SshConnection
 
 __all__ = ["ChannelTunnel", "SshTransport"]
+
+_log = logging.getLogger(__name__)
 
 
 _CLOCK = SystemClock()
@@ -87,6 +90,7 @@ class SshTransport(CommandTransport):
     def _drop(self, reason: str) -> None:
         link, self._link = self._link, None
         if link is not None:
+            _log.debug("%s: disconnected: %s", self._host, link.wire.reason or reason)
             link.close(reason)
 
     def _begin(self, command: Command, feed: Feed | None, out: Sink, deadline: Deadline) -> Running:
@@ -149,7 +153,7 @@ class SshTransport(CommandTransport):
         deadline = Deadline.after(timeout, _CLOCK)
         link = self._connected(deadline)
         try:
-            return ChannelTunnel(link, link.tunnel(host, port, deadline))
+            channel = link.tunnel(host, port, deadline)
         except Prohibited as error:
             raise ForwardingError(
                 f"the sshd of {self._host} does not forward connections to {host}:{port}: {error}",
@@ -157,9 +161,12 @@ class SshTransport(CommandTransport):
                 "DisableForwarding), or set `api_via: direct` to connect without SSH",
             ) from error
         except Refused as error:
+            _log.debug("%s: cannot open a tunnel to %s:%d: %s", self._host, host, port, error)
             raise ConnectionRefusedError(errno.ECONNREFUSED, str(error)) from error
         except Broken as error:
             raise UnreachableError(f"{self._host}: connection lost: {error}") from error
+        _log.debug("%s: opened a tunnel to %s:%d", self._host, host, port)
+        return ChannelTunnel(link, channel)
 
     def close(self) -> None:
         """Kill all running commands and close the connection. A later call reconnects."""

@@ -244,7 +244,9 @@ class SshCommand:
 
     def _end_group(self, group: int) -> bool:
         output = Capture()
-        command = Command(shell.kill_script(group), become=self._become)
+        command = Command(
+            shell.kill_script(group), become=self._become, label=f"kill process group {group}"
+        )
         try:
             self._run_ending(command, output)
         except (Broken, Refused, TimeoutError) as error:

@@ -27,11 +27,16 @@ class CommandStream:
     """
 
     def __init__(
-        self, running: Running, lines: Lines, forget: Callable[[CommandStream], None]
+        self,
+        running: Running,
+        lines: Lines,
+        forget: Callable[[CommandStream], None],
+        on_end: Callable[[Outcome], None],
     ) -> None:
         self._running = running
         self._lines = lines
         self._forget = forget
+        self._on_end = on_end
         self._reading = threading.Lock()
         self._sending = threading.Lock()
         self._closing = threading.Lock()
@@ -74,6 +79,7 @@ class CommandStream:
                     fields = self._running.fields(b"", truncated=False)
                     return TimedOut(after=timeout, **fields)
                 self._outcome = self._settle()
+                self._on_end(self._outcome)
             return self._outcome
 
     def _settle(self) -> Outcome:
@@ -106,6 +112,7 @@ class CommandStream:
                 self._outcome = Lost(
                     reason="the command was abandoned before it finished", **fields
                 )
+            self._on_end(self._outcome)
         finally:
             self._reading.release()
 

@@ -21,11 +21,12 @@ from raftfleet.playbook.syntax.action import NOT_IN_BACKGROUND, WAIT_INSTEAD, Te
 from raftfleet.playbook.syntax.arguments import finish_arguments
 from raftfleet.playbook.templating import OMIT, Omit, first_false, holds
 from raftfleet.record import Record
+from raftfleet.redaction import register_secrets
 
 from . import connection
 from .interrupt import pause, raise_if_interrupted
 from .outcome import Outcome
-from .transports import LoggedTransport, NoTransport
+from .transports import LoggedTransport, NoLogTransport, NoTransport
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -123,6 +124,7 @@ class ModuleCall(Record, frozen=True):
             else _without_omit(self.scope.template(value))
             for name, value in original.items()
         }
+        register_secrets(given)
         return finish_arguments(module, given, original)
 
     def _context(self, acting: Host, *, local: bool) -> ModuleContext:
@@ -167,6 +169,8 @@ class ModuleCall(Record, frozen=True):
     def _transport(self, target: Host) -> Transport:
         services = self.job.services
         transport = services.transports(target, timeout=self._deadline() or math.inf)
+        if self.secret:
+            transport = NoLogTransport(transport)
         if services.options.verbosity < _COMMAND_VERBOSITY:
             return transport
 

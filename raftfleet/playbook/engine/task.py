@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from raftfleet.errors import RaftfleetError
 from raftfleet.playbook.module import Status
+from raftfleet.redaction import register_secrets
 
 from . import connection
 from .handlers import notify
@@ -183,6 +184,8 @@ class TaskRun:
             fact_cache[name].hidden.difference_update(names)
             if outcome.secret:
                 fact_cache[name].hidden.update(names)
+        if outcome.secret:
+            _register_output(outcome)
         notify(self._state, outcome.notify, result.host, flushing=self._job.inherited.in_handler)
         if outcome.defect is not None:
             self._run.defects.append(outcome.defect)
@@ -261,6 +264,13 @@ class TaskRun:
 
 def _has_status(result: HostResult, status: Status) -> bool:
     return result.outcome.status is status and not result.outcome.ignored
+
+
+def _register_output(outcome: Outcome) -> None:
+    """Mask the output and facts of a `no_log` task in the debug log, as later tasks can use them."""
+    for part in (outcome, *outcome.parts):
+        output = [part.values.get(key) for key in ("stdout", "content", "json")]
+        register_secrets({"values": [*output, *part.facts.values(), part.included]}, secret=True)
 
 
 def _set_by(outcome: Outcome) -> set[str]:

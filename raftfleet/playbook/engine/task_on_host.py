@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import traceback
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
@@ -29,6 +30,8 @@ if TYPE_CHECKING:
     from .run_state import Job
 
 __all__ = ["HostResult", "HostTask"]
+
+_log = logging.getLogger(__name__)
 
 
 class HostResult(Record):
@@ -198,6 +201,11 @@ def _defect(error: Exception, action: str, *, secret: bool) -> Outcome:
     frames = traceback.extract_tb(error.__traceback__)
     where = f"{frames[-1].filename}:{frames[-1].lineno}" if frames else "?"
     detail = CENSORED if secret else str(error)
+    if secret:  # the exception's message can contain the task's arguments
+        stack = "".join(frames.format())
+        _log.error("internal error in %s\n%s%s: %s", action, stack, type(error).__name__, detail)
+    else:
+        _log.error("internal error in %s", action, exc_info=error)
     outcome = Outcome.failed(f"defect in {action}: {type(error).__name__}: {detail} ({where})")
     outcome.defect = RuntimeError(outcome.values["msg"]) if secret else error
     return outcome

@@ -1,4 +1,4 @@
-"""Two special transports: one logs commands for `-vvv`, and one serves local modules."""
+"""Special transports for `-vvv`, for `no_log` tasks and for local modules."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from raftfleet.errors import TaskError
+from raftfleet.transport.command_log import commands_hidden
 from raftfleet.transport.wrapper import WrappedTransport
 
 if TYPE_CHECKING:
@@ -14,7 +15,7 @@ if TYPE_CHECKING:
     from raftfleet.transport.protocol import Transport
     from raftfleet.transport.wrapper import TransportCall
 
-__all__ = ["LoggedTransport", "NoTransport"]
+__all__ = ["LoggedTransport", "NoLogTransport", "NoTransport"]
 
 
 class NoTransport:
@@ -41,6 +42,14 @@ class NoTransport:
 
 
 _LOGGED: Final = frozenset({"run", "open", "put", "get"})
+
+
+class NoLogTransport(WrappedTransport):
+    """A transport wrapper that keeps the commands and paths of a task out of the debug log."""
+
+    def _using(self, use: TransportCall) -> AbstractContextManager[None]:
+        del use
+        return commands_hidden()
 
 
 class LoggedTransport(WrappedTransport):

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 from raftfleet.errors import SourceError, UsageError
 from raftfleet.inventory import mark_of
 from raftfleet.inventory.yaml_loader import MarkedDict, MarkedList
+from raftfleet.redaction import register_secrets
 
 from .errors import TemplatingError
 from .values import TemplateVariables, is_text_template
@@ -75,6 +76,8 @@ class Scope(TemplateVariables):
         finally:
             self._open.pop()
         self._known[name] = value
+        if name != "groups":  # it holds only host names, and can be large
+            register_secrets({name: value})
         return value
 
     def template(self, value: Any) -> Any:

@@ -8,13 +8,12 @@ import pytest
 
 from raftfleet.playbook import Argument, Result, Status
 from raftfleet.playbook.engine.secrets import (
-    HIDDEN,
-    is_secret_name,
     masked,
     masked_diff,
     secret_values,
 )
 from raftfleet.playbook.templating import Scope, trust_as_template
+from raftfleet.redaction import HIDDEN, is_secret_name
 from tests.playbook.conftest import FakeModule
 
 if TYPE_CHECKING:

@@ -1,0 +1,178 @@
+"""Recognise secrets by name or syntax, and make text safe for a log or a terminal.
+
+`--diff` masks the secrets among one task's variables. The debug log masks every secret that this
+process has seen, which callers report with `register_secrets`.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import re
+import urllib.parse
+from collections.abc import Mapping
+from functools import lru_cache
+from typing import TYPE_CHECKING, Any, Final
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+__all__ = [
+    "HIDDEN",
+    "escape_controls",
+    "is_secret_name",
+    "mask_by_syntax",
+    "redact",
+    "register_secrets",
+    "secrets_in",
+]
+
+HIDDEN: Final = "********"
+_WORDS: Final = (
+    r"pass(?:word|wd|phrase)?|passwords|secrets?|tokens?|credentials?|(?:private|api|access|secret|"
+    r"signing|encryption|ssh)[_-]?keys?"
+)
+_NAME: Final = re.compile(rf"(?:^|[_\-.]|(?<=[a-z])(?=[A-Z]))(?i:{_WORDS})(?:[_\-.]\w*)?$")
+_NO_SECRET: Final = re.compile(
+    r"(?:file|path|dir|folder|name|length|size|ttl|id|url|type)s?$", re.IGNORECASE
+)
+# Further names that only the log masks, such as PGPASSWORD, MYSQL_PWD and requirepass.
+_NAME_IN_LOG: Final = re.compile(
+    r"(?:passw(?:or)?d|requirepass|sshpass|secret|token|[_\-]pwd?|auth|authorization|cookie)$",
+    re.IGNORECASE,
+)
+# Matches name = value, name: value, "name": "value" and --name=value.
+_ASSIGNMENT: Final = re.compile(
+    r"""(?P<name>[\w.\-]+)(?P<between>["']?[ \t]*[:=][ \t]*)(?P<value>"[^"\n]*"|'[^'\n]*'|[^\s,;}"']+)"""
+)
+# Matches the name of an assignment, or an option that is followed by a value.
+_LABEL: Final = re.compile(
+    r"""(?<![\w.\-])(?:(?P<name>[\w.\-]+)[\\"']*[ \t]*[:=]|(?P<option>--?[\w\-]+)[ \t])[ \t]*"""
+)
+_KEY: Final = re.compile(
+    r"(?s)(-----BEGIN [A-Z ]*PRIVATE KEY-----\n).*?(-----END [A-Z ]*PRIVATE KEY-----|\Z)"
+)
+_CREDENTIALS: Final = tuple(
+    re.compile(pattern)
+    for pattern in (
+        r"(?s)(-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----).*",
+        r"(://)[^\s/]+(?=@)",  # the user and password of a URL
+        r"(://[^\s/:@]+:)[^\s@]+(?=@)",  # a password that contains a slash
+        r"""((?<!\S)(?:-u|--user)[ =]?["']?[^\s:]+:)\S+""",  # curl -u user:password
+        r"(\b(?:Bearer|Basic) )\S+",
+        r"()\beyJ[\w\-]+\.[\w.\-]+",  # a JSON Web Token
+        r"(?i)(\b(?:identified by|password) +(?=['\"])).*",  # SQL
+    )
+)
+# C0 and C1 controls except tab and newline, and characters that reorder or hide text.
+_CONTROL: Final = re.compile(
+    "[\x00-\x08\x0b-\x1f\x7f-\x9f\u061c\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff\ud800-\udfff]"
+)
+_SHORTEST: Final = 3
+# Standard keys of a registered result. They are not secret even if the result is.
+_RESULT_KEYS: Final = frozenset(
+    {"msg", "start", "end", "delta", "skip_reason", "ansible_loop_var", "state", "mode", "owner", "group"}
+)  # fmt: skip
+_NO_VALUES: Final = frozenset({"true", "false", "none", "null", "yes", "no"})
+
+_registered: set[str] = set()
+
+
+def is_secret_name(name: str) -> bool:
+    """Return whether a name suggests a secret, such as `db_password` or `api_key`."""
+    return _NAME.search(name) is not None and _NO_SECRET.search(name) is None
+
+
+@lru_cache(maxsize=4096)
+def _is_secret_in_log(name: str) -> bool:
+    return is_secret_name(name) or _NAME_IN_LOG.search(name) is not None
+
+
+def secrets_in(value: Any, *, secret: bool, for_log: bool = False) -> Iterator[str]:
+    """Yield the parts of a value whose key suggests a secret, or all parts if ``secret`` is set.
+
+    Very short values are omitted, because masking them would corrupt unrelated text. ``for_log``
+    recognises more names, and skips lazy mappings, whose evaluation can query the cluster.
+    """
+    if isinstance(value, dict if for_log else Mapping):
+        is_secret = _is_secret_in_log if for_log else is_secret_name
+        for key, part in value.items():
+            inherited = secret and str(key) not in _RESULT_KEYS
+            yield from secrets_in(part, secret=inherited or is_secret(str(key)), for_log=for_log)
+    elif isinstance(value, list | tuple):
+        for part in value:
+            yield from secrets_in(part, secret=secret, for_log=for_log)
+    elif secret and isinstance(value, str | int | float) and not isinstance(value, bool):
+        text = str(value).strip()
+        if len(text) >= _SHORTEST and text.lower() not in _NO_VALUES:
+            yield text
+            if "\n" in text:
+                yield from (line for line in text.splitlines() if len(line.strip()) >= _SHORTEST)
+
+
+def mask_by_syntax(text: str) -> str:
+    """Mask private keys and the values of assignments such as `password=...`, for a diff."""
+    return _ASSIGNMENT.sub(_mask_assignment, _KEY.sub(rf"\g<1>{HIDDEN}\n\g<2>", text))
+
+
+def _mask_assignment(match: re.Match[str]) -> str:
+    if not is_secret_name(match["name"].lstrip("-")):
+        return match[0]
+    quote = match["value"][0] if match["value"][0] in "\"'" else ""
+    return f"{match['name']}{match['between']}{quote}{HIDDEN}{quote}"
+
+
+def register_secrets(variables: Mapping[str, Any], *, secret: bool = False) -> None:
+    """Make `redact` mask the secrets among these variables until the process exits.
+
+    A value is secret if its name or dict key suggests so. With ``secret``, every value is.
+    """
+    for text in secrets_in(dict(variables), secret=secret, for_log=True):
+        if text not in _registered:
+            _registered.update(_encodings(text))
+
+
+def _encodings(text: str) -> set[str]:
+    """Return the forms that a secret takes in a command line, a URL or an exception."""
+    data = text.encode(errors="replace")
+    return {
+        text,
+        text.replace("'", "'\"'\"'"),
+        repr(text)[1:-1],
+        repr(data)[2:-1],
+        json.dumps(text)[1:-1],
+        urllib.parse.quote(data),
+        urllib.parse.quote_plus(data),
+        base64.b64encode(data).decode().rstrip("="),
+    }
+
+
+def redact(text: str) -> str:
+    """Mask registered secrets and anything that looks like a credential, for a log.
+
+    After a name such as `password=` or `--token`, the rest of the line is masked, because nested
+    shell quoting makes it impossible to tell where the value ends.
+    """
+    present = [secret for secret in tuple(_registered) if secret in text]
+    for secret in sorted(present, key=len, reverse=True):
+        text = text.replace(secret, HIDDEN)
+    for pattern in _CREDENTIALS:
+        text = pattern.sub(rf"\g<1>{HIDDEN}", text)
+    return "\n".join(map(_mask_after_label, text.split("\n")))
+
+
+def _mask_after_label(line: str) -> str:
+    for match in _LABEL.finditer(line):
+        if _is_secret_in_log((match["name"] or match["option"]).lstrip("-")):
+            return f"{line[: match.end()]}{HIDDEN}"
+    return line
+
+
+def escape_controls(text: str) -> str:
+    r"""Return text that cannot act on a terminal: control characters are shown as ``\x1b``."""
+    return _CONTROL.sub(_escaped, text.replace("\r\n", "\n"))
+
+
+def _escaped(match: re.Match[str]) -> str:
+    code = ord(match[0])
+    return f"\\x{code:02x}" if code < 0x100 else f"\\u{code:04x}"
