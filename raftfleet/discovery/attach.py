@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any, Final
 from msgspec.structs import replace
 
 from raftfleet.cluster import missing_privileges, refusals
-from raftfleet.playbook.engine.secrets import is_secret_name
 from raftfleet.record import Record
+from raftfleet.redaction import is_secret_name
 from raftfleet.session.fleet import Fleet
 from raftfleet.session.ping import hosts_of
 from raftfleet.session.session import Session

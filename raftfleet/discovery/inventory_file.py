@@ -8,7 +8,7 @@ import yaml
 
 from raftfleet.cluster import timing_unsaid
 from raftfleet.inventory.yaml_loader import plain
-from raftfleet.playbook.engine.secrets import is_secret_name
+from raftfleet.redaction import is_secret_name
 from raftfleet.transport import CONNECTION_VARIABLES
 
 if TYPE_CHECKING:

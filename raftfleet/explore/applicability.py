@@ -9,7 +9,7 @@ from raftfleet.clock import boot_id
 from raftfleet.errors import TaskError, UsageError
 from raftfleet.explore.sequences import KINDS, MAX_NODES, Limits
 from raftfleet.faults import FillDisk, RemoveMember, injected_by, stalls_nodes
-from raftfleet.playbook.engine.secrets import is_secret_name
+from raftfleet.redaction import is_secret_name
 from raftfleet.session.session import without_secrets
 from raftfleet.transport import Command
 

@@ -6,6 +6,7 @@ responses are recorded for the checks.
 
 from __future__ import annotations
 
+import logging
 import threading
 from typing import TYPE_CHECKING, Final
 
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Clients"]
 
+_log = logging.getLogger(__name__)
 _MAX_PERIOD: Final = 5.0
 """Maximum seconds between two operations of a client.
 
@@ -108,4 +110,5 @@ class Clients:
                     job = self._jobs[turn % len(self._jobs)]
                     job.act(via, self._accesses[via], turn // len(self._jobs))
         except Exception as error:  # noqa: BLE001 - kept, and raised by `end`
+            _log.exception("a client failed")
             self._error = self._error or error

@@ -7,6 +7,7 @@ stale data.
 
 from __future__ import annotations
 
+import logging
 import threading
 from collections import Counter, deque
 from concurrent.futures import ThreadPoolExecutor
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Reader"]
 
+_log = logging.getLogger(__name__)
 _TIMEOUT = 3.0
 _MAX_IN_FLIGHT = 12
 """Maximum concurrent reads through one node. A paused node serves its queued reads on resume."""
@@ -99,6 +101,7 @@ class Reader:
         except AccessError as error:
             reason = str(error)
         except Exception as error:  # noqa: BLE001 - kept, and raised by `end`
+            _log.exception("a reader failed")
             self.defect = self.defect or error
             return
         finally:

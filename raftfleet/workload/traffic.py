@@ -6,6 +6,7 @@ node approaches the limit of `EntryBudget`. They pause while the replicas' data 
 
 from __future__ import annotations
 
+import logging
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -38,6 +39,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Rates", "Traffic"]
 
+_log = logging.getLogger(__name__)
 _CHECK_INTERVAL = 0.2
 _REMOVE_ATTEMPTS = 3
 _LONGEST_NAME = 60
@@ -199,6 +201,7 @@ class Traffic:
                     if self._running.is_set() and self._pace is not None and pace is not self._pace:
                         self._set_pace(pace)
         except Exception as error:  # noqa: BLE001 - kept, and raised by `end`
+            _log.exception("pacing the writes failed")
             self._error = error
 
     def _set_pace(self, pace: Pace | None) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
@@ -19,6 +20,8 @@ if TYPE_CHECKING:
     from .keys import Keys
 
 __all__ = ["Missed", "Schedule", "Writer"]
+
+_log = logging.getLogger(__name__)
 
 
 _REPORT_AFTER = 1.0
@@ -195,6 +198,7 @@ class Writer:
         try:
             self._write(slot)
         except Exception as error:  # noqa: BLE001 - kept, and raised by `end`
+            _log.exception("a writer failed")
             self.defect = self.defect or error
         finally:
             with self._wakeup:

@@ -261,7 +261,7 @@ class Dialogue:
     def _work(self) -> None:
         reason = "the connection to its host was closed"
         try:
-            command = Command(_PYTHON, become=self._become, keeps_input=True)
+            command = Command(_PYTHON, become=self._become, keeps_input=True, label="ask_node.py")
             with self._transport.open(command, timeout=_START) as stream:
                 source = program_for_hosts("ask_node.py").encode()
                 with suppress(BrokenPipeError):  # it exited early; its status gives the reason

@@ -6,6 +6,7 @@ than starting a command for each sample.
 
 from __future__ import annotations
 
+import logging
 import threading
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
 
 __all__ = ["CpuTimeSampler"]
 
+_log = logging.getLogger(__name__)
 _PERIOD = 1.0
 _READ_TIMEOUT = 5.0
 _RETRY_AFTER = 2.0
@@ -73,8 +75,8 @@ class CpuTimeSampler:
                 with shell.follow("cpu_time.sh", timeout=_CONNECT, period=_PERIOD) as stream:
                     self._streams[shell.node.name] = stream
                     self._read_samples(shell.node.name, stream)
-            except RaftfleetError:
-                pass  # the observer records unreachable hosts
+            except RaftfleetError as error:  # the observer records unreachable hosts
+                _log.debug("%s: cannot read the CPU time: %s", shell.host, error.message)
             with self._wakeup:
                 if not self._stopping:
                     self._clock.wait(self._wakeup, _RETRY_AFTER)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import threading
 from typing import TYPE_CHECKING
 
@@ -17,6 +18,7 @@ if TYPE_CHECKING:
 
 __all__ = ["NodeListWatcher"]
 
+_log = logging.getLogger(__name__)
 _PERIOD = 1.0
 _TIMEOUT = 16.0
 """Timeout in seconds. A node can take this long when it first queries unresponsive peers."""
@@ -78,6 +80,7 @@ class NodeListWatcher:
                     if not self._stopping:
                         self._clock.wait(self._wakeup, self._period)
         except Exception as error:  # noqa: BLE001 - kept, and raised by `stop`
+            _log.exception("reading the node lists failed")
             self._error = error
 
     def _read(

@@ -6,6 +6,7 @@ process on its host when the node stops responding, or responds although it shou
 
 from __future__ import annotations
 
+import logging
 import os
 import threading
 from contextlib import suppress
@@ -24,6 +25,8 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access, System
 
 __all__ = ["PERIOD", "TIMEOUT", "Observer"]
+
+_log = logging.getLogger(__name__)
 
 PERIOD = 0.02
 """Seconds between two polls of a node."""
@@ -153,6 +156,7 @@ class Observer:
             try:
                 body()
             except Exception as error:  # noqa: BLE001 - kept, and raised by `check`
+                _log.exception("observing %s failed", name)
                 self._errors.append((name, error))
                 self._recorder.wake()
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import threading
 from typing import TYPE_CHECKING
 
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Poller", "Tally", "with_node_names"]
 
+_log = logging.getLogger(__name__)
 _SLOWEST = 0.25
 _DOWN = 0.05
 _LONG_DOWN = 0.1
@@ -160,6 +162,7 @@ class Poller:
             self._password_rejected = isinstance(error, AuthenticationError)
             self._record_miss(began, error.message)
         except Exception as error:  # noqa: BLE001 - kept, and raised by `Observer.check`
+            _log.exception("internal error in the adapter while polling")
             self.defect = self.defect or error
             self._record_miss(began, f"internal error in the adapter: {error!r}")
         else:

@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING
 
 from raftfleet.inventory import mark_of
 from raftfleet.journal.values import MayLose, Votes
-from raftfleet.playbook.engine.secrets import HIDDEN, secret_values
+from raftfleet.playbook.engine.secrets import secret_values
 from raftfleet.playbook.templating import Scope, TemplatingError
+from raftfleet.redaction import HIDDEN
 from raftfleet.systems.protocol import UNUSED_KEY, AccessError, Ack, SeenStatus, System
 from raftfleet.systems.queries import Response
 from raftfleet.systems.setting_errors import setting_error
