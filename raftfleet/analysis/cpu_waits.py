@@ -25,4 +25,6 @@ def waited_for_a_processor(
     node = max(waited, key=waited.__getitem__)
     if waited[node] < least:
         return ""
-    return f"the threads of {node} waited {waited[node]:.1f} s in all for a processor of their busy host"
+    return (
+        f"the threads of {node} waited a total of {waited[node]:.1f} s for a CPU on their busy host"
+    )

@@ -102,9 +102,9 @@ def _not_exited(process: NodeProcess, sent: Signal) -> Exit:
     event = sent.not_exited
     assert event is not None  # noqa: S101 - the caller asks only for those
     name = plain_signal(event.signal)
-    why = f"alive {event.waited:.1f} s after SIG{name}"
+    why = f"still running {event.waited:.1f} s after SIG{name}"
     if event.sigign and _ignores(event.sigign, name):
-        why += f", which it was started to ignore (SigIgn {event.sigign})"
+        why += f", which the process ignores (SigIgn {event.sigign})"
     elif event.sigign:
         why += f" (SigIgn {event.sigign})"
     return Exit(
@@ -198,24 +198,24 @@ class _Case(Record, frozen=True):
             shown = "with an unknown status" if status is None else f"with status {status}"
             if self.process.ended_by_removal:
                 kind = ExitClass.CRASHED if status else ExitClass.GRACEFUL
-                return _Class(kind, f"it had been removed from its cluster, and ended {shown}")
-            return _Class(ExitClass.CRASHED, f"it ended by itself, {shown}")
+                return _Class(kind, f"it had been removed from its cluster, and exited {shown}")
+            return _Class(ExitClass.CRASHED, f"it exited unexpectedly {shown}")
         if self.signal == "KILL" and status in (None, -_number("KILL")):
-            return _Class(ExitClass.KILLED, "ended by our SIGKILL")
+            return _Class(ExitClass.KILLED, "terminated by SIGKILL from raftfleet")
         if status and status < 0 and not (self._by_our_signal or status == self._graceful_status):
-            why = f"ended by signal {-status}, which we did not send"
+            why = f"terminated by signal {-status}, which raftfleet did not send"
             return _Class(ExitClass.CRASHED, why)
         return self._asked_to_stop(status)
 
     def _asked_to_stop(self, status: int | None) -> _Class:
         markers = self._markers()
-        kept = "nobody kept its exit status" if status is None else f"status {status}"
+        kept = "its exit status was not recorded" if status is None else f"status {status}"
         if "forced" in markers:
-            return _Class(ExitClass.FORCED, f"its log says so ({kept})")
+            return _Class(ExitClass.FORCED, f"its log shows a forced exit ({kept})")
         watchdog = self.cluster.watchdog if self.cluster else None
         if watchdog is not None and self.latency is not None and self.latency.hi >= watchdog:
             return _Class(
-                ExitClass.FORCED, f"it took as long as the watchdog waits ({watchdog:g} s)"
+                ExitClass.FORCED, f"the exit took as long as the watchdog timeout ({watchdog:g} s)"
             )
         if status and status > 0 and status != self._graceful_status:
             return _Class(ExitClass.CRASHED, kept)
@@ -232,24 +232,26 @@ class _Case(Record, frozen=True):
             return self._in_time()
         if self._by_our_signal:
             # A program may shut down and then send itself the signal again, so that its parent sees it.
-            kept = f"SIG{self.signal} ended it, before or after it had shut down"
+            kept = f"SIG{self.signal} terminated it, either before or after a graceful shutdown"
         elif status == 0:
-            kept = "status 0 proves nothing"
+            kept = "status 0 alone does not prove a graceful shutdown"
         if gap:
             return _Class(ExitClass.UNKNOWN, f"{kept}, and {gap.text}", gap.hint)
         if self.cluster is None:
-            return _Class(ExitClass.UNKNOWN, "nothing says how this system's exits are told apart")
+            return _Class(ExitClass.UNKNOWN, "the journal does not describe how this system exits")
         if self._by_our_signal and not (self._wanted and silent):
-            return _Class(ExitClass.KILLED, f"killed early: SIG{self.signal} found no handler")
+            return _Class(ExitClass.KILLED, f"it had no handler for SIG{self.signal}")
         if not self._wanted:
-            return _Class(ExitClass.UNKNOWN, "this system names no line that proves a shutdown")
+            return _Class(
+                ExitClass.UNKNOWN, "the adapter defines no log line that proves a graceful shutdown"
+            )
         if status is None:
-            return _Class(ExitClass.UNKNOWN, f"{kept}, and its log shows no whole shutdown")
+            return _Class(ExitClass.UNKNOWN, f"{kept}, and its log shows no complete shutdown")
         if silent:
             return _Class(ExitClass.UNKNOWN, f"{kept}, and {SILENT}", HINT_SILENT)
         lacking = next(name for name in self._wanted if name not in self._markers())
         kind = ExitClass.FORCED if self._may_force else ExitClass.CRASHED
-        text = f"status {status}, but its log lacks the line {self.cluster.markers[lacking]!r}"
+        text = f"status {status}, but its log does not contain {self.cluster.markers[lacking]!r}"
         return _Class(kind, text)
 
     def _proves(self, status: int | None, *, contradicts: bool) -> bool:
@@ -299,7 +301,7 @@ class _Case(Record, frozen=True):
         """Return the class of an exit that was in order."""
         bound = self.cluster.exit_bound if self.cluster else math.inf
         if self.latency is not None and self.latency.lo > bound and not self.late:
-            return _Class(ExitClass.SLOW, f"over the bound of {bound:g} s")
+            return _Class(ExitClass.SLOW, f"over the limit of {bound:g} s")
         return _Class(
             ExitClass.GRACEFUL, "late: the signal came during start-up" if self.late else ""
         )

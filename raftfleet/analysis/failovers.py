@@ -43,7 +43,7 @@ __all__ = [
 ]
 
 
-STORELESS = "shortly before, the store that chooses the leader had none itself"
+STORELESS = "the DCS itself had no leader shortly before"
 LOST = "loss of contact"
 """The cause of a failover from a leader that was not seen when another took over."""
 

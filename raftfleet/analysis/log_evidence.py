@@ -34,10 +34,12 @@ _LOGGED = 5.0
 """Seconds after its first answer within which a node has logged that it recovers."""
 
 
-HINT_MISSING = "see why the log is not where the adapter looks, then run the drill again"
+HINT_MISSING = (
+    "check that the log is at the configured path and is readable, then run the drill again"
+)
 HINT_NOT_COLLECTED = "let the drill run to its end, so that logs are collected"
-SILENT = "its log shows nothing but warnings and errors"
-HINT_SILENT = "let the nodes log what they do, not only warnings"
+SILENT = "its log contains only warnings and errors"
+HINT_SILENT = "set the log level of the nodes to info"
 
 
 class LogGap(NamedTuple):
@@ -111,10 +113,10 @@ class LogEvidence:
         log whose last line is older than ``reach``, which is on our clock, unless it is `silent`.
         """
         if node in self._unplaced:
-            text = (
-                f"the stamps in the log of {node} cannot be placed: its host's clock is not known"
+            text = f"the timestamps in the log of {node} cannot be used: the clock offset of its host is unknown"
+            return LogGap(
+                text, "check that the host is reachable over SSH, so that its clock can be read"
             )
-            return LogGap(text, "the host's clock has to be read: is the host reachable?")
         collected: list[ev.LogCollected] = []
         first = bisect_right(self._seqs, self._journal.seqs[since])
         for event in islice(self._collected, first, None):

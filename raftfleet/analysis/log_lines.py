@@ -67,8 +67,8 @@ class LogLines(Record, frozen=True):
         known = self.rule.why or f"rule {self.rule.name}" if self.rule else ""
         text = f"{lines} {tally.level} {tally.target}: {shown[:160]}"
         if self.is_defect:
-            return f"{tally.node}: {known}; it wrote {text}"
-        return f"{tally.node} wrote {text} ({self.unexpected or known})"
+            return f"{tally.node}: {known}; it logged {text}"
+        return f"{tally.node} logged {text} ({self.unexpected or known})"
 
 
 def log_lines(window: Window) -> Iterator[LogLines]:
@@ -84,13 +84,17 @@ def log_lines(window: Window) -> Iterator[LogLines]:
             continue
         unexpected = ""
         if rule is None and tally.level in _SEVERE:
-            unexpected = "no rule knows it"
+            unexpected = "no log rule matches it"
         elif rule is not None and rule.during and rule.judge is not LogVerdict.PROBLEM:
             about = _concerned(rule, tally)
             if left := _outside(bursts, troubles(window, about)):
                 bursts = left
                 whom = tally.peer or tally.node
-                unexpected = f"{whom} was not away then" if about else "no node was away then"
+                unexpected = (
+                    f"{whom} was healthy at that time"
+                    if about
+                    else "all nodes were healthy at that time"
+                )
         yield LogLines(tally, rule, tuple(bursts), unexpected)
 
 

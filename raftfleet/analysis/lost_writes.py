@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 __all__ = ["StoreDefect", "StoresChecked", "check_stores"]
 
 _SHOWN = 3
-_UNKNOWN_VALUES = "holds values that nobody wrote"
+_UNKNOWN_VALUES = "holds values that no client wrote"
 
 
 class StoreDefect(NamedTuple):
@@ -201,7 +201,7 @@ def _wrong(
     lacks = [key for key in store.lacks.examples if key not in lost_everywhere]
     if count := store.lacks.count - len(store.lacks.examples) + len(lacks):
         some = _name_a_few(lacks, count)
-        text = f"the own store of {name} lacks {count} of {store.asked} acknowledged writes: {some}"
+        text = f"the local data of {name} is missing {count} of {store.asked} acknowledged writes: {some}"
         yield StoreDefect(name, "lacks", text, t, count)
     found: dict[str, list[str]] = {}
     for key, value in sorted(store.values.items()):
@@ -211,7 +211,7 @@ def _wrong(
         if kind:
             found.setdefault(kind, []).append(key)
     for kind, keys in found.items():
-        text = f"the own store of {name} {kind}: {_name_a_few(keys, len(keys))}"
+        text = f"the local data of {name} {kind}: {_name_a_few(keys, len(keys))}"
         count = sum(len(missing.get(key, ())) for key in keys)
         if count > len(keys):
             text += f" ({count} writes)"
@@ -230,9 +230,9 @@ def _what_is_wrong(
         return _UNKNOWN_VALUES
     have = -1 if position is None else position
     if last_acknowledged is not None and have < last_acknowledged:
-        return "lacks acknowledged writes"
+        return "is missing acknowledged writes"
     if have < once.get(key, -1):
-        return "lacks what had been read before"
+        return "is missing values that were read earlier"
     return ""
 
 

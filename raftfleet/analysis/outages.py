@@ -117,9 +117,7 @@ class Outage(Record, frozen=True):
         """Say that the store had no leader, where that was long enough to matter."""
         if self.storeless < _STORELESS:
             return ""
-        return (
-            f"the store that chooses the leader had none itself for {self.storeless:.1f} s of that"
-        )
+        return f"the DCS itself had no leader for {self.storeless:.1f} s of that time"
 
     def overlaps(self, other: Outage) -> bool:
         """Whether both lasted at some moment."""

@@ -92,7 +92,7 @@ def rounds(window: Window) -> list[ReadRound]:
     for one in found.values():
         under_way = sum(write.sent < one.ended and write.t > one.begun for write in writes)
         if under_way and not one.writes_under_way:
-            one.writes_under_way = f"{under_way} writes were under way"
+            one.writes_under_way = f"{under_way} writes were in flight"
     return list(found.values())
 
 
@@ -141,9 +141,9 @@ def nodes_not_read(
 
 def _reason(name: str, read: list[ReadRound], late: list[ReadRound]) -> str:
     if not read:
-        return "no store was read"
+        return "no node's data was read"
     if not late:
-        return "it was not read after the last node was back"
+        return "it was not read after the last node returned"
     one = late[-1]
     if (name, "store") in one.missed:
         return one.missed[name, "store"]

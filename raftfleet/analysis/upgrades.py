@@ -108,7 +108,9 @@ def _failure(window: Window, since: float, until: float) -> str:
         if since <= result.t <= until and wrong:
             why, _, said = str(result.result.get("msg", "")).partition(_LOG)
             why = why.partition("\n")[0]
-            why += f"; it said: {said.strip().splitlines()[-1].strip()}" if said.strip() else ""
+            why += (
+                f"; last log line: {said.strip().splitlines()[-1].strip()}" if said.strip() else ""
+            )
             task = tasks.get(result.task)
             return why if task is None or task.module == _OURS else f"{task.name!r} failed: {why}"
     return ""

@@ -34,12 +34,12 @@ _LONG = 2.0
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     may_lose, replicas = _may_lose(window), window.after.votes.replicas
     if (may_lose and may_lose.seconds is None) or replicas == 0:
-        why = may_lose.why if may_lose else "it needs no other node than the leader"
-        text = f"a write may be acknowledged before others have it: {why}"
+        why = may_lose.why if may_lose else "the leader does not wait for any replica"
+        text = f"a write may be acknowledged before it is replicated: {why}"
         yield Finding(_NAME, Severity.NOTE, text)
         return
     allowed = may_lose.seconds or 0.0 if may_lose else 0.0
-    too_few = "no majority" if replicas is None else f"fewer than {replicas} others"
+    too_few = "no majority" if replicas is None else f"fewer than {replicas} other nodes"
     alone = times_without_majority(window)
     tried: Counter[str] = Counter()
     wrong: dict[str, list[ev.WriteEnded]] = {}
@@ -62,8 +62,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(_NAME, Severity.VIOLATION, text, node, t=writes[0].t)
     for node, spans in sorted(alone.items()):
         if node not in tried and longer(_LONG, spans):
-            text = f"{node} could reach {too_few}, and no write was tried through it then"
-            hint = "let writers run through the whole drill"
+            text = f"no write was sent to {node} while it could reach {too_few}, so this was not tested"
+            hint = "keep the writers running for the whole drill"
             yield Finding(_NAME, Severity.GAP, text, node, hint=hint)
 
 
@@ -74,5 +74,5 @@ def _may_lose(window: DrillFacts) -> MayLose | None:
 ACKNOWLEDGED_BY_MAJORITY = Check(
     _NAME,
     _judge,
-    hint="does the node wait until a majority has an entry on its disks before it answers?",
+    hint="check that the node waits until a majority has stored an entry before it acknowledges the write",
 )

@@ -26,7 +26,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         through = f"through {one.server}"
         if one.slowest is None:
             text = f"no change could be applied {through}: {one.reason}"
-            hint = "kubernetes_config: '' in the inventory leaves the API servers out"
+            hint = "to skip the API servers, set kubernetes_config: '' in the inventory"
             yield Finding(_NAME, Severity.GAP, text, node, stated=True, hint=hint)
         elif one.failed is not None:
             yield from _failed(window, one, f"`kubectl apply` {through} failed for", node)
@@ -39,7 +39,12 @@ def _failed(
     text += f" {one.failed.lo:.1f}-{one.failed.hi:.1f} s"
     stated = one.of_all and "outage" in window.drill.stated
     if not one.recovered:
-        yield Finding(_NAME, Severity.WARNING, f"{text}, to the end: {one.reason}", node)
+        yield Finding(
+            _NAME,
+            Severity.WARNING,
+            f"{text}, and still failed when the drill ended: {one.reason}",
+            node,
+        )
     elif stated and one.failed.lo > window.drill.budget["outage"]:
         text = f"{text} ({window.drill.stated['outage']}): {one.reason}"
         yield Finding(_NAME, Severity.VIOLATION, text, node, stated=True)
@@ -47,4 +52,4 @@ def _failed(
         yield Finding(_NAME, Severity.NOTE, f"{text}: {one.reason}", node, stated=True)
 
 
-API_SERVERS = Check(_NAME, _judge, hint="kubectl get --raw '/readyz?verbose'")
+API_SERVERS = Check(_NAME, _judge, hint="check the API server: kubectl get --raw '/readyz?verbose'")

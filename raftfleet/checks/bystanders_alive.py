@@ -39,13 +39,13 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             continue
         yield from _end(window, process)
         if not process.over and not _looked_at(window, process, action):
-            text = f"the process of {process.node} was not looked at again after the last action"
-            hint = "is the host reachable over SSH?"
+            text = f"the process of {process.node} was not checked after the drill's last action, so a restart may have been missed"
+            hint = "check that the host is reachable over SSH"
             yield Finding(_NAME, Severity.GAP, text, process.node, hint=hint)
     yield from _unexplained_starts(window)
     yield from _dependents_down(window)
     if not window.processes:
-        yield Finding(_NAME, Severity.GAP, "no node's process was ever looked at")
+        yield Finding(_NAME, Severity.GAP, "no node's process was checked during the run")
 
 
 def _killed_by_supervisor(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
@@ -131,13 +131,13 @@ def _ended_in_upgrade(window: DrillFacts, process: NodeProcess) -> bool:
 
 def _end(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
     if process.exited is not None and window.inside(process.exited_index):
-        text = f"{process.node} ended by itself (status {process.exited.status}), nobody had touched it"
+        text = f"{process.node} exited unexpectedly (status {process.exited.status}), although the drill did not target it"
         yield Finding(_NAME, Severity.VIOLATION, text, process.node, t=process.exited.at.hi)
     elif process.rebooted and window.inside(process.vanished_index):
         text = f"the host of {process.node} rebooted, and its process ended with it"
         yield Finding(_NAME, Severity.GAP, text, process.node, t=process.vanished)
     elif process.vanished is not None and window.inside(process.vanished_index):
-        text = f"{process.node} is not the process it was: nobody had touched it"
+        text = f"the process of {process.node} disappeared or was replaced, although the drill did not target it"
         yield Finding(_NAME, Severity.VIOLATION, text, process.node, t=process.vanished)
 
 
@@ -198,5 +198,5 @@ def _looked_at(window: DrillFacts, process: NodeProcess, action: int) -> bool:
 
 
 BYSTANDERS_ALIVE = Check(
-    _NAME, _judge, hint="look for the kernel's and the supervisor's own log on that host"
+    _NAME, _judge, hint="read the kernel log and the supervisor's log on that host"
 )

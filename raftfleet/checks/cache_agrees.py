@@ -33,7 +33,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         if _differing(listing):
             yield Finding(_NAME, Severity.WARNING, _text(name, listing), name, t=listing.t)
     if not compared:
-        text = "no node's list was compared with its own store at rest"
+        text = "no node's key listing was compared with its local data while writes were stopped"
         yield Finding(_NAME, Severity.GAP, text)
 
 
@@ -45,13 +45,13 @@ def _text(name: str, listing: ListingRead) -> str:
     parts = []
     if listing.lacks.count:
         some = ", ".join(listing.lacks.examples[:3])
-        parts.append(f"lacks {listing.lacks.count} keys of its own store ({some})")
+        parts.append(f"is missing {listing.lacks.count} keys that are in its local data ({some})")
     if listing.extra.count:
         some = ", ".join(listing.extra.examples[:3])
-        parts.append(f"shows {listing.extra.count} keys that its own store does not have ({some})")
-    return f"the list of {name} {' and '.join(parts)}"
+        parts.append(f"shows {listing.extra.count} keys that are not in its local data ({some})")
+    return f"the key listing of {name} {' and '.join(parts)}"
 
 
 CACHE_AGREES = Check(
-    _NAME, _judge, hint="restart that node once it has caught up: its list is read at the start"
+    _NAME, _judge, hint="restart that node after it has caught up: it loads the listing at startup"
 )

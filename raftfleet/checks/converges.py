@@ -47,10 +47,14 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             yield Finding(_NAME, severity, text, node, group, window.end)
     if not cluster_state.groups:
         yield Finding(
-            _NAME, Severity.GAP, "every group: it had no leader whom the others could follow"
+            _NAME, Severity.GAP, "no Raft group was observed, so convergence cannot be checked"
         )
     if len(nodes) == 1:
-        yield Finding(_NAME, Severity.GAP, f"only {nodes[0]} was up: nothing to compare")
+        yield Finding(
+            _NAME,
+            Severity.GAP,
+            f"only {nodes[0]} was up when the drill ended, so convergence cannot be checked",
+        )
 
 
 def _proven(window: DrillFacts, one: Disagreement, settles: float) -> bool:

@@ -51,7 +51,7 @@ __all__ = [
 
 
 _NAME = "evidence"
-_HINT_CUT = "`raftfleet up` starts what stayed down; then run the drill again"
+_HINT_CUT = "run `raftfleet up` to start the nodes that are still down, then run the drill again"
 _LOCK_SILENCE = 15.0
 """Seconds without a lock renewal after which a host undoes its faults."""
 _MOVED = frozenset(Outcome) - {Outcome.NOT_EXERCISED}
@@ -222,24 +222,31 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
     for name, wanted in window.drill.evidence.items():
         have = counts.get(name)
         if have is None:
-            yield _gap(f"nothing counts {name}, of which the drill needs {wanted}")
+            yield _gap(
+                f"the drill requires {name}: {wanted}, but this version of raftfleet cannot count {name}"
+            )
         elif have < wanted and name == "leader_returns" and (why := _none_leads_on(window)):
-            text = f"{why}, so none could lead on"
+            text = f"no leader could keep its leadership across a restart, because {why}"
             yield Finding(_NAME, Severity.NOTE, text)
         elif have < wanted and name == "log_lines" and _may_log_nothing(window, counts):
-            text = f"the nodes logged {have} lines, as they may while no process starts or ends"
+            text = (
+                f"the nodes logged {have} lines, which is normal while no process starts or stops"
+            )
             yield Finding(_NAME, Severity.NOTE, text)
         elif have < wanted and name == "log_lines" and _logs_only_warnings(window):
-            text = f"the nodes logged {have} lines, as they log only warnings and errors"
+            text = f"the nodes logged {have} lines, because they log only warnings and errors"
             yield Finding(_NAME, Severity.NOTE, text)
         elif have < wanted:
             yield _gap(*shortfall(window, name, have, wanted))
     if window.cluster is None:
-        yield _gap("nothing describes the cluster")
+        yield _gap("the journal does not contain a description of the cluster")
     yield from _missing_parts(window)
     yield from _nothing_promised(window)
     if not counts["nodes_seen"]:
-        yield _gap("no node answered during the drill", "`raftfleet status`, then `raftfleet up`")
+        yield _gap(
+            "no node responded during the drill",
+            "check the nodes with `raftfleet status`, and start them with `raftfleet up`",
+        )
     yield from _unseen_groups(window)
     yield from _watch(window)
 
@@ -248,9 +255,9 @@ def _none_leads_on(window: DrillFacts) -> str:
     """Say why no leader can lead on after a fast restart, empty when one can."""
     timing = window.cluster.timing if window.cluster else None
     if window.after.leaderless:
-        return "there is no leader"
+        return "the system has no leader"
     handed = timing is not None and timing.hands_over
-    return "a leader that is asked to stop hands over first" if handed else ""
+    return "a leader transfers its leadership before it stops" if handed else ""
 
 
 def _may_log_nothing(window: DrillFacts, counts: Mapping[str, int]) -> bool:
@@ -296,16 +303,16 @@ def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
     checks = dict.fromkeys((*window.drill.expects, *window.drill.forbids))
     for part in cluster.lacks if cluster else ():
         if cluster and (needing := [name for name in checks if NEEDS.get(name) == part]):
-            text = f"the adapter of {cluster.system} has no part {part}, which {', '.join(needing)} needs"
+            text = f"the adapter of {cluster.system} does not support {part}, which is required by {', '.join(needing)}"
             why = cluster.why_lacking.get(part)
             yield _gap(f"{text}: {why}" if why else text)
     if window.after.leaderless and "failover" in window.drill.stated:
         yield _gap(
-            "a limit for failovers judges nothing where there is no leader",
-            "limit how long clients may wait instead: max_outage",
+            "the failover limit cannot be checked, because the system has no leader",
+            "limit the duration of write outages instead: max_outage",
         )
     if cluster and (left_out := [name for name in checks if inapplicable(name, cluster)]):
-        text = f"{cluster.system} has nothing for {', '.join(left_out)} to judge"
+        text = f"these checks do not apply to {cluster.system}: {', '.join(left_out)}"
         yield Finding(_NAME, Severity.NOTE, text)
 
 
@@ -315,7 +322,7 @@ def _nothing_promised(window: DrillFacts) -> Iterator[Finding]:
     compared = {"failover-in-interval", "progress"}.intersection((*drill.expects, *drill.forbids))
     if cluster and cluster.timing is None and compared and not drill.budget:
         why = cluster.why_lacking.get("timing")
-        text = "nothing is promised to compare failovers and outages with"
+        text = "failovers and outages are only measured, because there is no expected range and no limit"
         yield Finding(_NAME, Severity.NOTE, f"{text}: {why}" if why else text)
 
 
@@ -352,17 +359,17 @@ def why_not_started(window: DrillFacts) -> list[Finding]:
 
 def _hint_aborted(why: str) -> str:
     if "no node is up" in why:
-        return "`raftfleet up -i INVENTORY` starts the cluster"
+        return "start the cluster with `raftfleet up -i INVENTORY`"
     if "the adapter of " in why:
-        return "docs/adding-a-system.md tells how an adapter gets what it lacks"
+        return "docs/adding-a-system.md explains how to add the missing part to the adapter"
     if "no steady state" in why:
-        return "`raftfleet status` shows what is wrong before any drill"
+        return "run `raftfleet status` to see why the cluster is not healthy"
     if "was skipped: " in why:
-        return "give the hosts what they lack, and run the drill again"
+        return "provide the missing tools or privileges on the hosts, and run the drill again"
     if "was not seen" in why and "its effect" not in why:
-        return "see what kept it from happening, or wait longer: within:"
+        return "find out why the condition did not occur, or raise the task's `within:` timeout"
     if "its effect was not seen" in why:
-        return "see on the host what makes it harmless, and run the drill again"
+        return "find out on the host why the fault has no effect, and run the drill again"
     if "lock is lost" in why:
         return "check the connection to the hosts, then run `raftfleet heal`"
     return "fix the cause that this message names, and run the drill again"
@@ -399,11 +406,11 @@ def _undone_early(window: DrillFacts) -> Iterator[Finding]:
 def _unseen_groups(window: DrillFacts) -> Iterator[Finding]:
     seen = {view.group for view in (*window.opening, *window.turns)}
     if not seen:
-        yield _gap("no Raft group was seen")
+        yield _gap("no Raft group was observed")
         return
     for group in window.after.groups:
         if group not in seen:
-            yield _gap(f"{group}: no node showed this group", group=group)
+            yield _gap(f"{group}: no node reported this Raft group", group=group)
 
 
 def _watch(window: DrillFacts) -> Iterator[Finding]:
@@ -418,7 +425,7 @@ def _watch(window: DrillFacts) -> Iterator[Finding]:
     watched = window.end - max(event.t for event in actions)
     if watched < window.drill.watch - max(0.1, 0.05 * window.drill.watch):
         yield _gap(
-            f"watched for {watched:.1f} s of {window.drill.watch:g} s after the last action",
+            f"the cluster was observed for only {watched:.1f} s after the last action ({window.drill.watch:g} s required)",
             "the observation period was cut short: run the drill again",
         )
 
@@ -523,14 +530,14 @@ def damage(journal: Journal) -> Iterator[Finding]:
         yield _gap("the journal is empty: its disk was full, or it was not copied", HINT_COPY)
     elif journal.cut_short:
         yield _gap(
-            f"run cut short: the journal ends {_end(journal)}; missing is {_what_is_missing(journal)}",
+            f"run cut short: the journal ends {_end(journal)}. Missing: {_what_is_missing(journal)}",
             _HINT_CUT,
         )
     for number in journal.unreadable:
         yield _gap(f"line {number} of the journal cannot be read", HINT_COPY)
     yield from _holes(journal)
     if journal.torn:
-        text = f"the last line of the journal was never finished ({len(journal.torn)} bytes)"
+        text = f"the last line of the journal is incomplete ({len(journal.torn)} bytes)"
         yield Finding(_NAME, Severity.NOTE, text)
 
 
@@ -545,7 +552,9 @@ def _holes(journal: Journal) -> Iterator[Finding]:
             yield _gap(f"events {low} to {high} are missing from the journal", HINT_COPY)
     for before, after in pairwise(seqs):
         if after <= before:
-            text = f"event {after} follows event {before}: this is more than one journal"
+            text = (
+                f"event {after} follows event {before}, so the file contains more than one journal"
+            )
             yield _gap(text, HINT_COPY)
             return
 
@@ -563,21 +572,23 @@ def _what_is_missing(journal: Journal) -> str:
     asked = f" of `{' '.join(['raftfleet', *run[0].argv[1:]])}`" if run and run[0].argv else ""
     spans = journal.spans
     if not spans:
-        return f"all that followed{asked}"
+        return f"the rest{asked or ' of the run'}"
     drill = journal.of(ev.DrillStarted)[-1].drill
     if spans[-1].end is None:
-        return f"the rest of drill {drill}, with its logs, and all that followed{asked}"
-    return f"all that followed drill {drill}{asked}"
+        return f"the rest of drill {drill}, its logs, and the rest{asked or ' of the run'}"
+    return f"the part{asked or ' of the run'} after drill {drill}"
 
 
 def emptied_notes(window: DrillFacts) -> Iterator[Finding]:
     """Report each node whose data was emptied, once for all checks."""
     for one in window.emptied:
         if was_member(window, one.node, one.t):
-            who = "" if one.by_raftfleet else ", and not by raftfleet"
-            text = f"the data of {one.node} was emptied{who}: its terms and indices start from zero"
+            who = "" if one.by_raftfleet else " outside raftfleet"
+            text = (
+                f"the data of {one.node} was wiped{who}, so its terms and indices start from zero"
+            )
             yield Finding(_NAME, Severity.NOTE, text, one.node, t=one.t)
     begun = {event.t for event in window.of(ev.ClusterGeneration)}
     for t in sorted({one.t for one in window.emptied if not one.by_raftfleet} & begun):
-        text = "the data of all nodes was emptied, and not by raftfleet: whether they lost it is not known"
+        text = "all nodes started with empty data, and raftfleet did not wipe them. It is unknown whether they lost the data or it was deleted"
         yield Finding(_NAME, Severity.GAP, text, t=t)

@@ -17,7 +17,7 @@ __all__ = ["EXITS_GRACEFUL"]
 
 _TEXTS = {
     ExitClass.SLOW: "exited slowly",
-    ExitClass.FORCED: "was ended by its own watchdog",
+    ExitClass.FORCED: "was terminated by its own watchdog",
     ExitClass.KILLED: "was killed early",
     ExitClass.CRASHED: "crashed",
     ExitClass.NONE: "did not exit",
@@ -31,12 +31,12 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         if process.stop_intent is not None and window.inside(process.vanished_index)
     ]
     for process in unseen:
-        text = (
-            f"how {process.node} exited is not known: its host was out of reach when it was to stop"
-        )
+        text = f"it is unknown how {process.node} exited: its host was unreachable when the node was being stopped"
         yield Finding("exits-graceful", Severity.GAP, text, process.node, t=process.vanished)
     if not window.exits and not unseen:
-        yield Finding("exits-graceful", Severity.GAP, "no node was asked to exit")
+        yield Finding(
+            "exits-graceful", Severity.GAP, "no node was stopped, so there is no exit to check"
+        )
     for one in window.exits:
         yield from _exit(one)
 
@@ -44,7 +44,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 def _exit(one: Exit) -> Iterator[Finding]:
     t = one.at.hi if one.at else None
     if one.kind is ExitClass.UNKNOWN:
-        text = f"how {one.node} exited cannot be told: {one.why}"
+        text = f"it is unknown whether {one.node} exited gracefully: {one.why}"
         yield Finding("exits-graceful", Severity.GAP, text, one.node, t=t, hint=one.hint)
     elif one.kind is ExitClass.GRACEFUL or (one.kind, one.signal) == (ExitClass.KILLED, "KILL"):
         return
@@ -63,5 +63,5 @@ def _exit(one: Exit) -> Iterator[Finding]:
 
 
 EXITS_GRACEFUL = Check(
-    "exits-graceful", _judge, hint="read the node's last lines in the run folder, below logs/"
+    "exits-graceful", _judge, hint="read the end of the node's log in logs/ of the run directory"
 )

@@ -59,7 +59,7 @@ _PLAIN: Final = {
     "fill-disk": _State("the disk of ", "full"),
     "hanging-disk": _State("the disk of ", "hanging"),
     "kill-process": _State("a process of ", "killed"),
-    "lose-store": _State("", "cut off from its store"),
+    "lose-store": _State("", "partitioned from the DCS"),
     "pause": _State("", "paused"),
     "power-off": _State("", "without power"),
 }
@@ -142,13 +142,13 @@ def _state(fault: FaultSpan, nodes: Sequence[str]) -> _State:
             return _State(f"the link of {whom}", f"{slower}{lossy}")
         case "cpu-load":
             percent = f"{how['percent']:g} % " if "percent" in how else ""
-            return _State(f"the host of {whom}", f"{percent}busy with something else")
+            return _State(f"the host of {whom}", f"{percent}loaded by other processes")
         case "partition":
-            return _State(whom, f"cut off{some and f' from{some}'}")
+            return _State(whom, f"partitioned{some and f' from{some}'}")
         case "partition-in":
-            return _State(whom, f"unable to hear{some or ' the others'}")
+            return _State(whom, f"unable to receive from{some or ' the other nodes'}")
         case "partition-out":
-            return _State(whom, f"unheard by{some or ' the others'}")
+            return _State(whom, f"unable to send to{some or ' the other nodes'}")
         case _:
             subject, state = _PLAIN.get(fault.kind, ("", f"under a {fault.kind}"))
             return _State(f"{subject}{whom}", state)

@@ -37,7 +37,11 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         if "failover" in window.drill.stated:
             yield from _held_to_limit(window, failover)
     if not failovers:
-        yield Finding(_NAME, Severity.NOTE, "no group lost its leader, so none had to fail over")
+        yield Finding(
+            _NAME,
+            Severity.NOTE,
+            "no Raft group lost its leader, so there was no failover to measure",
+        )
 
 
 def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
@@ -61,15 +65,15 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
             yield replace(_finding(failover, Severity.GAP, text), hint=HINT_GAP)
     elif failover.versus_promise != "inside":
         text = (
-            f"{failover.group}: {failover.new_leader} led {took} after the {failover.counts_from} of {failover.victim}, "
-            f"{failover.versus_promise} the {promised} that the timing promises"
+            f"{failover.group}: {failover.new_leader} was elected {took} after the {failover.counts_from} of {failover.victim}, "
+            f"{failover.versus_promise} the expected range of {promised}"
         )
         severity = Severity.GAP if failover.unseen else Severity.VIOLATION
         if failover.versus_promise == "below":
             # A busy leader is late with what keeps others from electing.
             severity = Severity.WARNING
         elif waited := _waited(window, failover, failover.elected.lo - failover.predicted.hi):
-            severity, text = Severity.GAP, f"{text}; but {waited}"
+            severity, text = Severity.GAP, f"{text}. However, {waited}"
         yield _finding(failover, severity, text)
 
 
@@ -89,16 +93,16 @@ def _held_to_limit(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
     severity, hint = Severity.GAP if failover.unseen else Severity.VIOLATION, ""
     share = _own_share(window, failover)
     if took.lo - share.hi > limit:
-        who = f"{failover.new_leader} led {took.lo:.2f}-{took.hi:.2f} s"
+        who = f"{failover.new_leader} was elected {took.lo:.2f}-{took.hi:.2f} s"
         if failover.outcome is Outcome.CENSORED:
-            who = f"nobody led within {took.lo:.2f} s"
+            who = f"no leader was elected within {took.lo:.2f} s"
         after = f"after the {failover.counts_from} of {failover.victim}"
-        hint = "compare with what the timing promises, above"
+        hint = "compare the limit with the expected range: a faster failover may need a shorter election timeout"
         text = f"{who} {after}, over the limit ({said})"
         if share.hi:
-            text += f"; {took.lo - share.hi:.1f} s count, without the time in which the drill left no quorum"
+            text += f". Excluding the time in which the drill left no quorum, it took {took.lo - share.hi:.1f} s"
     elif failover.outcome is Outcome.CENSORED:
-        text = f"watched for only {took.lo:.2f} s of the time that a failover may take ({said})"
+        text = f"no leader was elected in the {took.lo:.2f} s that were observed, which is less than the limit ({said})"
         severity = Severity.GAP
     elif took.hi - share.lo > limit:
         text = (
@@ -140,13 +144,13 @@ def _censored(failover: Failover) -> Finding:
     assert failover.elected is not None  # noqa: S101 - a censored failover has its lower end
     waited = f"{failover.elected.lo:.2f} s"
     if failover.predicted is None:
-        text = f"{failover.group}: nobody led within {waited}, and nothing is promised"
+        text = f"{failover.group}: no leader was elected within {waited}, and the expected range is unknown"
         return _finding(failover, Severity.GAP, text)
     promised = f"{failover.predicted.lo:.2f}-{failover.predicted.hi:.2f} s"
     if failover.elected.lo > failover.predicted.hi:
-        text = f"{failover.group}: nobody led within {waited}; the timing promises {promised}"
+        text = f"{failover.group}: no leader was elected within {waited} (expected {promised})"
         return _finding(failover, Severity.VIOLATION, text)
-    text = f"{failover.group}: watched for only {waited} of the {promised} that a failover may take"
+    text = f"{failover.group}: no leader was elected in the {waited} that were observed, but a failover is expected to take {promised}"
     return _finding(failover, Severity.GAP, text)
 
 
@@ -155,5 +159,7 @@ def _finding(failover: Failover, severity: Severity, text: str) -> Finding:
 
 
 FAILOVER_IN_INTERVAL = Check(
-    _NAME, _judge, hint="if the nodes have another timing, say so in the inventory"
+    _NAME,
+    _judge,
+    hint="check that the timeouts in the inventory match the configuration of the nodes",
 )

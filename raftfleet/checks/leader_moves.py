@@ -25,17 +25,17 @@ _NAME = "leader-moves"
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     found = window.leadership_changes
     if not found.departed:
-        yield Finding(_NAME, Severity.GAP, "no node was stopped, paused or cut off")
+        yield Finding(_NAME, Severity.GAP, "no node was stopped, paused or partitioned")
     for node, group in found.unknown:
-        text = f"{group}: nothing says whether {node} led it when it was stopped"
+        text = f"{group}: it is unknown whether {node} was leader when it was stopped"
         yield Finding(_NAME, Severity.GAP, text, node, group)
     for failover in found.failovers:
         yield from _failover(window, failover)
     for node, group, cause, t in found.went_on:
-        why = "who chooses the leader still reached it"
+        why = "the coordinator could still reach it"
         if cause == "lose-store":
-            why = "it had lost the store, and nobody took over"
-        text = f"{group}: {node} rightly went on leading: {why}"
+            why = "it could not reach the DCS, and no other node was elected"
+        text = f"{group}: {node} correctly remained leader: {why}"
         yield Finding(_NAME, Severity.NOTE, text, node, group, t)
     for move in found.moves:
         if not move.returned:
@@ -45,8 +45,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
     if failover.cause == LOST:
         text = (
-            f"{failover.group} went from {failover.victim} to {failover.new_leader} "
-            f"(term {failover.new_term}) while {failover.victim} was not seen: why is not known"
+            f"{failover.group}: leadership moved from {failover.victim} to {failover.new_leader} "
+            f"(term {failover.new_term}) while {failover.victim} was not responding. The cause is unknown"
         )
         yield Finding(_NAME, Severity.GAP, text, failover.victim, failover.group, failover.t)
     if failover.outcome in {Outcome.NOT_EXERCISED, Outcome.NO_QUORUM}:
@@ -57,7 +57,7 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
         longest = failover.predicted.hi if failover.predicted else reaction_of(None)
         severity = Severity.GAP if window.cut or waited < longest else Severity.VIOLATION
         text = (
-            f"{failover.group}: nobody took it over from {failover.victim} "
+            f"{failover.group}: no leader was elected to replace {failover.victim} "
             f"(term {failover.old_term}) within {waited:.2f} s of its {failover.counts_from}"
         )
         yield Finding(_NAME, severity, text, failover.victim, failover.group)
@@ -78,11 +78,13 @@ def _cut_short(window: DrillFacts, failover: Failover) -> bool:
 def not_exercised(check: str, failover: Failover) -> Finding:
     """Say that a failover did not take place, and why."""
     if failover.outcome is Outcome.NO_QUORUM:
-        why = "too few voters were left to elect anybody"
-        hint = "bring the other nodes up first, or expect no failover here"
+        why = "too few voters were left to elect a leader"
+        hint = "start the other nodes first, or do not expect a failover in this drill"
     else:
-        why = f"{failover.victim} was back before anybody else led (term {failover.old_term})"
-        hint = "keep the node down until another leads: raft_wait: {for: failover}"
+        why = (
+            f"{failover.victim} returned before another node was elected (term {failover.old_term})"
+        )
+        hint = "keep the node down until another node is elected: raft_wait: {for: failover}"
     text = f"{failover.group}: failover not exercised: {why}"
     if failover.unobserved and failover.outcome is Outcome.NOT_EXERCISED:
         text = (
@@ -97,11 +99,11 @@ def not_exercised(check: str, failover: Failover) -> Finding:
 def _move(move: Move) -> Finding:
     """Report a group that moved without a reason; one that a node caused is `leader-undisturbed`."""
     text = (
-        f"{move.group} moved from {move.old} (term {move.old_term}) to {move.new} "
-        f"(term {move.new_term}), though {move.old} had not been stopped"
+        f"{move.group}: leadership moved from {move.old} (term {move.old_term}) to {move.new} "
+        f"(term {move.new_term}), although {move.old} had not been stopped"
     )
     if move.unseen:
-        text += f"; {' and '.join(move.unseen)} had not been seen shortly before"
+        text += f"; {' and '.join(move.unseen)} did not respond shortly before"
     severity = Severity.GAP if move.unseen else Severity.VIOLATION
     if move.storeless:
         severity = Severity.WARNING
@@ -110,5 +112,5 @@ def _move(move: Move) -> Finding:
 
 
 LEADER_MOVES = Check(
-    _NAME, _judge, hint="look at the group's terms and leaders in the journal: status.seen"
+    _NAME, _judge, hint="check the terms and leaders in the status.seen events of the journal"
 )

@@ -28,16 +28,16 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         if move.returned:
             yield _disturbed(window, move)
     if not window.before.claims and not window.after.claims:
-        yield Finding(_NAME, Severity.GAP, "no node ever said that it led")
+        yield Finding(_NAME, Severity.GAP, "no node reported itself as leader")
 
 
 def _disturbed(window: DrillFacts, move: Move) -> Finding:
     returns = (a for a in window.returns if a.back <= move.t and a.node in move.returned)
     last = max(returns, key=lambda absence: absence.back)
-    what = "lost it and won it back" if move.old == move.new else f"lost it to {move.new}"
+    what = "had to be re-elected" if move.old == move.new else f"was replaced by {move.new}"
     text = (
-        f"{move.group}: {move.old}, which led it in term {move.old_term}, {what} "
-        f"(term {move.new_term}) {move.t - last.back:.1f} s after the {move.cause} was over"
+        f"{move.group}: {move.old}, the leader in term {move.old_term}, {what} "
+        f"(term {move.new_term}) {move.t - last.back:.1f} s after the {move.cause} ended"
     )
     if move.storeless:
         text += f"; {STORELESS}"
@@ -47,5 +47,7 @@ def _disturbed(window: DrillFacts, move: Move) -> Finding:
 
 
 LEADER_UNDISTURBED = Check(
-    _NAME, _judge, hint="watch for longer after a heal: the harm comes later (watch:)"
+    _NAME,
+    _judge,
+    hint="enable pre-vote if the system supports it; a longer `watch:` period reveals delayed elections",
 )

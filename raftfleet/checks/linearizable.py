@@ -34,9 +34,13 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             used[event.key].append(_operation(event))
     answered = sum(one.ended < math.inf for operations in used.values() for one in operations)
     if not answered:
-        yield Finding(_NAME, Severity.GAP, "no client of a shared key got an answer")
+        yield Finding(
+            _NAME,
+            Severity.GAP,
+            "no operation on a shared key received a response, so linearizability was not checked",
+        )
     elif reason := _may_be_lost(window.allowed_losses):
-        text = f"what clients were told of shared keys is not compared: {reason}"
+        text = f"linearizability was not checked, because acknowledged writes may be lost: {reason}"
         yield Finding(_NAME, Severity.NOTE, text)
     else:
         for key, operations in used.items():
@@ -52,7 +56,7 @@ def _of_key(key: str, operations: Sequence[Operation]) -> Iterator[Finding]:
     try:
         wrong = first_unexplained(operations)
     except UndecidedError:
-        text = f"whether one order explains {len(operations)} operations on {key} is not decided: there are too many"
+        text = f"linearizability of {key} is undecided: its {len(operations)} operations have too many possible orders"
         yield Finding(_NAME, Severity.GAP, text, stated=True)
         return
     if wrong:
@@ -87,17 +91,17 @@ def _why(key: str, operations: Sequence[Operation], wrong: Unexplained) -> str:
                     else f"replaced {one.expected} in {key}"
                 )
                 return (
-                    f"two clients {did}, which only one can: with {other.value} through {other.via},"
+                    f"two clients {did}, but only one compare-and-swap may succeed: with {other.value} through {other.via},"
                     f" and with {one.value} through {one.via}"
                 )
     if one.kind is Kind.READ and (newer := _replaced(operations, one)):
         return (
-            f"{key} was {_shown(one.value)} again through {one.via}, though {newer.value} had been"
-            f" acknowledged through {newer.via} {one.began - newer.ended:.2f} s before it was asked for"
+            f"stale read: {one.via} returned {_shown(one.value)} for {key}, although {newer.value} had been"
+            f" acknowledged through {newer.via} {one.began - newer.ended:.2f} s before the read was sent"
         )
     return (
-        f"no order of {len(operations)} operations on {key} explains that {one.via} answered"
-        f" {_answer(one)}, as it was {_shown(wrong.value)} then"
+        f"the {len(operations)} operations on {key} are not linearizable: {one.via} reported"
+        f" {_answer(one)}, but the key was {_shown(wrong.value)} at that point"
     )
 
 
@@ -112,11 +116,11 @@ def _replaced(operations: Sequence[Operation], read: Operation) -> Operation | N
 
 def _answer(one: Operation) -> str:
     if one.kind is Kind.READ:
-        return f"a read with {_shown(one.value)}"
+        return f"that the key was {_shown(one.value)}"
     if one.kind is Kind.WRITE:
         return f"that {one.value} was written"
     found = "was" if one.swapped else "was not"
-    return f"that it {found} {_shown(one.expected)}, to be replaced by {one.value}"
+    return f"that the key {found} {_shown(one.expected)} in a compare-and-swap to {one.value}"
 
 
 def _shown(value: str | None) -> str:
@@ -126,5 +130,5 @@ def _shown(value: str | None) -> str:
 READS_AND_WRITES_IN_ORDER = Check(
     _NAME,
     _judge,
-    hint="locks and counters built on this go wrong: report it, with the events client.key of the journal",
+    hint="locks and counters on this system are unsafe: report it to its maintainers with the client.key events of the journal",
 )

@@ -46,7 +46,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         held += len(holdings)
         yield from _at_once(sorted(holdings, key=lambda one: one.taken.t))
     if not held:
-        yield Finding(_NAME, Severity.GAP, "no client got a lock")
+        yield Finding(_NAME, Severity.GAP, "no client acquired a lock")
 
 
 def _holding(answers: Iterable[ev.SharedLockUsed]) -> _Holding | None:
@@ -65,7 +65,7 @@ def _lost(holding: _Holding, answers: Iterable[ev.SharedLockUsed]) -> Iterator[F
         if one.kind == "renew" and one.outcome == "differs" and one.t < holding.until:
             last = holding.renewed
             text = (
-                f"{one.via} said that the lease of {one.lock} had ended, {one.t - last.sent:.1f} s after"
+                f"{one.via} reported the lease of {one.lock} as expired {one.t - last.sent:.1f} s after"
                 f" {last.via} had renewed it for {last.seconds:g} s"
             )
             yield Finding(_NAME, Severity.VIOLATION, text, one.via, t=one.t, stated=True)
@@ -77,8 +77,8 @@ def _at_once(holdings: Iterable[_Holding]) -> Iterator[Finding]:
     for one in holdings:
         if longest and (both := min(longest.until, one.until) - one.taken.t) > 0:
             text = (
-                f"two clients held {one.taken.lock} at once for {both:.1f} s: one took it through"
-                f" {longest.taken.via}, the other {one.taken.t - longest.taken.t:.1f} s later through {one.taken.via}"
+                f"two clients held {one.taken.lock} concurrently for {both:.1f} s: the first acquired it through"
+                f" {longest.taken.via}, the second {one.taken.t - longest.taken.t:.1f} s later through {one.taken.via}"
             )
             yield Finding(
                 _NAME, Severity.VIOLATION, text, one.taken.via, t=one.taken.t, stated=True
@@ -90,5 +90,5 @@ def _at_once(holdings: Iterable[_Holding]) -> Iterator[Finding]:
 LOCKS_HOLD = Check(
     _NAME,
     _judge,
-    hint="two may do what only one should: report it, with the events client.lock of the journal",
+    hint="the lock does not guarantee mutual exclusion: report it to the system's maintainers with the client.lock events of the journal",
 )

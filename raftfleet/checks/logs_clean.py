@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 __all__ = ["LOGS_CLEAN", "about_lines"]
 
 _NAME = "logs-clean"
-_READ = "read the lines around it in the run folder, below logs/"
+_READ = "read the surrounding lines in logs/ of the run directory"
 _SILENCE = 60.0
 """Seconds that a live node may write nothing before the drill ends."""
 
@@ -47,10 +47,10 @@ def about_lines(window: DrillFacts, lines: LogLines, severity: Severity) -> Find
     text, hint = str(lines), _READ
     if lines.tell_of_full_disk:
         text = f"a disk is full: {text}"
-        hint = "make room on its host, then restart the node there: it may have given up"
+        hint = "free disk space on the host, then restart the node: it may not recover by itself"
     elif rule is None:
         place = window.cluster.log_rules_in if window.cluster else ""
-        hint = f"{_READ}; if it is harmless, say so in {place or 'the log rules of the system'}"
+        hint = f"{_READ}; if the line is harmless, add a rule for it to {place or 'the log rules of the system'}"
     first = lines.bursts[0].first
     return Finding(_NAME, severity, text, tally.node, t=first if first >= 0 else None, hint=hint)
 
@@ -68,7 +68,9 @@ def _missing(window: DrillFacts) -> Iterator[Finding]:
             text = f"the log of {name} was not collected"
             yield Finding(_NAME, Severity.GAP, text, name, hint=HINT_NOT_COLLECTED)
         elif name not in counted and any(event.lines for event in files):
-            yield Finding(_NAME, Severity.GAP, f"the lines of {name}'s log were not sorted", name)
+            yield Finding(
+                _NAME, Severity.GAP, f"the log of {name} was collected but not analysed", name
+            )
         else:
             yield from _ends_early(window, name, files)
 
@@ -77,7 +79,9 @@ def _ends_early(window: DrillFacts, name: str, files: list[ev.LogCollected]) -> 
     newest = [event.newest for event in files if event.newest is not None]
     up = window.after.node(name).process is ProcessState.ALIVE
     if up and len(newest) == len(files) and max(newest) < window.end - _SILENCE:
-        text = f"the log of {name} ends {window.end - max(newest):.0f} s before the drill does"
+        text = (
+            f"the log of {name} ends {window.end - max(newest):.0f} s before the end of the drill"
+        )
         yield Finding(_NAME, Severity.GAP, text, name)
 
 

@@ -55,7 +55,7 @@ class _Watch:
                 yield _wrong(group, views, "when the drill ended", since)
         for group in self._window.after.groups or ("every group",):
             if group not in self._compared:
-                text = f"{group}: the voters of no two live nodes could be compared"
+                text = f"{group}: fewer than two live nodes reported their voters, so they cannot be compared"
                 yield Finding("membership-agrees", Severity.GAP, text, group=group)
 
     def _look(self, cluster_state: ClusterState, groups: tuple[str, ...]) -> None:
@@ -109,5 +109,7 @@ def _wrong(group: str, views: dict[str, Voters], how_long: str, t: float) -> Fin
 
 
 MEMBERSHIP_AGREES = Check(
-    "membership-agrees", _judge, hint="`raftfleet status` shows each node's own view of the voters"
+    "membership-agrees",
+    _judge,
+    hint="run `raftfleet status` to see the voters that each node reports",
 )

@@ -68,7 +68,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     shown = {group for group, _ in expected}
     for group in window.after.groups or ("every group",):
         if group not in shown:
-            text = f"{group}: no node showed its voters"
+            text = f"{group}: no node reported its voters"
             yield Finding(_NAME, Severity.GAP, text, group=group)
 
 
@@ -87,13 +87,13 @@ def _replaced(one: Replacement) -> Finding:
 
     def after(stamp: Interval | None) -> str:
         if stamp is None:
-            return "not seen"
+            return "(not observed)"
         seconds = stamp.minus(one.removed)
-        return f"{seconds.lo:.2f}-{seconds.hi:.2f} s"
+        return f"after {seconds.lo:.2f}-{seconds.hi:.2f} s"
 
     text = (
-        f"{one.node} was removed, and after that: a learner {after(one.learner)}, "
-        f"caught up {after(one.caught_up)}, a voter {after(one.voter)}"
+        f"{one.node} was removed, then became a learner {after(one.learner)}, "
+        f"caught up {after(one.caught_up)}, and became a voter {after(one.voter)}"
     )
     return Finding(_NAME, Severity.NOTE, text, one.node, t=one.removed.hi)
 
@@ -116,7 +116,7 @@ def _changed(view: View, baseline: View) -> Finding:
     return Finding(
         _NAME,
         Severity.VIOLATION,
-        f"{view.group}: {view.node} sees {now}, the voters were {before}",
+        f"{view.group}: {view.node} reports {now}, but the voters were {before}",
         view.node,
         view.group,
         view.t,
@@ -130,10 +130,10 @@ def _forgotten(window: DrillFacts) -> Iterator[Finding]:
             continue
         for group, sight in sorted(node.groups.items()):
             if sight.status.voters == ():
-                text = f"{group}: {name} knows of no voters any more"
+                text = f"{group}: {name} no longer reports any voters"
                 yield Finding(_NAME, Severity.VIOLATION, text, name, group, sight.t)
 
 
 MEMBERSHIP_UNCHANGED = Check(
-    _NAME, _judge, hint="`raftfleet status` shows each node's own view of the voters"
+    _NAME, _judge, hint="run `raftfleet status` to see the voters that each node reports"
 )

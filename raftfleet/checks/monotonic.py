@@ -57,7 +57,7 @@ def _never_caught_up(window: DrillFacts) -> Iterator[Finding]:
         if current and cluster_state.ready and processes[last] < before:
             unseen = window.cut or window.blind_spots.at_end(node)
             severity = Severity.GAP if unseen else Severity.VIOLATION
-            text = f"{group}: {node} had applied {before} and came back only to {processes[last]}"
+            text = f"{group}: {node} had applied index {before} before its restart, but afterwards reached only {processes[last]}"
             yield Finding("applied-monotonic", severity, text, node, group, window.end)
 
 
@@ -80,16 +80,19 @@ def _backwards(window: DrillFacts, name: str, what: str, *, per_process: bool) -
             and not (what == "term" and _is_outdated(window, view, before))
         ):
             reported.add(key)
-            text = f"{view.group}: {what} of {view.node} went back from {before} to {number}"
+            text = f"{view.group}: {what} of {view.node} decreased from {before} to {number}"
             if what == "term" and (leader := _leads_again(window, view, number)):
-                text += f": {leader} took the lead back, without what was written in term {before}"
+                text += f": {leader} became leader again, without the writes of term {before}"
             severity = Severity.VIOLATION
             if _began_unseen(window, latest[key], view):
-                severity, text = Severity.GAP, f"{text}: nobody saw whether its data was emptied"
+                severity, text = (
+                    Severity.GAP,
+                    f"{text}: its data may have been wiped during an observation gap",
+                )
             yield Finding(name, severity, text, view.node, view.group, view.t)
         highest[key], latest[key] = max(before, number), view
     if not seen:
-        yield Finding(name, Severity.GAP, f"no node showed its {what}")
+        yield Finding(name, Severity.GAP, f"no node reported its {what}")
 
 
 def _is_outdated(window: DrillFacts, since: View, before: int) -> bool:
@@ -163,12 +166,16 @@ def _within(window: DrillFacts) -> Iterator[Finding]:
         seen = True
         if applied > last and (view.node, view.group) not in reported:
             reported.add((view.node, view.group))
-            text = f"{view.group}: {view.node} applied {applied}, its log ends at {last}"
+            text = f"{view.group}: {view.node} applied index {applied}, but its log ends at {last}"
             yield Finding(
                 "applied-within-log", Severity.VIOLATION, text, view.node, view.group, view.t
             )
     if not seen:
-        yield Finding("applied-within-log", Severity.GAP, "no node showed both its indices")
+        yield Finding(
+            "applied-within-log",
+            Severity.GAP,
+            "no node reported both its applied index and its last log index",
+        )
 
 
 TERMS_MONOTONIC = Check("terms-monotonic", _terms)

@@ -27,5 +27,5 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 NO_ALARMS = Check(
-    _NAME, _judge, hint="the system's own manual says what the alarm means, and how to clear it"
+    _NAME, _judge, hint="see the system's manual for the meaning of the alarm and how to clear it"
 )

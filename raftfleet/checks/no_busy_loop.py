@@ -45,13 +45,13 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         seconds = sum(sample.t - sample.since for sample in samples)
         if seconds < _ENOUGH:
             if node.process is not ProcessState.DOWN:
-                text = f"the processor time of {name} was sampled for {seconds:.1f} s at rest"
-                hint = "let the cluster rest for some seconds before the drill ends"
+                text = f"the CPU usage of {name} was sampled for only {seconds:.1f} s without a fault ({_ENOUGH:g} s required)"
+                hint = "keep all nodes up for at least 10 s before the drill ends"
                 yield Finding(_NAME, Severity.GAP, text, name, hint=hint)
             continue
         longest = _longest(samples)
         if longest.width >= _FOR:
-            text = f"{name} used a whole core for {longest.width:.0f} s at rest"
+            text = f"{name} used a whole CPU core for {longest.width:.0f} s while all nodes were up"
             yield Finding(_NAME, Severity.VIOLATION, text, name, t=longest.lo)
 
 
@@ -76,4 +76,6 @@ def _at_rest(absences: Iterable[Absence], t: float) -> bool:
     return all(absence.lo > t or absence.hi + _SETTLES <= t for absence in absences)
 
 
-NO_BUSY_LOOP = Check(_NAME, _judge, hint="take a profile of that process before it is restarted")
+NO_BUSY_LOOP = Check(
+    _NAME, _judge, hint="capture a CPU profile of that process before it is restarted"
+)

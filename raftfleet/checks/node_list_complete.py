@@ -56,7 +56,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         if key not in worst or worst[key].seconds < one.seconds:
             worst[key] = one
     for (listing, _, severity), one in sorted(worst.items()):
-        hint = f"restart {listing}: it makes a new list then" if one.before else ""
+        hint = f"restart {listing} to rebuild its node list" if one.before else ""
         yield Finding(_NAME, severity, _text(window, one), listing, t=one.since, hint=hint)
     for name, node in sorted(window.after.nodes.items()):
         if name not in watch.read and node.process is not ProcessState.DOWN:
@@ -77,12 +77,14 @@ def _back_before(window: DrillFacts, one: _Missing) -> Absence | None:
 def _text(window: DrillFacts, one: _Missing) -> str:
     shown = "itself" if one.missing == one.listing else one.missing
     if one.before:
-        return f"the node list of {one.listing} lacked {shown} before the drill did anything"
-    text = f"the node list of {one.listing} lacked {shown} for {one.seconds:.1f} s"
+        return (
+            f"the node list of {one.listing} was already missing {shown} before the drill started"
+        )
+    text = f"the node list of {one.listing} was missing {shown} for {one.seconds:.1f} s"
     back = _back_before(window, one)
     if back:
         late = one.until - back.hi
-        text += f", until {late:.1f} s after the {back.kind} of {back.node} was over"
+        text += f", until {late:.1f} s after the {back.kind} of {back.node} ended"
     return text
 
 
@@ -153,6 +155,6 @@ class _Watch:
 NODE_LIST_COMPLETE = Check(
     _NAME,
     _judge,
-    hint="look for heartbeat errors in that node's log, below logs/",
+    hint="look for heartbeat errors in that node's log in logs/ of the run directory",
     unexpected=Severity.WARNING,
 )

@@ -45,7 +45,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
                     yield finding
     for group in window.after.groups or ("every group",):
         if group not in watched:
-            text = f"{group}: no node showed its role"
+            text = f"{group}: no node reported its role"
             yield Finding(_NAME, Severity.GAP, text, group=group)
 
 
@@ -58,10 +58,10 @@ def _leaders_of_one_term(
     nodes = after.claims.get(group, {}).get(term, ())
     if len(nodes) > 1:
         who = " and ".join(sorted(nodes))
-        text, severity = f"{group}: {who} both led term {term}", Severity.VIOLATION
+        text, severity = f"{group}: {who} were both leader in term {term}", Severity.VIOLATION
         votes = {_vote(after, name, group, term) for name in nodes}
         if len(votes) == len(nodes):
-            text += ", each by a vote of its own, which this system allows"
+            text += ", with different votes, which this system allows"
             severity = Severity.NOTE
         key = (group, (term, nodes, severity))
         yield key, Finding(_NAME, severity, text, event.node, group, event.t)
@@ -84,7 +84,7 @@ def _leaders_of_several_terms(
     }
     if len(set(leading.values())) > 1:
         who = " and ".join(f"{name} (term {term})" for name, term in sorted(leading.items()))
-        text = f"{group}: {who} led at once, in different terms, which is legal"
+        text = f"{group}: {who} were leaders at the same time, which Raft allows in different terms"
         yield (
             (group, tuple(sorted(leading.items()))),
             Finding(_NAME, Severity.NOTE, text, group=group, t=event.t),

@@ -66,7 +66,7 @@ def _result(pid: int, answer: int) -> Any:
         said = file.read()
     os.waitpid(pid, 0)
     if not said:
-        raise ChildProcessError("a process that judged a drill was ended")
+        raise ChildProcessError("a worker process exited before it had finished judging a drill")
     result, error = pickle.loads(said)  # noqa: S301 - from a copy of this process
     if error is not None:
         raise error

@@ -32,8 +32,8 @@ if TYPE_CHECKING:
 __all__ = ["PROGRESS", "longest_outage"]
 
 _NAME = "progress"
-_HINT_WRITE = "let writers run through the whole drill"
-_HINT_OFTEN = "write more often: write_rate; a greater write_budget lets writers go on as fast"
+_HINT_WRITE = "keep the writers running for the whole drill"
+_HINT_OFTEN = "raise write_rate, and raise write_budget so that the writers can sustain that rate"
 _INSTANT = 0.001
 _SLOTS = 4
 _MOST_ROUNDS = 3
@@ -59,9 +59,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             yield finding
     seen = seen_throughout(window)
     if "outage" in window.drill.stated and seen > budget:
-        text = (
-            f"outages below {seen:.2g} s were not seen all the time, and your limit is {budget:g} s"
-        )
+        text = f"writes were too infrequent to detect outages shorter than {seen:.2g} s, but the limit is {budget:g} s"
         yield Finding(_NAME, Severity.GAP, text, stated=True, hint=_HINT_OFTEN)
     yield from _missing_writes(window)
 
@@ -79,11 +77,11 @@ def _finding(window: DrillFacts, outage: Outage, budget: float) -> Finding:
     stated = "outage" in window.drill.stated
     limit = window.drill.stated.get("outage", f"budget {budget:g} s")
     if _nobody_took_over(window, outage):
-        limit = "nobody took over in the time that the configuration promises"
+        limit = "no leader was elected within the expected range"
     text = _described(outage, limit)
     counted = _counted(window, outage)
     if counted.lo < outage.bounds.lo and not window.holes:
-        text += f"; {counted.lo:.1f} s count, without the time in which the drill left no quorum"
+        text += f"; {counted.lo:.1f} s excluding the time in which the drill left no quorum"
     severity = Severity.WARNING if outage.via else Severity.VIOLATION
     unseen = _no_quorum_seen(window, outage)
     if unseen and not outage.via:
@@ -315,10 +313,8 @@ def _ended_early(window: DrillFacts, last: float) -> Iterator[Finding]:
     writing_seconds = last - max(back)
     if writing_seconds < window.drill.watch * (1 - _LAG) - _LAG:
         unwatched = min(window.drill.watch - writing_seconds, window.end - last)
-        text = (
-            f"nothing was written in the last {unwatched:.1f} s of watching after the last return"
-        )
+        text = f"nothing was written in the last {unwatched:.1f} s of the observation period"
         yield Finding(_NAME, Severity.GAP, text, hint=_HINT_WRITE)
 
 
-PROGRESS = Check(_NAME, _judge, hint="see which node was away: outages, above")
+PROGRESS = Check(_NAME, _judge, hint="run `raftfleet analyze` to see each outage and its cause")

@@ -42,13 +42,18 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
                 found.setdefault(read.via, []).append((read, text))
     for node, wrong in sorted(found.items()):
         first, example = wrong[0]
-        text = f"{node} returned outdated values in {len(wrong)} of {judged[node]} reads"
+        text = f"{node} returned stale values in {len(wrong)} of {judged[node]} reads"
         if replaced := _replaced(window, node, first.t):
             text += f", {replaced}"
         yield Finding(_NAME, Severity.VIOLATION, f"{text}: {example}", node, t=first.t)
     if not judged:
-        text = "no read of an acknowledged write was answered"
-        yield Finding(_NAME, Severity.GAP, text, hint="let the drill write registers")
+        text = "no read of an acknowledged write received a response"
+        yield Finding(
+            _NAME,
+            Severity.GAP,
+            text,
+            hint="run writers that overwrite and read registers during the drill",
+        )
 
 
 def _outdated(
@@ -77,8 +82,8 @@ def _outdated(
             return ""  # who applied it first was perhaps not seen
     have = "missing" if value is None else value
     return (
-        f"{key} was {have}, though {newer.value} had been acknowledged {read.sent - newer.t:.2f} s"
-        " before it was asked for"
+        f"{key} was {have}, although {newer.value} had been acknowledged {read.sent - newer.t:.2f} s"
+        " before the read was sent"
     )
 
 
@@ -86,10 +91,10 @@ def _replaced(window: DrillFacts, node: str, t: float) -> str:
     """Return who had taken over from a node, if it was replaced as a leader before."""
     for failover in reversed(window.leadership_changes.failovers):
         if failover.victim == node and failover.new_leader and (failover.t or t) < t:
-            return f"though {failover.new_leader} had taken {failover.group} over from it"
+            return f"although {failover.new_leader} had replaced it as leader of {failover.group}"
     return ""
 
 
 READS_CURRENT = Check(
-    _NAME, _judge, hint="does a leader make sure that it still leads before it answers a read?"
+    _NAME, _judge, hint="check that a leader confirms its leadership before it serves a read"
 )

@@ -48,7 +48,7 @@ class _Return(Record):
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     returns = [one for one in _followed(window) if one.known]
     if not returns:
-        yield Finding(_NAME, Severity.GAP, "no node came back")
+        yield Finding(_NAME, Severity.GAP, "no node was restarted, so there is no rejoin to check")
     for one in returns:
         yield from _recovery(window, one.process)
         yield from _catching_up(window, one)
@@ -107,21 +107,19 @@ def _recovery(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
     if missing is None and "recovering" in markers:
         return
     if window.cluster and "recovering" not in window.cluster.markers:
-        text = (
-            f"no line of the log of {window.cluster.system} says whether a node recovered its data"
-        )
+        text = f"the logs of {window.cluster.system} do not show whether a node recovered its data"
         yield Finding(_NAME, Severity.NOTE, text)
         return
     if missing is None and window.run.logs.silent(process.node):
-        text = f"whether {process.node} recovered its data is not said: {SILENT}"
+        text = f"it is unknown whether {process.node} recovered its data: {SILENT}"
         yield Finding(_NAME, Severity.NOTE, text, process.node, t=process.began, hint=HINT_SILENT)
         return
     if missing is None and _cut_short(window, process, following):
-        text = f"{process.node} was stopped before its log said whether it recovered its data"
+        text = f"{process.node} was stopped before it logged whether it recovered its data"
         yield Finding(_NAME, Severity.NOTE, text, process.node, t=process.began)
         return
-    why = missing.text if missing else f"the log of {process.node} says neither"
-    text = f"whether {process.node} recovered or joined as a new node is not known: {why}"
+    why = missing.text if missing else f"the log of {process.node} shows neither"
+    text = f"it is unknown whether {process.node} recovered its data or joined as a new node: {why}"
     yield Finding(_NAME, Severity.GAP, text, process.node, hint=missing.hint if missing else "")
 
 
@@ -158,13 +156,21 @@ def _catching_up(window: DrillFacts, one: _Return) -> Iterator[Finding]:
     if not one.ready:
         if window.blind_spots.lost(node, one.process.began):
             severity = Severity.GAP
-        yield Finding(_NAME, severity, f"{node} did not come back", node, t=one.process.began)
+        yield Finding(
+            _NAME,
+            severity,
+            f"{node} did not become ready after its restart",
+            node,
+            t=one.process.began,
+        )
     elif not one.marks:
-        text = f"{node}: no group had a leader whose index it could have reached"
+        text = (
+            f"it is unknown whether {node} caught up: no Raft group had a leader to compare it with"
+        )
         yield Finding(_NAME, Severity.GAP, text, node)
     else:
         text = f"{node} did not catch up: {one.lacks}"
         yield Finding(_NAME, severity, text, node, t=window.end)
 
 
-REJOINS = Check(_NAME, _judge, hint="read the node's log in the run folder, below logs/")
+REJOINS = Check(_NAME, _judge, hint="read the node's log in logs/ of the run directory")

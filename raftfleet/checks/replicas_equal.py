@@ -35,13 +35,13 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
                 yield finding
     for one in read:
         if alone := [name for name, store in one.stores.items() if store.without_quorum]:
-            text = f"{' and '.join(alone)} read without a quorum: own data, possibly outdated"
+            text = f"{' and '.join(alone)} served the read from local data without a quorum, so the values may be stale"
             yield Finding(_NAME, Severity.NOTE, text)
     for name, reason in nodes_not_read(window, read, _excused).items():
-        text = f"the store of {name} was not compared at rest: {reason}"
+        text = f"the local data of {name} was not compared: {reason}"
         yield Finding(_NAME, Severity.GAP, text, name)
     if not any(len(one.usable) > 1 for one in read):
-        text = "no two nodes' stores could be compared at rest"
+        text = "the local data of fewer than two nodes was read while writes were stopped, so replicas cannot be compared"
         yield Finding(_NAME, Severity.GAP, text)
 
 
@@ -59,7 +59,7 @@ def _round(one: ReadRound) -> Iterator[Finding]:
         if name in one.catching_up:
             continue
         own, others = _describe(one.stores[name]), _describe(one.stores[rest[0]])
-        text = f"the own store of {name} {own}, that of {' and '.join(rest)} {others}"
+        text = f"the local data of {name} {own}, but that of {' and '.join(rest)} {others}"
         blamed = None if undecided else name
         yield Finding(_NAME, Severity.VIOLATION, text, blamed, t=one.ended)
 
@@ -78,9 +78,7 @@ def _whole_stores(one: ReadRound) -> Iterator[Finding]:
     odd = minority(contents)
     until = max(read.until for read in one.digests.values())
     shown = ", ".join(f"{name} {digest}" for name, (_, digest) in contents.items())
-    text = (
-        f"the nodes' own stores differ in what they hold up to revision {until}, by digest: {shown}"
-    )
+    text = f"the replicas differ up to revision {until}. Their digests are {shown}"
     yield Finding(_NAME, Severity.VIOLATION, text, odd[0] if len(odd) == 1 else None, t=one.ended)
 
 
@@ -113,5 +111,5 @@ def _describe(read: StoreRead) -> str:
 
 
 STORES_EQUAL = Check(
-    _NAME, _judge, hint="compare what the nodes applied: was a snapshot installed? see logs/"
+    _NAME, _judge, hint="check in logs/ of the run directory whether the node installed a snapshot"
 )

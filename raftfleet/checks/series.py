@@ -113,37 +113,39 @@ class Series(Record, frozen=True):
         builds = {one.build for one in clusters if one.build}  # no node may have answered
         mixed = len({bool(cluster.simulated) for cluster in clusters}) > 1
         if mixed or len(builds) > 1 or any(one.timing != clusters[0].timing for one in clusters):
-            text = "the cluster had another build or timing in some of the runs"
-            yield Finding("series", Severity.GAP, text, hint="begin anew: without --continue")
+            text = "the build or the timeouts of the cluster changed between runs"
+            yield Finding("series", Severity.GAP, text, hint="start a new series: omit --continue")
         if len(self.runs) < self.wanted:
             why = f": {self.stopped}" if self.stopped else ""
-            text = f"{len(self.runs)} of {self.wanted} runs were made{why}"
-            yield Finding("series", Severity.GAP, text, hint="go on: --continue")
+            text = f"{len(self.runs)} of {self.wanted} runs were completed{why}"
+            yield Finding("series", Severity.GAP, text, hint="resume the series with --continue")
 
     def _held_to(self, limit: PercentileLimit) -> Finding | None:
         """Return what stands against a limit: that it is broken, or that nobody can tell."""
         durations = self.durations(limit.what)
         check, what = _CHECKS[limit.what], f"p{limit.percent:g} of the {limit.what}s"
         if not durations:
-            text = f"{what} is not known, as no run measured any ({limit.source})"
+            text = f"{what} is unknown, because no run measured any ({limit.source})"
             return Finding(check, Severity.GAP, text)
         found = percentile(durations, limit.percent)
         sure = f"{what} is {_in_words(found.between)}"
         if found.within(limit.seconds):
             return None
         if found.within(limit.seconds) is False:
-            text = f"{sure}, over the limit ({limit.source}); that is {CERTAINTY * 100:g} % sure"
+            text = f"{sure}, over the limit ({limit.source}) with {CERTAINTY * 100:g}% confidence"
             return Finding(check, Severity.VIOLATION, text)
         count, needed = len(durations), values_needed(limit.percent)
         if not found.known:
-            text = f"{count} runs are too few to tell {what} ({limit.source}): that takes {needed}"
+            text = f"{count} runs are too few to estimate {what} ({limit.source}): {needed} are required"
             return Finding(check, Severity.GAP, text, hint=self._more(needed))
-        text = f"{sure}, so {count} runs cannot tell whether it is over the limit ({limit.source})"
+        text = f"{sure}, so {count} runs are too few to decide whether it exceeds the limit ({limit.source})"
         return Finding(check, Severity.GAP, text, hint=self._more(2 * count))
 
     def _more(self, runs: int) -> str:
         """Say how to have so many runs, if not all that were wanted are enough."""
-        return f"go on: {f'--repeat {runs} ' if runs > self.wanted else ''}--continue"
+        return (
+            f"resume the series with {f'--repeat {runs} ' if runs > self.wanted else ''}--continue"
+        )
 
 
 def _in_brief(drill: DrillJudgement) -> DrillJudgement:

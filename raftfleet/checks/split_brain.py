@@ -47,7 +47,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         if late:
             text = (
                 f"{group}: {victim} acknowledged {len(late)} writes after {failover.new_leader} had"
-                f" taken over from it, the last one {late[-1] - replaced:.1f} s later"
+                f" replaced it as leader, the last {late[-1] - replaced:.1f} s later"
                 + (f", as the configuration allows: {allowed}" if allowed else "")
             )
             severity = Severity.NOTE if allowed else Severity.VIOLATION
@@ -84,5 +84,7 @@ def _alone_until(window: DrillFacts, node: str, t: float) -> float:
 
 
 SPLIT_BRAIN = Check(
-    _NAME, _judge, hint="what makes a leader stop when it cannot know whether it still leads?"
+    _NAME,
+    _judge,
+    hint="check the fencing: a leader must stop accepting writes when it cannot confirm its leadership",
 )

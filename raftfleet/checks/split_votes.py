@@ -20,10 +20,12 @@ __all__ = ["SPLIT_VOTES"]
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     for one in window.leadership_changes.failovers:
         if one.elections > 1:
-            text = f"{one.group}: it took {one.elections} elections until {one.new_leader} led"
+            text = f"{one.group}: it took {one.elections} elections to elect {one.new_leader}"
             yield Finding("split-votes", Severity.WARNING, text, one.victim, one.group, one.t)
 
 
 SPLIT_VOTES = Check(
-    "split-votes", _judge, hint="where it happens often, let the election timeouts differ more"
+    "split-votes",
+    _judge,
+    hint="if this happens often, widen the range of the randomised election timeout",
 )

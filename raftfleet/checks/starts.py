@@ -52,12 +52,12 @@ def _process(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
     yield from _incomplete(window, process, process.ready)
     if process.vanished is not None and window.inside(process.vanished_index):
         if process.stop_intent is None and not process.rebooted:
-            text = "was gone after it said it was ready"
+            text = "disappeared after it became ready"
             yield _ended(window, process, text, process.vanished)
     elif process.exited is not None and not stop_wanted and window.inside(process.exited_index):
         at = process.exited.at.hi
         if not window.without_power(process.node, at):
-            text = f"died after it said it was ready (status {process.exited.status})"
+            text = f"exited after it became ready (status {process.exited.status})"
             yield _ended(window, process, text, at)
 
 
@@ -69,18 +69,18 @@ def _never_ready(
             "starts", Severity.NOTE, f"{process.node} was stopped before it was ready", process.node
         )
     elif process.exited is not None:
-        text = f"ended before it was ready (status {process.exited.status})"
+        text = f"exited before it was ready (status {process.exited.status})"
         yield _ended(window, process, text, process.exited.at.hi)
     elif process.rebooted:
         text = f"the host of {process.node} rebooted before it was ready"
         yield Finding("starts", Severity.GAP, text, process.node)
     elif process.vanished is not None:
-        yield _ended(window, process, "was gone before it was ready", process.vanished)
+        yield _ended(window, process, "disappeared before it was ready", process.vanished)
     elif process.wiped_at is not None:
-        text = f"{process.node} was removed before it was seen to be ready"
+        text = f"{process.node} was removed before it was observed to be ready"
         yield Finding("starts", Severity.GAP, text, process.node)
     elif window.cut or window.blind_spots.lost(process.node, process.began):
-        text = f"whether {process.node} came up was not seen"
+        text = f"it is unknown whether {process.node} became ready: it was not observed"
         yield Finding("starts", Severity.GAP, text, process.node)
     else:
         yield _wrong(process, "was started and never became ready", window.end)
@@ -97,9 +97,13 @@ def _incomplete(window: DrillFacts, process: NodeProcess, ready: ev.NodeReady) -
         names = ", ".join(f"{port.name} ({port.number})" for port in closed)
         yield _wrong(process, f"does not listen on {names}", ready.t)
     if process.node not in ready.seen_by:
-        yield _wrong(process, "does not see itself among the voters of every group", ready.t)
+        yield _wrong(process, "does not report itself as a voter of every Raft group", ready.t)
     if not same_process(process.incarnation, ready.incarnation):
-        yield _wrong(process, "became ready in another process than the one started", ready.t)
+        yield _wrong(
+            process,
+            "became ready in a different process than the one that raftfleet started",
+            ready.t,
+        )
 
 
 def _never_began(window: DrillFacts) -> Iterator[Finding]:
@@ -113,7 +117,9 @@ def _never_began(window: DrillFacts) -> Iterator[Finding]:
     for node, event in meant.items():
         unseen = window.cut or window.blind_spots.lost(node, event.t)
         text = (
-            f"whether {node} was started was not seen" if unseen else f"{node} could not be started"
+            f"it is unknown whether {node} was started: it was not observed"
+            if unseen
+            else f"{node} could not be started"
         )
         severity = Severity.GAP if unseen else Severity.VIOLATION
         yield Finding("starts", severity, text, node, t=event.t)
@@ -122,7 +128,7 @@ def _never_began(window: DrillFacts) -> Iterator[Finding]:
 def _ended(window: DrillFacts, process: NodeProcess, text: str, t: float) -> Finding:
     """Say that a process ended by itself, with the last error it logged."""
     said = window.run.logs.last_error(process, t)
-    return _wrong(process, f"{text}; it said: {said[:_LONGEST]}" if said else text, t)
+    return _wrong(process, f"{text}; last logged error: {said[:_LONGEST]}" if said else text, t)
 
 
 def _wrong(process: NodeProcess, text: str, t: float) -> Finding:
@@ -130,5 +136,5 @@ def _wrong(process: NodeProcess, text: str, t: float) -> Finding:
 
 
 STARTS = Check(
-    "starts", _judge, hint="read the node's log and console in the run folder, below logs/"
+    "starts", _judge, hint="read the node's log and console output in logs/ of the run directory"
 )

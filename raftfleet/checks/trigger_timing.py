@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 __all__ = ["struck_in_time"]
 
 _NAME = "evidence"
-_HINT = "let the condition last longer, for example with more data or a slow link"
+_HINT = "make the condition last longer, for example with more data or a slow link"
 
 
 def struck_in_time(window: DrillFacts) -> Iterator[Finding]:
@@ -40,7 +40,9 @@ def struck_in_time(window: DrillFacts) -> Iterator[Finding]:
             )
         elif strike.struck and not (reason and any(reason in text for text in said)):
             yield Finding(
-                _NAME, Severity.GAP, f"{fault} did nothing: {reason or 'no node was left'}"
+                _NAME,
+                Severity.GAP,
+                f"{fault} was not injected: {reason or 'no target node was left'}",
             )
 
 
@@ -50,13 +52,13 @@ def _told(strike: Strike) -> str:
     node, condition = strike.due.node, strike.awaits.condition
     what = f"{strike.awaits.fault} of {', '.join(strike.nodes)}"
     if strike.effect is None:
-        return f"{what} came too late: nothing was left to do when {node} had been {condition}"
+        return f"{what} came too late: there was nothing left to inject it into after {node} was {condition}"
     after = _seconds(strike.effect.minus(strike.due.at))
     took = f"{what} took effect {after} after {node} was first {condition}"
     if strike.in_time or strike.over is None:
         return took
     lasted = _seconds(strike.over.minus(strike.due.at))
-    return f"{took}, which may have been over by then: it lasted {lasted}"
+    return f"{took}, but that state lasted only {lasted} and may have ended before"
 
 
 def _seconds(span: Interval) -> str:

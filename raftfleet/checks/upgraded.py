@@ -26,22 +26,24 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     for one in {one.node: one for one in window.upgrades.steps}.values():
         says = window.after.node(one.node).version
         if one.ended and one.new and says and says != one.new:
-            text = f"{one.node} says {says} at the end, and was upgraded to {one.new}"
+            text = f"{one.node} reports version {says} at the end of the drill, but was upgraded to {one.new}"
             yield Finding(_NAME, Severity.VIOLATION, text, one.node)
 
 
 def _failed(window: DrillFacts, one: Upgrade, number: int) -> Finding:
     """Say which step failed, why, and how the node was left."""
     if window.cut and not one.failed:
-        text = f"whether {one.node} came up with its new program was not seen"
+        text = (
+            f"it is unknown whether {one.node} started with its new binary: the drill ended early"
+        )
         return Finding(_NAME, Severity.GAP, text, one.node, t=one.began)
     node = window.after.node(one.node)
     now = "is down" if node.process is ProcessState.DOWN else f"runs {node.version}".rstrip()
-    what = "go back" if one.back else "be upgraded"
+    what = "be rolled back" if one.back else "be upgraded"
     text = f"{one.node} could not {what} in step {number}, and {now} now: {one.failed}"
     return Finding(_NAME, Severity.VIOLATION, text, one.node, t=one.began)
 
 
 UPGRADED = Check(
-    _NAME, _judge, hint="read the node's log and console in the run folder, below logs/"
+    _NAME, _judge, hint="read the node's log and console output in logs/ of the run directory"
 )

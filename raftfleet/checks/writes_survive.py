@@ -25,9 +25,11 @@ __all__ = ["WRITES_SURVIVE"]
 _NAME = "writes-survive"
 _LONG = 1.0
 """Seconds from which on the lag of a new leader is named as the reason."""
-_CLOSER = "watch how far replicas are behind, and let the leader refuse writes when it is too much"
-_SYNCED = "if you cannot afford that, let the system sync each write before it acknowledges it"
-_STRICTER = "if you cannot afford that, configure the system to wait for its replicas"
+_CLOSER = (
+    "monitor the replication lag, and configure the leader to refuse writes when it is too high"
+)
+_SYNCED = "if this loss is not acceptable, configure the system to sync each write before it acknowledges it"
+_STRICTER = "if this loss is not acceptable, configure the system to wait for its replicas"
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
@@ -36,8 +38,10 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(_NAME, Severity.VIOLATION, defect.text, defect.node, t=defect.t)
     losses = window.allowed_losses
     for one in stores.beyond_limit:
-        most = "the settings allow" if losses.promised else "replicas that keep up lack"
-        text = f"{_how_many([one], window)}{_lag([one])}; {most} no more than {losses.limit:g} s"
+        most = (
+            "the configuration allows a loss of" if losses.promised else "a healthy replica lags by"
+        )
+        text = f"{_how_many([one], window)}{_lag([one])}; {most} at most {losses.limit:g} s"
         new, t = one.takeover.new, one.takeover.t
         yield Finding(_NAME, Severity.VIOLATION, text, new, t=t, hint=_CLOSER)
     if lost := [one for one in stores.allowed if one.takeover.new]:
@@ -47,20 +51,20 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         text = f"{_how_many(lost, window)}, as the configuration allows: {losses.why_forgotten}"
         yield Finding(_NAME, Severity.WARNING, text, hint=_SYNCED)
     for name, reason in stores.not_read.items():
-        text = f"the store of {name} was not read back at rest: {reason}"
+        text = f"the local data of {name} was not verified: {reason}"
         yield Finding(_NAME, Severity.GAP, text, name)
     if not stores.looked_for:
-        text = "no acknowledged write was looked for in any store"
-        hint = "let the drill write: without writes nothing can survive"
+        text = "no acknowledged write was verified on any node"
+        hint = "run writers during the drill, so that there are writes to verify"
         yield Finding(_NAME, Severity.GAP, text, hint=hint)
     yield from _followed_up(window.run.writes, window.read_rounds)
 
 
 def _how_many(lost: Sequence[FailoverLoss], window: DrillFacts) -> str:
     count, first = sum(one.count for one in lost), max(lost, key=lambda one: one.oldest)
-    text = f"{count} of {len(window.acknowledged)} acknowledged writes are gone from every node"
+    text = f"{count} of {len(window.acknowledged)} acknowledged writes are missing from every node"
     if first.oldest:
-        ended = "was lost" if first.takeover.new else "lost power"
+        ended = "failed" if first.takeover.new else "lost power"
         text += f", the oldest from {first.oldest:.1f} s before {first.takeover.old} {ended}"
     return text
 
@@ -70,7 +74,7 @@ def _lag(lost: Sequence[FailoverLoss]) -> str:
     most = max((one.takeover for one in lost), key=lambda one: one.behind)
     if most.behind < _LONG:
         return ""
-    return f"; {most.new} was {most.behind:.1f} s behind when it took over"
+    return f"; {most.new} was {most.behind:.1f} s behind when it was elected"
 
 
 def _followed_up(history: WriteHistory, read: list[ReadRound]) -> Iterator[Finding]:
@@ -78,8 +82,10 @@ def _followed_up(history: WriteHistory, read: list[ReadRound]) -> Iterator[Findi
     total = sum(outcomes.values())
     if total:
         parts = ", ".join(f"{count} {outcome}" for outcome, count in outcomes.items() if count)
-        text = f"{total} writes had an unknown outcome, which is followed up: {parts}"
+        text = f"{total} writes had an unknown outcome. Reading them back showed: {parts}"
         yield Finding(_NAME, Severity.NOTE, text)
 
 
-WRITES_SURVIVE = Check(_NAME, _judge, hint="keep the data directories before anything is wiped")
+WRITES_SURVIVE = Check(
+    _NAME, _judge, hint="copy the nodes' data directories as evidence before you wipe anything"
+)
