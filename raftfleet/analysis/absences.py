@@ -1,7 +1,7 @@
-"""When nodes were away: down, paused or cut off, from the first sign until they were back.
+"""Find the periods in which nodes were absent: down, paused or partitioned.
 
-All checks that judge what the other nodes did meanwhile (logs, leadership, writes, node lists) use
-this module, so that they agree on when a node was back.
+The checks of logs, leadership, writes and node lists all use this module, so that they agree on
+when a node left and when it returned.
 """
 
 from __future__ import annotations
@@ -28,11 +28,16 @@ __all__ = ["Absence", "FaultSpan", "absences", "cause_of_loss", "downtimes", "fa
 
 
 class FaultSpan(Record, frozen=True):
-    """A fault from its intent to its undoing, as far as each is known.
+    """The lifetime of a fault, from its recorded intent until it was undone.
 
-    ``confirmed`` is when contact ended, None when nothing says so; ``undone`` likewise. ``index``
-    and ``undone_index`` are the events' places in the journal. ``undone_by`` is us, or deadman.
-    ``clock_ahead`` and ``settings`` are those of its intent.
+    Attributes:
+        index: The position of the intent event in the journal.
+        confirmed: When the fault took effect, or None if that was not confirmed.
+        undone: When the fault was undone, or None if that was not recorded.
+        undone_index: The position of the undo event in the journal.
+        undone_by: ``deadman`` if the host's timer undid the fault instead of the controller.
+        clock_ahead: The offset of a clock jump, in seconds.
+        settings: The parameters of the fault, such as a delay.
     """
 
     fault: str
@@ -51,34 +56,35 @@ class FaultSpan(Record, frozen=True):
 
     @property
     def isolates(self) -> bool:
-        """Whether its targets cannot take part in the cluster."""
+        """Whether the fault prevents its targets from taking part in the cluster."""
         return self.kind in ISOLATING and not self.failed
 
     @property
     def strains(self) -> bool:
-        """Whether its targets go on under a strain that may cost them their leadership or life."""
+        """Whether the fault only degrades its targets, which may still lose leadership or crash."""
         return self.kind not in ISOLATING and not self.failed
 
     @property
     def lo(self) -> float:
-        """When it began at the earliest."""
+        """The earliest time at which the fault may have begun."""
         return self.intended
 
     @property
     def hi(self) -> float:
-        """When it was over at the latest."""
+        """The latest time at which the fault ended, or infinity if it was not undone."""
         return math.inf if self.undone is None else self.undone.hi
 
 
 class Absence(Record, frozen=True):
-    """A node was away from ``lo`` to ``hi`` (infinite: to the end), and why.
+    """A period from ``lo`` to ``hi`` in which a node did not take part in the cluster.
 
-    ``back`` is when it could take part again at the earliest: what the others do from then on may
-    already be its doing.
-
-    ``kind`` is stop, kill, removal (it ended as it was removed from its cluster), crash, gone, host
-    loss (its host rebooted), start (it was not there before) or the kind of the fault.
-    ``peers`` are those it was cut off from; empty: from everybody.
+    Attributes:
+        hi: When the node had certainly returned, or infinity if it never did.
+        kind: The kind of the fault, or one of stop, kill, crash, gone (an unobserved exit), removal
+            (an exit after its removal from the cluster), host loss (a reboot) and start (the node
+            had not run before).
+        back: The earliest time at which the node could affect other nodes again.
+        peers: The nodes from which it was partitioned. Empty means all nodes.
     """
 
     node: str
@@ -90,21 +96,21 @@ class Absence(Record, frozen=True):
 
     @property
     def isolated(self) -> bool:
-        """Whether its process lived meanwhile."""
+        """Whether the node's process kept running, as in a pause or a partition."""
         return self.kind in ISOLATING
 
     @property
     def known(self) -> bool:
-        """Whether its beginning was seen."""
+        """Whether the start of the absence was observed."""
         return self.lo > -math.inf
 
     def concerns(self, other: str) -> bool:
-        """Whether it was away from another node's point of view."""
+        """Return whether the node was absent from the point of view of the node ``other``."""
         return other != self.node and (not self.peers or other in self.peers)
 
 
 def fault_spans(events: Iterable[tuple[int, ev.Event]]) -> list[FaultSpan]:
-    """Return the faults in these events, which come with their indices; in order."""
+    """Return the faults in a sequence of (journal index, event) pairs, in order."""
     found: dict[str, dict[str, object]] = {}
     for index, event in events:
         if isinstance(event, ev.FaultIntent):
@@ -132,13 +138,13 @@ def fault_spans(events: Iterable[tuple[int, ev.Event]]) -> list[FaultSpan]:
 
 
 def downtimes(processes: Mapping[str, list[NodeProcess]]) -> list[Absence]:
-    """Return every time that a node's process was down, in the order in which that began."""
+    """Return the periods in which a node's process was down, sorted by their start."""
     found = [absence for node in processes for absence in _down(node, processes[node])]
     return sorted(found, key=lambda absence: absence.lo)
 
 
 def absences(down: Sequence[Absence], faults: Iterable[FaultSpan]) -> Sequence[Absence]:
-    """Return every absence of every node, in the order in which they began."""
+    """Return the downtimes and the absences caused by faults, sorted by their start."""
     isolated = [absence for fault in faults for absence in _isolated(fault)]
     return sorted([*down, *isolated], key=lambda absence: absence.lo) if isolated else down
 
@@ -157,7 +163,7 @@ def _down(node: str, processes: Sequence[NodeProcess]) -> Iterator[Absence]:
 
 
 def _end(process: NodeProcess) -> tuple[float, str] | None:
-    """Return when a process began to end, and how."""
+    """Return when a process began to exit and the kind of absence, or None if it still runs."""
     if process.exited is not None:
         signalled = process.ending_signal
         if signalled is None:
@@ -170,7 +176,7 @@ def _end(process: NodeProcess) -> tuple[float, str] | None:
 
 
 def cause_of_loss(process: NodeProcess) -> str:
-    """Return what ended a process that nobody saw end, as far as that is known."""
+    """Return the kind of absence for a process whose exit was not observed."""
     if process.rebooted:
         return "host loss"
     if process.stop_intent is not None:
@@ -179,7 +185,7 @@ def cause_of_loss(process: NodeProcess) -> str:
 
 
 def _time_of_return(processes: Sequence[NodeProcess]) -> float:
-    """Return when a node was up again; one that was stopped while it recovered was not yet."""
+    """Return when the first of these processes was ready, or infinity if none was."""
     for process in processes:
         if process.ready is not None:
             return process.ready.t

@@ -1,8 +1,8 @@
-"""Which acknowledged writes a system may lose as it is configured: the last ones before a failover.
+"""Determine which acknowledged writes a system's configuration allows it to lose.
 
-Where a leader acknowledges writes before others have them, they are gone when another node takes over.
-That is a choice of whoever configured it, and no defect, as long as it keeps within its bounds: those
-that the settings promise, or else what a healthy replica may not have received yet.
+With asynchronous replication, a failover loses the writes that the new leader had not received.
+That is the operator's choice and not a defect, as long as the loss stays within a limit. The limit
+comes from the system's settings, or else from the normal lag of a healthy replica.
 """
 
 from __future__ import annotations
@@ -23,16 +23,18 @@ if TYPE_CHECKING:
 __all__ = ["AllowedLosses"]
 
 _UNDER_WAY = 1.0
-"""Seconds for what was on its way between two looks at the old leader."""
+"""Seconds of tolerance for writes that were in flight between two polls of the old leader."""
 
 
 class AllowedLosses:
-    """The writes that the failovers of a drill may have lost.
+    """The writes that the failovers and power failures of a drill are allowed to lose.
 
-    ``why`` says in words why they may, empty when none may be lost. ``limit`` is how many seconds before
-    the old leader was lost they may have been acknowledged, ``promised`` whether the settings say so.
-    ``why_forgotten`` says why a power failure may take writes. ``power_cuts`` are those of the drill, as
-    takeovers by nobody.
+    Attributes:
+        why: The reason why a failover may lose writes, or an empty string if it must not.
+        limit: The maximum age of a lost write when the old leader failed, in seconds.
+        configured: The limit comes from the system's settings instead of a default.
+        why_forgotten: The reason why a power failure may lose writes.
+        power_cuts: The drill's power failures, as takeovers without a new leader.
     """
 
     def __init__(
@@ -54,9 +56,9 @@ class AllowedLosses:
         self._forgets = math.inf if forgets is None else forgets
 
     def lost_with(self, write: WriteEnded) -> Takeover | None:
-        """Return the failover that explains why this write is gone, be it within the limit or not.
+        """Return the takeover or power failure that explains the loss of a write, if any.
 
-        Or the power failure: that explains only what is within its limit.
+        A takeover is returned even if the loss exceeds the limit. A power failure is not.
         """
         for one in self.power_cuts:
             if one.lost.lo - self._forgets <= write.t <= one.lost.hi:
@@ -67,12 +69,12 @@ class AllowedLosses:
         return None
 
     def until(self, one: Takeover) -> float:
-        """Return how long a leader that was replaced may go on acknowledging writes."""
+        """Return until when a replaced leader is allowed to acknowledge writes."""
         return max(one.lost.hi, one.alone) + self._after
 
     def _earliest(self, one: Takeover) -> float:
-        """Return since when the new leader may lack what the old one acknowledged."""
+        """Return the time of the oldest write that the new leader may be missing."""
         allowed, seen = one.lost.lo - self.limit, one.level - _UNDER_WAY
-        if math.isinf(one.ahead):  # it was not seen to lack anything
+        if math.isinf(one.ahead):  # the new leader was never observed to lag
             return allowed if self.promised else max(allowed, seen)
         return min(allowed, seen) if self.promised else seen

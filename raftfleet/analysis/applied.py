@@ -1,4 +1,4 @@
-"""How much each node said that it had applied, at any time of a drill."""
+"""Look up the applied index that each node reported at any time of a drill."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _NOWHERE: _Position = (-1, -1)
 
 
 class _Course:
-    """A position over time."""
+    """A time series of (term, applied index) positions."""
 
     def __init__(self) -> None:
         self._times: list[float] = []
@@ -28,17 +28,16 @@ class _Course:
         self._positions.append(position)
 
     def at(self, t: float) -> _Position:
-        """Return the position of that time, `_NOWHERE` before the first."""
+        """Return the position at time ``t``, or `_NOWHERE` before the first sample."""
         before = bisect_right(self._times, t)
         return self._positions[before - 1] if before else _NOWHERE
 
 
 class AppliedEntries:
-    """The last applied index of every node and group over time.
+    """The last applied index of every node and Raft group over time.
 
-    Where nodes may discard what they applied, to follow another leader, indices of different terms do
-    not compare: a leader that was replaced may show a higher one than its successor. There the term
-    comes first.
+    In systems that discard applied entries to follow a new leader, a deposed leader may report a
+    higher index than its successor. For them, positions are compared by term first.
     """
 
     def __init__(self, window: Window) -> None:
@@ -52,7 +51,7 @@ class AppliedEntries:
             most.add(view.t, max(position, most.at(view.t)))
 
     def has(self, node: str, by: float, at: float) -> bool:
-        """Whether a node said before ``at`` that it had applied all that anybody had ``by`` then."""
+        """Return whether, at time ``at``, a node had applied all that any node had at ``by``."""
         return bool(self._most) and all(
             self._own[node, group].at(at) >= most.at(by) for group, most in self._most.items()
         )

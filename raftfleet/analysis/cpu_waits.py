@@ -1,4 +1,4 @@
-"""For how long nodes could not run because others had their host's processors."""
+"""Measure how long nodes waited for a CPU on an overloaded host."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ __all__ = ["waited_for_a_processor"]
 def waited_for_a_processor(
     window: Window, nodes: Iterable[str], since: float, until: float, *, least: float
 ) -> str:
-    """Say who of these nodes waited longest between two moments, if for so many seconds at ``least``."""
+    """Describe the node that waited longest for a CPU in a period.
+
+    Return an empty string if it waited for less than ``least`` seconds.
+    """
     waited = dict.fromkeys(nodes, 0.0)
     for sample in window.of(ev.NodeBusy):
         if sample.node in waited and sample.t > since and sample.since < until:

@@ -1,7 +1,8 @@
-"""Nodes that started with empty data: what they showed before cannot be compared with what follows.
+"""Find nodes that started with empty data, which resets their terms and indices.
 
-Who emptied it does not matter: raftfleet wiped it, or found it empty when it started the node, or a
-node that others started showed every group at zero and did not log that it recovered anything.
+A node counts as wiped if raftfleet wiped it, or found its data empty when starting it. An
+externally started node counts as wiped if it reported every Raft group as empty and did not log a
+recovery.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ __all__ = [
 
 
 class Emptied(NamedTuple):
-    """A node whose data was gone at ``t``; ``ours``: raftfleet had removed it."""
+    """A node whose data was empty at time ``t``, and whether raftfleet had wiped it."""
 
     node: str
     t: float
@@ -36,9 +37,9 @@ class Emptied(NamedTuple):
 
 
 def emptied(window: Window) -> Iterator[Emptied]:
-    """Yield every node of a drill that began with empty data."""
+    """Yield each node that was wiped, or started with empty data, during a drill."""
     if not _any_sign(window):
-        return  # and the drill need not be folded for it
+        return  # avoids replaying the drill's events
     wiped: set[str] = set()
     started: dict[str, ev.NodeStarted] = {}
     held = {view.node: view.t for view in window.opening if holds_something(view.status)}
@@ -57,7 +58,7 @@ def emptied(window: Window) -> Iterator[Emptied]:
                     yield Emptied(event.node, event.at.lo, by_raftfleet=False)
                 wiped.discard(event.node)
             case ev.NodeExited():
-                started.pop(event.node, None)  # something else may start it next
+                started.pop(event.node, None)  # its next start may be external
             case ev.StatusSeen() if event.node in held and event.groups.keys() >= {*after.groups}:
                 last = held.pop(event.node)
                 known = event.node in started and started[event.node].empty is not None
@@ -66,7 +67,7 @@ def emptied(window: Window) -> Iterator[Emptied]:
 
 
 def _any_sign(window: Window) -> bool:
-    """Whether a node was wiped, found empty, or showed nothing."""
+    """Return whether any node was wiped, was found empty, or reported an empty status."""
     shown = (event.groups.values() for event in window.of(ev.StatusSeen))
     return (
         bool(window.of(ev.NodeWiped))
@@ -76,12 +77,12 @@ def _any_sign(window: Window) -> bool:
 
 
 def holds_something(status: GroupStatus) -> bool:
-    """Whether a node shows any data of a group."""
+    """Return whether a status shows any data: a term, log entries or voters."""
     return bool(status.term or status.last_log or status.last_applied or status.voters)
 
 
 def was_member(window: Window, node: str, t: float) -> bool:
-    """Whether a node had run before this time, or others had counted it among their voters."""
+    """Return whether a node had run, or had been reported as a voter, before time ``t``."""
     if any(process.began < t for process in window.processes.get(node, ())):
         return True
     views = (view for view in (*window.opening, *window.turns) if view.t <= t)
@@ -89,7 +90,7 @@ def was_member(window: Window, node: str, t: float) -> bool:
 
 
 class _Empty(NamedTuple):
-    """A node had no data from ``lo`` until it ran again at ``hi``."""
+    """A period in which a node had no data, from ``lo`` until it started again at ``hi``."""
 
     node: str
     lo: float
@@ -99,9 +100,9 @@ class _Empty(NamedTuple):
 def unrecorded_generations(
     window: Window, emptied: Sequence[Emptied]
 ) -> list[ev.ClusterGeneration]:
-    """Return the generations that began in a drill though no event says so.
+    """Return synthetic events for wipes of the whole cluster that the journal does not record.
 
-    Each begins when the first node ran again after all had been emptied.
+    A new generation of data begins when the first node starts after all nodes were wiped.
     """
     empty = [_empty(window, one) for one in emptied]
     reported = [event.t for event in window.of(ev.ClusterGeneration)]

@@ -1,4 +1,4 @@
-"""Departures: the nodes that left in a drill, because they ended or were cut off."""
+"""Find the nodes that left the cluster during a drill, by exiting or being isolated."""
 
 from __future__ import annotations
 
@@ -25,10 +25,15 @@ __all__ = ["Departure", "departures"]
 
 
 class Departure(Record):
-    """A node that left in the drill, and what it led when that began.
+    """A node that left the cluster during a drill.
 
-    ``gone`` is when its process was gone, or when contact with it ended; ``back`` when it could
-    lead again at the earliest, None when it never could. ``unseen``: nobody saw when it ended.
+    Attributes:
+        opens: When the departure began, for example when the signal was sent.
+        gone: When the process exited, or when contact with the node ended.
+        back: The earliest time at which it could be leader again, or None if it never returned.
+        isolated: The node was paused or partitioned, and its process kept running.
+        unseen: The exit of its process was not observed.
+        leads: The term of each Raft group of which it was leader when the departure began.
     """
 
     node: str
@@ -43,14 +48,14 @@ class Departure(Record):
     """Its next process was not started by raftfleet, so ``back`` is only a lower bound."""
 
     def is_back(self, event: ev.StatusSeen) -> bool:
-        """Whether the node said this after it came back, not before or meanwhile."""
+        """Return whether the node sent this status after it had returned."""
         if self.back is not None and event.t >= self.back and not self.restart_unseen:
             return True
         return not self.isolated and event.since >= self.gone.hi
 
 
 def departures(window: Window) -> Iterator[Departure]:
-    """Yield every node that left in the drill, in the order in which that began."""
+    """Yield every departure of a drill, sorted by its start."""
     found = [
         _ended(process, _following(window, process))
         for process in window.present
@@ -72,7 +77,7 @@ def _following(window: Window, process: NodeProcess) -> list[NodeProcess]:
 
 
 def _ended(process: NodeProcess, following: list[NodeProcess]) -> Departure:
-    assert process.exited is not None  # noqa: S101 - the caller asks only for those
+    assert process.exited is not None  # noqa: S101 - checked by the caller
     back = following[0].began if following else None
     restart_unseen = bool(following) and following[0].started is None
     signalled = process.ending_signal
@@ -87,7 +92,8 @@ def _ended(process: NodeProcess, following: list[NodeProcess]) -> Departure:
             restart_unseen=restart_unseen,
         )
     cause = "kill" if plain_signal(signalled.signal) == "KILL" else "stop"
-    # A signal that it survived is a separate episode: it may have led for long afterwards.
+    # Skip the signals that the process survived, because it may have remained leader long after
+    # them.
     outlived = sum(signal.not_exited is not None for signal in process.signals)
     first = min(outlived, len(process.signals) - 1)
     return Departure(
@@ -101,7 +107,7 @@ def _ended(process: NodeProcess, following: list[NodeProcess]) -> Departure:
 
 
 def _vanished(process: NodeProcess, found_gone: float, following: list[NodeProcess]) -> Departure:
-    """Nobody saw it end: it was gone some time after its last word."""
+    """Return the departure of a process that exited unobserved after it was last seen."""
     opens = (
         process.last_seen
         if process.stop_intent is None

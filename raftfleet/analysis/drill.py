@@ -1,4 +1,4 @@
-"""The facts of a drill: everything its checks ask, worked out once and only when it is asked."""
+"""The facts of one drill, on which checks are based. Each is computed on first use."""
 
 from __future__ import annotations
 
@@ -37,16 +37,16 @@ __all__ = ["DrillFacts", "drills_of"]
 
 
 class DrillFacts(Window, frozen=True, dict=True, weakref=True):
-    """What happened in one drill."""
+    """A drill's `Window`, extended by derived facts such as failovers and outages."""
 
     @cached_property
     def blind_spots(self) -> ObservationGaps:
-        """When nodes were not seen, though nothing says that they were away."""
+        """The periods in which nodes did not respond although they were not known to be absent."""
         return ObservationGaps(self)
 
     @cached_property
     def outages(self) -> tuple[Outage, ...]:
-        """When no write was acknowledged, through each node and through any."""
+        """The write outages through each node, and those of the whole cluster."""
         return tuple(outages(self, self.blind_spots))
 
     @cached_property
@@ -68,42 +68,42 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
 
     @cached_property
     def applied_changes(self) -> tuple[AppliedChanges, ...]:
-        """What became of changes through the API servers of Kubernetes."""
+        """The results of `kubectl apply` through each Kubernetes API server."""
         return tuple(applied_changes(self))
 
     @cached_property
     def emptied(self) -> tuple[Emptied, ...]:
-        """The nodes that began with empty data in the drill."""
+        """The nodes that were wiped, or started with empty data, during the drill."""
         return tuple(emptied(self))
 
     @cached_property
     def leadership_changes(self) -> LeadershipChanges:
-        """What happened to leadership."""
+        """The failovers and other leadership changes of the drill."""
         return leadership_changes(self, self.blind_spots)
 
     @cached_property
     def caught_up(self) -> Mapping[int, Interval]:
-        """When each process had caught up that was ready in the drill, by its index."""
+        """When each restarted process had caught up, by the journal index of the process."""
         return catch_ups(self)
 
     @cached_property
     def upgrades(self) -> Upgrades:
-        """The nodes that were given another program or other settings."""
+        """The upgrades and rollbacks of individual nodes."""
         return upgrades(self, self.outages)
 
     @cached_property
     def read_rounds(self) -> list[ReadRound]:
-        """What was read of the nodes' stores, round by round."""
+        """The rounds in which the nodes' local data was read back."""
         return rounds(self)
 
     @cached_property
     def log_lines(self) -> Sequence[LogLines]:
-        """What the nodes logged, by kinds of lines."""
+        """The nodes' log lines, grouped by node and kind."""
         return tuple(log_lines(self))
 
     @cached_property
     def allowed_losses(self) -> AllowedLosses:
-        """The acknowledged writes that the system may lose, as it is configured."""
+        """The acknowledged writes that the system's configuration allows it to lose."""
         may_lose = self.cluster.may_lose if self.cluster else None
         changes = takeovers(self, self.leadership_changes) if may_lose else []
         may_forget = self.cluster.may_forget if self.cluster else None
@@ -116,17 +116,17 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
 
     @cached_property
     def stores_checked(self) -> StoresChecked:
-        """What the nodes' stores lack of all that was written until the drill's end."""
+        """The result of comparing the nodes' local data with all writes so far."""
         return check_stores(
             self, self.read_rounds, self.run.writes, self.allowed_losses, self.leadership_changes
         )
 
 
 def drills_of(run: Run, first: int = 0, until: int | None = None) -> Iterator[DrillFacts]:
-    """Yield the drills of a run in order, or those from one number to another, each event folded once.
+    """Yield the facts of the drills numbered ``first`` up to ``until``, in order.
 
-    Judge one before the next: `Run.writes` grows over the run and stands as
-    it was at the drill's end only until then.
+    Finish judging each drill before requesting the next. `Run.writes` is shared, and reflects the
+    end of a drill only until the iteration continues.
     """
     events, cluster_state, position = run.journal.events, ClusterState(), 0
     for number, span in enumerate(run.journal.spans[:until]):
@@ -141,7 +141,7 @@ def drills_of(run: Run, first: int = 0, until: int | None = None) -> Iterator[Dr
             cluster_state = facts.after
         run.writes.add(facts.afterwards)
         cluster_state, position = fold(facts.afterwards, cluster_state), span.until
-        del facts  # or two drills would be in memory at once
+        del facts  # keeps only one drill in memory
 
 
 def _facts(run: Run, span: Span, before: ClusterState) -> DrillFacts:

@@ -1,9 +1,9 @@
-"""How processes ended, and the class of each exit.
+"""Classify the exits of processes as graceful, slow, forced, killed or crashed.
 
-Where a system may end itself by force, status 0 alone proves nothing. So the latency and the lines of
-the log decide with it, and where the log is missing, or shows only warnings, there is no class but
-`unknown`. A system that has no watchdog exits with 0 only when it has shut down. Some programs end with
-a status of their own when they were asked to stop; that is proof enough if their log says nothing about it.
+If a system has a shutdown watchdog that forces an exit, status 0 alone proves nothing. The exit
+latency and the log then decide, and the class is `unknown` if the log is missing or contains only
+warnings. Without a watchdog, status 0 proves a graceful shutdown. Some programs use another status
+for a requested stop, which is sufficient proof if they define no shutdown log lines.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ _SHUTDOWN_LINES = ("shutdown_requested", "terminating")
 
 
 class ExitClass(enum.StrEnum):
-    """The kinds of exit; `unknown` where the evidence for any is missing."""
+    """The class of an exit. `NONE` means no exit, and `UNKNOWN` means too little evidence."""
 
     GRACEFUL = "graceful"
     SLOW = "slow"
@@ -44,13 +44,16 @@ class ExitClass(enum.StrEnum):
 
 
 class Exit(Record, frozen=True):
-    """One exit, or one signal that was not followed by any.
+    """The exit of a process, or a signal after which the process did not exit.
 
-    ``latency`` is seconds from the signal to the process being gone (how long was waited, for
-    class `none`), None for an exit nobody asked for. ``signal`` is the name without SIG, empty
-    when nobody sent one. ``late``: the signal came before the node was ready. ``why`` says what
-    the class rests on, or which evidence is missing. ``hint`` is what to do about that.
-    ``index`` is the index of the exit's event.
+    Attributes:
+        index: The position of the exit event in the journal.
+        signal: The signal's name without SIG, or an empty string if none was sent.
+        latency: Seconds from the signal to the exit, or the time waited if there was no exit. None
+            if no signal was sent.
+        why: The evidence for the class, or the evidence that is missing.
+        late: The signal arrived during startup, so the exit is allowed to be late.
+        hint: How to obtain the missing evidence.
     """
 
     node: str
@@ -67,7 +70,7 @@ class Exit(Record, frozen=True):
 
 
 def plain_signal(name: str) -> str:
-    """Return a signal's name as people type it: INT for SIGINT."""
+    """Return a signal's name without its prefix, such as INT for SIGINT."""
     return name.upper().removeprefix("SIG")
 
 
@@ -76,7 +79,7 @@ def exits_of(
     cluster: ev.ClusterDescribed | None,
     processes: Mapping[str, list[NodeProcess]],
 ) -> list[Exit]:
-    """Return every exit of a run, in the order they were written."""
+    """Return every exit of a run, in journal order."""
     found = [
         exit_
         for node_processes in processes.values()
@@ -100,7 +103,7 @@ def _exits(
 
 def _not_exited(process: NodeProcess, sent: Signal) -> Exit:
     event = sent.not_exited
-    assert event is not None  # noqa: S101 - the caller asks only for those
+    assert event is not None  # noqa: S101 - checked by the caller
     name = plain_signal(event.signal)
     why = f"still running {event.waited:.1f} s after SIG{name}"
     if event.sigign and _ignores(event.sigign, name):
@@ -120,7 +123,7 @@ def _not_exited(process: NodeProcess, sent: Signal) -> Exit:
 
 
 def _ignores(sigign: str, name: str) -> bool:
-    """Whether the mask of /proc/PID/status (hexadecimal, bit 0 is signal 1) holds a signal."""
+    """Return whether a hexadecimal SigIgn mask contains a signal. Bit 0 is signal 1."""
     try:
         return bool(int(sigign, 16) >> (_number(name) - 1) & 1)
     except ValueError:
@@ -166,12 +169,12 @@ def _ended(
 
 
 def _came_early(process: NodeProcess, signalled: ev.NodeSignalled) -> bool:
-    """Whether the signal came while the node was still starting up."""
+    """Return whether the signal arrived while the node was still starting."""
     return process.started is not None and not process.ready_before(signalled)
 
 
 class _Class(NamedTuple):
-    """A class, what it rests on, and what to do where that is missing."""
+    """An exit class with its evidence, and a hint if evidence is missing."""
 
     kind: ExitClass
     why: str
@@ -179,7 +182,7 @@ class _Class(NamedTuple):
 
 
 class _Case(Record, frozen=True):
-    """Everything that decides the class of an exit."""
+    """The evidence from which one exit is classified."""
 
     logs: LogEvidence
     cluster: ev.ClusterDescribed | None
@@ -225,13 +228,13 @@ class _Case(Record, frozen=True):
         return self._without_lines(status, kept, gap)
 
     def _without_lines(self, status: int | None, kept: str, gap: LogGap | None) -> _Class:
-        """Judge an exit whose log shows no whole shutdown; perhaps it could not show any."""
+        """Classify an exit for which the log does not show a complete shutdown."""
         silent = self.logs.silent(self.process.node)
         contradicts = bool(self._wanted) and not (gap or silent)
         if self._proves(status, contradicts=contradicts):
             return self._in_time()
         if self._by_our_signal:
-            # A program may shut down and then send itself the signal again, so that its parent sees it.
+            # A program may shut down cleanly and then re-raise the signal for its parent to see.
             kept = f"SIG{self.signal} terminated it, either before or after a graceful shutdown"
         elif status == 0:
             kept = "status 0 alone does not prove a graceful shutdown"
@@ -255,21 +258,21 @@ class _Case(Record, frozen=True):
         return _Class(kind, text)
 
     def _proves(self, status: int | None, *, contradicts: bool) -> bool:
-        """Whether the exit status alone proves that a node shut down.
+        """Return whether the exit status alone proves a graceful shutdown.
 
-        ``contradicts``: the log would show the shutdown, and does not.
+        ``contradicts`` is true if the log should show the shutdown but does not.
         """
         if status is None or self.cluster is None:
             return False
         if status == 0:
             return not self._may_force
-        if status < 0:  # it sends itself the signal again, or ends as if it did
+        if status < 0:  # the process re-raised the signal, or exited with 128 plus its number
             return self._graceful_status < 0 and not (contradicts or (self._wanted and self.late))
         return not self._wanted
 
     @property
     def _may_force(self) -> bool:
-        """Whether a node may end itself by force, which looks like an exit from outside."""
+        """Whether the system can force its own exit, which looks graceful from outside."""
         return self.cluster is not None and (
             self.cluster.watchdog is not None or "forced" in self.cluster.markers
         )
@@ -280,7 +283,7 @@ class _Case(Record, frozen=True):
 
     @property
     def _graceful_status(self) -> int:
-        """The status of a graceful exit, as it is recorded: 143 as -15, like that of a signal."""
+        """The status of a graceful exit as the journal records it, such as -15 for 143."""
         status = self.cluster.exit_status if self.cluster else 0
         return 128 - status if status > 128 else status
 
@@ -294,11 +297,11 @@ class _Case(Record, frozen=True):
 
     @property
     def _wanted(self) -> list[str]:
-        """The meanings of the lines that prove a shutdown, as far as the system names them."""
+        """The log markers that prove a graceful shutdown, as far as the system defines them."""
         return [name for name in _SHUTDOWN_LINES if self.cluster and name in self.cluster.markers]
 
     def _in_time(self) -> _Class:
-        """Return the class of an exit that was in order."""
+        """Classify a clean shutdown as graceful or slow, depending on its latency."""
         bound = self.cluster.exit_bound if self.cluster else math.inf
         if self.latency is not None and self.latency.lo > bound and not self.late:
             return _Class(ExitClass.SLOW, f"over the limit of {bound:g} s")

@@ -1,8 +1,9 @@
-"""How many acknowledged writes each failover lost, and how old they were.
+"""Count the acknowledged writes that each failover lost, and determine their age.
 
-What no node has any more is seen in their stores. Where a key was written again later, only the order
-shows it: what a new leader has is the beginning of what the old one had, so it lacks whatever came
-after the first write that it lacks. It also lacks what the old one acknowledged from then on by itself.
+Reading the nodes back reveals lost writes, unless their keys were overwritten later. Such losses
+are inferred from the order of writes. A new leader's log is a prefix of the old leader's, so all
+writes after the first missing one are lost too. So are the writes that the old leader
+acknowledged after it was replaced.
 """
 
 from __future__ import annotations
@@ -24,12 +25,13 @@ __all__ = ["FailoverLoss", "discarded_and_overwritten", "failover_losses"]
 
 
 class FailoverLoss(Record, frozen=True):
-    """The writes that were lost in a takeover, or by a power failure.
+    """The writes that were lost in one takeover or power failure.
 
-    ``count`` is the number of acknowledged operations, so several writes to one key all count.
-
-    ``oldest`` is how many seconds before the old leader was lost the first of them was acknowledged, 0 if
-    that was later. ``allowed``: that is within the limit.
+    Attributes:
+        count: The number of acknowledged operations. Several writes to one key all count.
+        oldest: The age of the oldest lost write when the old leader failed, in seconds. It is 0 if
+            all lost writes were acknowledged later.
+        allowed: That age is within the limit.
     """
 
     takeover: Takeover

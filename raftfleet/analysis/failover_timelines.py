@@ -1,6 +1,7 @@
-"""The timeline of each failover: every stamp from the signal to the victim's being back, on one clock.
+"""Build the timeline of each failover, from the signal until the target node has caught up.
 
-A stamp is None where something did not happen, or nobody saw when.
+All times are on the controller's clock. A time is None if the stage did not occur or was not
+observed.
 """
 
 from __future__ import annotations
@@ -25,10 +26,12 @@ __all__ = ["GroupMoved", "Timeline", "timelines"]
 
 
 class GroupMoved(Record, frozen=True):
-    """How one group went from its leader to the next.
+    """The stages of one Raft group's election of a new leader.
 
-    ``raised`` is when a survivor first showed a higher term, ``elected`` when one led in it, and
-    ``agreed`` when a majority of the live voters named it.
+    Attributes:
+        raised: When a surviving node first reported a higher term.
+        elected: When a surviving node first reported itself as leader.
+        agreed: When a majority of the live voters reported that leader.
     """
 
     group: str
@@ -41,13 +44,15 @@ class GroupMoved(Record, frozen=True):
 
 
 class Timeline(Record, frozen=True):
-    """What happened around one departure of a leader, all on our clock.
+    """The events around one departure of a leader, on the controller's clock.
 
-    ``gone`` is when its process was gone, or when contact with it ended. ``last_write`` is the
-    last that was acknowledged before, ``first_writes`` the first one after, through each node;
-    a write happened somewhere between its sending and its answer. ``started``, ``ready`` (it held
-    all its ports) and ``caught_up`` are of the victim's next process; it has caught up when it is
-    ready and has applied what every leader had by then.
+    Attributes:
+        gone: When the leader's process exited, or when contact with it ended.
+        last_write: The last acknowledged write before that, from its request to its response.
+        first_writes: The first acknowledged write after that, through each node.
+        started: When the target node's next process was started.
+        ready: When that process listened on all its ports.
+        caught_up: When it had applied the entries that the leaders had when it became ready.
     """
 
     victim: str
@@ -63,7 +68,7 @@ class Timeline(Record, frozen=True):
 
     @property
     def rejoin(self) -> Interval | None:
-        """Seconds from the start of the victim's next process until it had caught up."""
+        """Seconds from the restart of the target node until it had caught up."""
         if self.started is None or self.caught_up is None:
             return None
         return self.caught_up.minus(self.started)
@@ -132,12 +137,12 @@ def _moved(window: DrillFacts, one: Failover) -> GroupMoved:
 
 
 def _after(start: Interval, passed: Interval | None) -> Interval | None:
-    """Return the moment that lies so long after another; the reverse of `Interval.minus`."""
+    """Return the time that lies ``passed`` after ``start``, reversing `Interval.minus`."""
     return None if passed is None else Interval(passed.lo + start.hi, passed.hi + start.lo)
 
 
 class _Acknowledged:
-    """The acknowledged writes of a drill, by when they were sent."""
+    """The acknowledged writes of a drill, indexed by the time at which they were sent."""
 
     def __init__(self, window: DrillFacts) -> None:
         writes = sorted(window.of(ev.WriteEnded), key=lambda write: write.sent)
@@ -155,9 +160,9 @@ class _Acknowledged:
         }
 
     def around(self, gone: Interval) -> tuple[Interval | None, dict[str, Interval | None]]:
-        """Return the last write before a leader was gone and the first after, through each node.
+        """Return the last write before a leader left, and the first one after it per node.
 
-        Only what was sent when the leader was gone was certainly taken by the next.
+        Only a write that was sent after the leader had left was certainly handled by its successor.
         """
         before = bisect_left(self._sent, gone.hi)
         last = _interval(self._latest[before - 1]) if before else None

@@ -1,8 +1,8 @@
-"""What a failover is: a group's way from a leader that departed to the next one.
+"""Find and measure the failovers and other leadership changes of a drill.
 
-Counted from the moment the leader's process was gone, or from its last contact when it was paused
-or cut off, to the first poll in which a survivor says it leads at a higher term. Groups move one
-by one. `leadership_changes` finds them in a journal.
+A failover starts when the leader's process exits, or at the last contact with a paused or
+partitioned leader. It ends at the first poll in which a surviving node reports itself as leader
+in a higher term. Each Raft group is measured separately.
 """
 
 from __future__ import annotations
@@ -45,24 +45,27 @@ __all__ = [
 
 STORELESS = "the DCS itself had no leader shortly before"
 LOST = "loss of contact"
-"""The cause of a failover from a leader that was not seen when another took over."""
+"""The cause of a failover in which the old leader was unresponsive for an unknown reason."""
 
 PROCESS_KILL = "kill-process"
-"""The fault, and the cause of a failover, that takes one of its processes from a leader that stays."""
+"""The fault, and cause of a failover, that kills only one of a node's processes."""
 
 CAUSES = (
     *("stop", "kill", PROCESS_KILL, "removal", "crash", "gone", "host loss", LOST),
     *sorted(ISOLATING),
 )
-"""All causes of a failover."""
+"""All possible values of `Failover.cause`."""
 
 
 class Outcome(enum.StrEnum):
-    """What happened to a group after its leader departed.
+    """The result for a Raft group after its leader departed.
 
-    Only `elected` is a measured failover. `censored`: nobody led when watching ended, or when the
-    old leader was back after more time than the system promises. `not exercised`: it was back sooner,
-    before anybody else led. `no quorum`: the voters that were left could not elect anybody.
+    Attributes:
+        ELECTED: Another node was elected. Only this outcome is a complete measurement.
+        CENSORED: No node was elected before observation ended, or before the old leader returned
+            after more than the expected failover time.
+        NOT_EXERCISED: The old leader returned before an election was due.
+        NO_QUORUM: Too few voters were left to elect a leader.
     """
 
     ELECTED = "elected"
@@ -72,7 +75,7 @@ class Outcome(enum.StrEnum):
 
 
 class Failover(Record, frozen=True):
-    """A group's way from one leader to the next."""
+    """One Raft group's transition from a departed leader, ``victim``, to its successor."""
 
     victim: str
     group: str
@@ -81,29 +84,28 @@ class Failover(Record, frozen=True):
     old_term: int
     outcome: Outcome
     counted_from: Interval
-    """On our clock."""
+    """When the failover began, on the controller's clock."""
     elected: Interval | None = None
-    """Seconds until a survivor led; without an upper end when that had not happened."""
+    """Seconds until a successor was elected. The upper bound is infinite if none was."""
     agreed: Interval | None = None
-    """Seconds until a majority of the live voters named it."""
+    """Seconds until a majority of the live voters reported the new leader."""
     new_leader: str | None = None
     new_term: int | None = None
     predicted: Interval | None = None
-    """What the system's timing promises for this number of elections; None when it promises
-    nothing."""
+    """The expected range for this number of elections, or None if the timeouts are unknown."""
     t: float | None = None
     counts_from: str = "exit"
-    """What the seconds count from: exit or last contact."""
+    """The event at which the failover began: "exit" or "last contact"."""
     unseen: bool = False
-    """Nobody saw the old leader leave, so its duration violates no limit."""
+    """The old leader's departure was not observed, so the duration cannot violate a limit."""
     elections: int = 0
-    """How many it took: more than one means split votes."""
+    """The number of elections. More than one indicates split votes."""
     unobserved: bool = False
     """An observation gap widened ``elected``, or hid whether another node was elected at all."""
 
     @property
     def versus_promise(self) -> str:
-        """Where the time lies: below, inside or above the expected range; empty if that is unknown."""
+        """Whether the duration is "below", "inside" or "above" the expected range; "" if unknown."""
         if self.elected is None or self.predicted is None or self.outcome is not Outcome.ELECTED:
             return ""
         if self.elected.hi < self.predicted.lo:
@@ -115,12 +117,13 @@ class Failover(Record, frozen=True):
 
 
 class Move(Record, frozen=True):
-    """A group whose healthy leader was deposed, or had to be elected anew.
+    """An election that deposed or re-elected a healthy leader.
 
-    ``returned`` names the nodes that had come back in the drill before, ``cause`` how the last of
-    them had been away. ``unseen`` names those that we had lost sight of shortly before: what they
-    did then may be the reason. ``storeless``: shortly before, the store that chooses the leader had none
-    itself, and that is the reason.
+    Attributes:
+        returned: The nodes that had returned from an absence earlier in the drill.
+        cause: The last of those absences, such as "partition of n2".
+        unseen: The nodes that did not respond shortly before, and so may have caused the election.
+        storeless: The DCS had no leader shortly before, which explains the election.
     """
 
     group: str
@@ -136,7 +139,7 @@ class Move(Record, frozen=True):
 
 
 class Deposed(NamedTuple):
-    """Another node replaced a leader that had not left; it was first seen to lead within ``at``."""
+    """The replacement of a leader that had not departed. ``new`` was elected within ``at``."""
 
     group: str
     old: str
@@ -145,9 +148,9 @@ class Deposed(NamedTuple):
 
 
 class NodeLeft(NamedTuple):
-    """A node that left: the groups it led then, and whether it was paused or cut off.
+    """A departed node, the Raft groups of which it was leader, and whether it was only isolated.
 
-    Where every node takes writes, each counts as one that led.
+    In a leaderless system, every node counts as leader of all groups.
     """
 
     node: str
@@ -156,7 +159,7 @@ class NodeLeft(NamedTuple):
 
 
 class WentOn(NamedTuple):
-    """A leader that rightly went on, though the other nodes or the store could not be reached."""
+    """A leader that correctly kept its role while partitioned from its peers or from the DCS."""
 
     node: str
     group: str
@@ -165,12 +168,16 @@ class WentOn(NamedTuple):
 
 
 class LeadershipChanges(Record):
-    """All that happened to leadership in one drill.
+    """All leadership changes of one drill.
 
-    ``unknown`` lists (victim, group) where nothing says whether the victim led the group.
-    ``departed`` names each node that left, ``deposed`` the leaders that were replaced and had not left, be
-    they healthy or under the strain of a fault. ``went_on`` are leaders without which the
-    others did for longer than a failover takes, and that did not have to be replaced.
+    Attributes:
+        failovers: One entry for each Raft group whose leader departed.
+        retained: Leaders that were partitioned for longer than a failover takes, and were allowed
+            to keep their role.
+        moves: Elections that deposed or re-elected a healthy leader.
+        deposed: Leaders, healthy or degraded by a fault, that were replaced without departing.
+        unknown: The (node, Raft group) pairs for which a departed node's role is unknown.
+        departed: All nodes that departed.
     """
 
     failovers: list[Failover] = field(default_factory=list)
@@ -187,11 +194,11 @@ class LeadershipChanges(Record):
 
 _NO_VOTE = (-1, 0, "")
 _POLL_GAP = 1.0
-"""Seconds between two status responses from which on an election counts as not observed."""
+"""An election counts as unobserved if the status responses around it are further apart."""
 
 
 class _PendingFailover(Record):
-    """A failover that is not decided yet."""
+    """A failover whose outcome is not known yet."""
 
     departure: Departure
     group: str
@@ -202,13 +209,13 @@ class _PendingFailover(Record):
 
     @property
     def one_is_behind(self) -> bool:
-        """Whether the survivors' logs differed in length: the shorter one has to wait longer."""
+        """Whether the survivors' logs differ in length. A node with a shorter log cannot win."""
         return len(set(self.logs.values()) - {None}) > 1
 
     def note(self, node: str, status: GroupStatus | None) -> None:
-        """Keep whether the old leader still says that it leads, and how long the logs of the others are.
+        """Record whether the old leader has stepped down, or a survivor's last log index.
 
-        Of the others only what they say before they have heard of the new leader's entries.
+        Only indices of the old term are recorded, before entries of the new leader can arrive.
         """
         if status is None:
             return
@@ -219,12 +226,12 @@ class _PendingFailover(Record):
 
 
 def leadership_changes(window: Window, blind_spots: ObservationGaps) -> LeadershipChanges:
-    """Return what happened to leadership in a drill."""
+    """Return the failovers and other leadership changes of a drill."""
     return _Tracker(window, blind_spots).run()
 
 
 class _Tracker:
-    """Follows every group's leadership through the drill."""
+    """Tracks the leader of every Raft group through the events of a drill."""
 
     def __init__(self, window: Window, blind_spots: ObservationGaps) -> None:
         self._window = window
@@ -278,7 +285,7 @@ class _Tracker:
         self._found.departed.append(left)
         for group, term in departure.leads.items():
             if any((one.departure.node, one.group) == (node, group) for one in self._pending):
-                continue  # it had been paused or cut off before it ended: contact ended then
+                continue  # an earlier pause or partition already started this failover
             one = _PendingFailover(departure, group, term)
             for name in cluster_state.nodes:
                 one.note(name, cluster_state.status(name, group))
@@ -298,7 +305,7 @@ class _Tracker:
         old, old_term = self._leaders.get(group, ("", -1))
         if (old, old_term) == (event.node, term) and not self._pending:
             self._left.discard((old, group))
-            return  # it leads as before
+            return  # the leader is unchanged
         vote, old_vote = before.vote(event.node, term), before.vote(old, old_term)
         for one in [one for one in self._pending if one.group == group]:
             if self._decided(one, event, term, before):
@@ -315,11 +322,11 @@ class _Tracker:
         self._leaders[group] = (event.node, term)
 
     def _is_departing(self, event: ev.StatusSeen, group: str) -> bool:
-        """Whether the claim is one of the leader that is on its way out, not of its next process."""
+        """Return whether this status comes from a leader whose failover is still pending."""
         return any(one.group == group and one.departure.node == event.node for one in self._pending)
 
     def _outvoted(self, event: ev.StatusSeen, group: str, term: int) -> bool:
-        """Give a failover to a greater vote of the same term that came before all had agreed."""
+        """Reassign a failover to a higher vote in the same term that came before nodes agreed."""
         for position in self._agreeing:
             failover = self._found.failovers[position]
             if (failover.group, failover.new_term) == (group, term):
@@ -376,7 +383,7 @@ class _Tracker:
         )
 
     def _earliest_election(self, one: _PendingFailover, event: ev.StatusSeen, term: int) -> float:
-        """Return when the first successor was elected at the earliest: it may have gone unobserved."""
+        """Return the earliest time at which a first, possibly unobserved, successor was elected."""
         gaps = self._holes
         if term > one.term + 1:
             nodes = self._blind_spots.nodes
@@ -389,9 +396,9 @@ class _Tracker:
         return min([event.since, *(lo for lo, _ in within(gaps, one.departure.gone.lo, event.t))])
 
     def _went_on(self, one: _PendingFailover, until: float) -> bool:
-        """Whether a leader kept its lead though the other nodes could not reach it, and note that.
+        """Return whether a partitioned leader was allowed to keep its role, and record it if so.
 
-        One that does not reach the store that chooses leaders gives up, and another takes over.
+        A leader that cannot reach the DCS normally steps down, and is then not retained.
         """
         departure, timing = one.departure, self._cluster_timing
         cut = departure.isolated and departure.cause not in FREEZING and not one.gave_up
@@ -406,7 +413,7 @@ class _Tracker:
         return True
 
     def _returned(self, one: _PendingFailover, event: ev.StatusSeen, term: int) -> Failover:
-        """Record a leader that leads again: it was back too early, or nobody had taken over in time."""
+        """Return the failover of a departed leader that is leader again without a successor."""
         departure, gone = one.departure, one.departure.gone
         predicted = self._predicted(term - one.term, one, event.t)
         away = (event.since if departure.back is None else departure.back) - gone.hi
@@ -417,7 +424,7 @@ class _Tracker:
             return replace(self._record(one, Outcome.NO_QUORUM), unobserved=unobserved)
         longest = predicted.hi if predicted else reaction_of(None)
         if away <= longest or hidden:
-            # An isolated leader does not learn of a successor at once, so its term proves nothing.
+            # An isolated leader learns of a successor only later, so its term proves nothing.
             unobserved = hidden and (term > one.term or departure.isolated)
             return replace(self._record(one, Outcome.NOT_EXERCISED), unobserved=unobserved)
         elected = Interval(away, float("inf"))
@@ -426,7 +433,7 @@ class _Tracker:
     def _may_have_moved_unseen(
         self, one: _PendingFailover, event: ev.StatusSeen, term: int
     ) -> bool:
-        """Whether nobody saw if others led in between, or if this one led before the old one went."""
+        """Return whether an observation gap may hide an intermediate leader or earlier election."""
         gone = one.departure.gone
         unseen = overlapping(self._blind_spots.nodes, gone.lo, event.t)
         if term > one.term + 1 and {*unseen} - {event.node, one.departure.node}:
@@ -485,7 +492,7 @@ class _Tracker:
     def _replaced_without_a_process(
         self, event: ev.StatusSeen, group: str, old: tuple[str, int], before: ClusterState
     ) -> bool:
-        """Take a leader that had lost one of its processes for one that was away."""
+        """Record a failover if one of the old leader's processes was killed. Return whether so."""
         node, term = old
         for fault in self._window.strains:
             killed = fault.confirmed if fault.kind == PROCESS_KILL else None
@@ -504,7 +511,7 @@ class _Tracker:
         since: float,
         before: ClusterState,
     ) -> None:
-        """Take a leader that was replaced while nobody saw it for one that was away."""
+        """Record a failover for a leader that was replaced while it was not responding."""
         node, term = old
         lo = next(lo for lo, hi in self._blind_spots.nodes[node] if lo < event.t and since < hi)
         missed = [e.t for e in self._window.of(ev.StatusMissed) if e.node == node and e.t >= lo]
@@ -533,7 +540,10 @@ class _Tracker:
             one.out_of_quorum = one.out_of_quorum or not _can_elect(after, one)
 
     def _last_seen_leaderless(self, departure: Departure) -> float:
-        """Return until when it was seen that nobody led; a node that was started unseen may lead on."""
+        """Return until when the Raft group was observed to have no leader.
+
+        If the old leader was restarted unobserved, it may have been leader again since that start.
+        """
         node, unseen = departure.node, self._blind_spots
         started = [e.t for e in self._window.of(ev.NodeStartIntent) if e.node == node]
         back = [t for t in started if t >= departure.gone.lo and unseen.at_end(node)]
@@ -541,10 +551,12 @@ class _Tracker:
         return min([unseen.last_full_view(but=node), *back, *holes])
 
     def _close(self, one: _PendingFailover, end: float) -> None:
-        """Record a failover that nobody had completed when the others were last seen."""
+        """Record a failover that was still incomplete when the survivors were last observed."""
         gone = one.departure.gone
         outcome = Outcome.NO_QUORUM if one.out_of_quorum else Outcome.CENSORED
-        elections = 1 if end >= self._window.end else 2  # nobody saw whether the first was lost
+        elections = (
+            1 if end >= self._window.end else 2
+        )  # an unobserved first election may have failed
         self._found.failovers.append(
             replace(
                 self._record(one, outcome),
@@ -555,7 +567,7 @@ class _Tracker:
         )
 
     def _predicted(self, elections: int, one: _PendingFailover, until: float) -> Interval | None:
-        """Return what the timing promises, later by what the store needed too long for its own leader."""
+        """Return the expected range, extended by any delay in the DCS's own election."""
         timing, gone = self._cluster_timing, one.departure.gone.hi
         if timing is None:
             return None
@@ -574,7 +586,10 @@ class _Tracker:
 
 
 def _led_by(cluster_state: ClusterState, node: str) -> dict[str, int]:
-    """Return what a node led by its own last word, unless somebody led by a greater vote."""
+    """Return the Raft groups, with terms, in which a node last reported itself as leader.
+
+    A group is omitted if another node has claimed leadership with a higher vote.
+    """
     led = {}
     for group, sight in cluster_state.node(node).groups.items():
         term, role = sight.status.term, sight.status.role
@@ -588,7 +603,7 @@ def _led_by(cluster_state: ClusterState, node: str) -> dict[str, int]:
 
 
 def _can_elect(cluster_state: ClusterState, one: _PendingFailover) -> bool:
-    """Whether enough processes of every voter set are not known to be down."""
+    """Return whether every voter set has a quorum of nodes that are not known to be absent."""
     sets = _voter_sets(cluster_state, one.group)
     up = {
         name for name, node in cluster_state.nodes.items() if node.process is not ProcessState.DOWN

@@ -1,7 +1,7 @@
-"""How long changes could not be applied through the API servers of Kubernetes.
+"""Measure how long `kubectl apply` failed through each Kubernetes API server.
 
-A request fails or does not when it is sent, so a spell of failures began after the last good request was
-sent, and was over when the next good one was.
+The outcome of a request is dated at the time when it was sent. A period of failures therefore
+lies between the sending of two successful requests.
 """
 
 from __future__ import annotations
@@ -21,11 +21,14 @@ __all__ = ["AppliedChanges", "applied_changes"]
 
 
 class AppliedChanges(Record, frozen=True):
-    """The changes that were sent through one server: a node's, or the address that clients use.
+    """The results of the changes sent to one node's API server or to the shared endpoint.
 
-    ``failed`` is the longest time in which every one failed, at first for ``reason``; None if none did.
-    ``recovered``: it was over before the drill was. ``slowest`` is how long the slowest change took that
-    was applied, None if none was.
+    Attributes:
+        of_all: The server is the shared endpoint that clients use.
+        failed: The duration of the longest period in which every request failed, if there was one.
+        recovered: That period ended before the drill did.
+        reason: The first error of that period.
+        slowest: The latency of the slowest successful request, or None if none succeeded.
     """
 
     server: str
@@ -37,7 +40,7 @@ class AppliedChanges(Record, frozen=True):
 
 
 def applied_changes(window: Window) -> Iterator[AppliedChanges]:
-    """Yield what became of the changes through each server, that of all clients first."""
+    """Yield the results for each API server, starting with the shared endpoint."""
     servers: dict[str, list[ev.ChangeApplied]] = {}
     for event in window.of(ev.ChangeApplied):
         servers.setdefault(event.server, []).append(event)
@@ -52,7 +55,7 @@ def applied_changes(window: Window) -> Iterator[AppliedChanges]:
 
 
 def _spells(sent: Sequence[ev.ChangeApplied], end: float) -> Iterator[tuple[Interval, bool, str]]:
-    """Yield how long each spell of failures was, whether it was over in the end, and why it began."""
+    """Yield the duration of each period of failures, whether it ended, and its first error."""
     good, failures = sent[0].sent, []
     for event in sent:
         if event.reason:

@@ -1,8 +1,8 @@
-"""Whether the answers about one key could all be right: one order of operations explains them.
+"""Decide whether the history of operations on one key is linearizable.
 
-Each operation has to take effect at one moment between its call and its answer. The search takes one
-after another that could be next, and goes back when no answer fits any more; it remembers where it has
-been (Wing and Gong, with Lowe's memory). One without an answer may take effect at any later time, or never.
+Each operation must take effect at one instant between its request and its response. An operation
+without a response may take effect at any later time, or never. The algorithm is the backtracking
+search of Wing and Gong, with Lowe's memoisation of visited states.
 """
 
 from __future__ import annotations
@@ -18,34 +18,34 @@ if TYPE_CHECKING:
 __all__ = ["Kind", "Operation", "UndecidedError", "Unexplained", "first_unexplained"]
 
 MOST_STATES: Final = 100_000
-"""How many beginnings of an order are looked at: a second's work."""
+"""The maximum number of search states to visit, which takes about one second."""
 
 
 class Kind(enum.StrEnum):
-    """What an operation does."""
+    """The type of an operation on a key."""
 
     READ = "read"
     WRITE = "write"
     SWAP = "swap"
-    """Writes only if the key has an expected value."""
+    """Compare-and-swap, which writes only if the key has the expected value."""
 
 
 class Operation(NamedTuple):
-    """One operation on the key, and what came of it."""
+    """One operation on a key, with its result."""
 
     kind: Kind
     value: str | None
-    """What was read, or was to be written; None: there is no such key."""
+    """The value that was read or sent. None means that the key does not exist."""
     began: float
     ended: float = math.inf
-    """When the answer came; infinite where nothing is known of the outcome."""
+    """When the response arrived, or infinity if the outcome is unknown."""
     expected: str | None = None
     swapped: bool = True
-    """Whether a swap found what it expected."""
+    """Whether a compare-and-swap found the expected value."""
     via: str = ""
 
     def after(self, value: str | None) -> tuple[bool, str | None]:
-        """Return whether the answer fits if the key had this value, and the value that it has then."""
+        """Return whether the result is valid if the key had ``value``, and the key's next value."""
         if self.kind is Kind.READ:
             return self.value == value, value
         if self.kind is Kind.WRITE:
@@ -55,26 +55,27 @@ class Operation(NamedTuple):
 
     @property
     def changes_nothing(self) -> bool:
-        """Whether the key has the same value afterwards."""
+        """Whether the operation is a read or a failed compare-and-swap."""
         return self.kind is Kind.READ or not self.swapped
 
 
 class Unexplained(NamedTuple):
-    """An operation whose answer fits nowhere: in the best order of those before it the key had this value."""
+    """An operation that cannot be linearized, and the key's value after the longest valid prefix."""
 
     operation: Operation
     value: str | None
 
 
 class UndecidedError(Exception):
-    """There are too many possible orders to try."""
+    """The search reached its limit on the number of states without a result."""
 
 
 class _State(NamedTuple):
-    """A beginning of an order.
+    """A prefix of a linearization, and the key's value after it.
 
-    All answered operations before ``first`` are in it, and those in ``later``, a bit for each from there
-    on; of those without an answer it has ``used`` some.
+    The prefix contains all completed operations before index ``first``. ``later`` is a bit mask of
+    further completed operations, counted from ``first``. ``used`` is a bit mask of the operations
+    without a response that it contains.
     """
 
     first: int
@@ -86,7 +87,11 @@ class _State(NamedTuple):
 def first_unexplained(
     operations: Sequence[Operation], most: int | None = None
 ) -> Unexplained | None:
-    """Return the answer that no order explains, None if one explains all; raise `UndecidedError`."""
+    """Return an operation that cannot be linearized, or None if the history is linearizable.
+
+    Raises:
+        UndecidedError: The search needs more than ``most`` states.
+    """
     most = most or MOST_STATES
     answered = sorted((one for one in operations if one.ended < math.inf), key=attrgetter("began"))
     lost = [one for one in operations if one.ended == math.inf and one.kind is not Kind.READ]
@@ -110,7 +115,7 @@ def first_unexplained(
 
 
 def _possible(answered: Sequence[Operation], state: _State) -> list[int]:
-    """Return the places of those that could be next: no other one was answered before they began."""
+    """Return the indices of the remaining operations that no other remaining one precedes."""
     found, until = [], math.inf
     for place in range(state.first, len(answered)):
         one = answered[place]
@@ -125,12 +130,14 @@ def _possible(answered: Sequence[Operation], state: _State) -> list[int]:
 def _next(
     answered: Sequence[Operation], lost: Sequence[Operation], state: _State, possible: list[int]
 ) -> Iterator[_State]:
-    """Yield the orders that are longer by one, the most likely last."""
+    """Yield the prefixes that are one operation longer, with the most promising one last."""
     fitting = []
     for place in possible:
         fits, value = answered[place].after(state.value)
         if fits and answered[place].changes_nothing:
-            yield _with(state, place, value)  # it is never wrong to take it now
+            yield _with(
+                state, place, value
+            )  # an operation that changes nothing can always be taken immediately
             return
         if fits:
             fitting.append((place, value))
@@ -145,7 +152,7 @@ def _next(
 
 
 def _with(state: _State, place: int, value: str | None) -> _State:
-    """Return the state with one more answered operation."""
+    """Return the state extended by the completed operation at index ``place``."""
     first, later = state.first, state.later | 1 << (place - state.first)
     while later & 1:
         first, later = first + 1, later >> 1

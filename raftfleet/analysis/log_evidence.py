@@ -1,4 +1,4 @@
-"""What the collected logs prove about a node's process, and where they are missing."""
+"""Look up evidence about a process in the collected logs, and detect missing logs."""
 
 from __future__ import annotations
 
@@ -27,11 +27,11 @@ __all__ = [
 ]
 
 _AFTERWARDS = 1.0
-"""Seconds after a process was gone in which its last lines may still be stamped."""
+"""A process's last log lines may be dated up to this many seconds after its exit."""
 _SLACK = 0.5
-"""Seconds by which the stamps of a log may be off."""
+"""The tolerance for log timestamps, in seconds."""
 _LOGGED = 5.0
-"""Seconds after its first answer within which a node has logged that it recovers."""
+"""A node logs its recovery within this many seconds of its first status response."""
 
 
 HINT_MISSING = (
@@ -43,7 +43,7 @@ HINT_SILENT = "set the log level of the nodes to info"
 
 
 class LogGap(NamedTuple):
-    """Why a log is no evidence, and what to do about it."""
+    """The reason why a log cannot serve as evidence, and the next action."""
 
     text: str
     hint: str = ""
@@ -70,7 +70,7 @@ class LogEvidence:
         self._seqs = [event.seq for event in self._collected]
 
     def markers(self, process: NodeProcess, following: list[NodeProcess]) -> set[str]:
-        """Return the meanings of the log lines that belong to a process, by their stamps."""
+        """Return the markers of the lines that were logged during the lifetime of a process."""
         end = float("inf") if process.ended is None else process.ended.hi + _AFTERWARDS
         if following:
             end = min(end, following[0].began)
@@ -78,9 +78,9 @@ class LogEvidence:
         return {line.marker for line in lines.within(process.began, end)} if lines else set()
 
     def silent(self, node: str) -> bool:
-        """Whether a node seems to log only warnings and errors: it has no other lines.
+        """Return whether a node seems to log only warnings and errors, because it has no INFO line.
 
-        Where no node has any line, the logs may as well be somewhere else.
+        Return false if no node has any line, because the logs may then simply be elsewhere.
         """
         tallies, lines = self._journal.of(ev.LogTally), self._journal.of(ev.LogLine)
         written = {(one.node, one.level) for one in tallies}
@@ -88,14 +88,14 @@ class LogEvidence:
         return bool(written) and (node, "INFO") not in written
 
     def recovered(self, node: str, last: float, t: float) -> bool:
-        """Whether a node that first answered at ``t`` logged that it found what it had at ``last``."""
+        """Return whether a node logged a recovery between ``last`` and shortly after ``t``."""
         return any(
             line.marker == "recovering" and line.at.hi >= last and line.at.lo <= t + _LOGGED
             for line in self._lines.get(node, ())
         )
 
     def last_error(self, process: NodeProcess, until: float) -> str:
-        """Return the last error that a process logged before it ended, empty for none."""
+        """Return the last error that a process logged before ``until``, or an empty string."""
         errors = [
             (spell.last, tally.examples[0])
             for tally in self._journal.of(ev.LogTally)
@@ -106,11 +106,13 @@ class LogEvidence:
         return max(errors, default=(0.0, ""))[1]
 
     def gap(self, node: str, since: int, reach: float) -> LogGap | None:
-        """Return why a node's log after an event is no evidence, or None when it is.
+        """Return why a node's log is unusable after the journal index ``since``, or None.
 
-        A file that was missing when the logs were next collected is named. Lines whose stamps could
-        not be placed on our clock may be of any process, so they prove nothing either; nor does a
-        log whose last line is older than ``reach``, which is on our clock, unless it is `silent`.
+        The log is unusable if a file was missing at the next collection, or if its timestamps
+        cannot
+        be mapped to the controller's clock. It is also unusable if it ends before the time
+        ``reach``,
+        unless the node logs only warnings and errors.
         """
         if node in self._unplaced:
             text = f"the timestamps in the log of {node} cannot be used: the clock offset of its host is unknown"
@@ -136,7 +138,7 @@ class LogEvidence:
 
 
 class _Placed:
-    """The lines of a log whose times are known, to be found by them."""
+    """The lines of a log that have usable timestamps, indexed by time."""
 
     def __init__(self, lines: Iterable[ev.LogLine]) -> None:
         self._lines = sorted(filter(_placed, lines), key=lambda line: line.at.hi)
@@ -144,14 +146,14 @@ class _Placed:
         self._widest = max((line.at.width for line in self._lines), default=0.0)
 
     def within(self, since: float, until: float) -> list[ev.LogLine]:
-        """Return the lines that may have been written in this time."""
+        """Return the lines that may have been logged in this period."""
         first = bisect_left(self._ends, since)
         last = bisect_right(self._ends, until + self._widest)
         return [line for line in self._lines[first:last] if line.at.lo <= until]
 
 
 def missing(event: ev.LogMissing) -> str:
-    """Say that a log could not be read, and why."""
+    """Return a message that names a log that could not be read, and the reason."""
     return f"the log {event.path} of {event.node} is missing: {event.reason}"
 
 

@@ -1,4 +1,4 @@
-"""What the nodes' logs say in a drill: lines of one kind, and whether they were to be expected."""
+"""Group the log lines of a drill by kind, and decide whether faults explain them."""
 
 from __future__ import annotations
 
@@ -21,16 +21,16 @@ __all__ = ["LogLines", "log_lines", "troubles"]
 _SEVERE = {"ERROR", "WARN"}
 _DISK_FULL = "no space left on device"
 _BEFORE, _AFTER = 2.0, 60.0
-"""Seconds around a fault in which lines still belong to it: broken connections recover late."""
+"""Seconds before and after a fault in which it explains log lines. Connections recover late."""
 _OF_ANY_NODE = {LogWindow.FAULT, LogWindow.ELECTION}
 _OF_PEERS = {LogWindow.PEER_AWAY, LogWindow.PEER_START}
 
 
 class LogLines(Record, frozen=True):
-    """Lines of one kind that a node wrote, with the rule that knows them.
+    """The log lines of one kind from one node, with the log rule that matches them.
 
-    ``unexpected`` says why they were not to be expected, and is empty if they were; ``bursts`` are
-    those that it holds for.
+    ``unexpected`` is the reason why the lines were not expected, or an empty string. If it is set,
+    ``bursts`` contains only the unexpected lines.
     """
 
     tally: ev.LogTally
@@ -40,27 +40,27 @@ class LogLines(Record, frozen=True):
 
     @property
     def kind(self) -> tuple[str, ...]:
-        """What they have in common with such lines of other nodes."""
+        """A key that is equal for the same kind of line on all nodes."""
         return (self.rule.name,) if self.rule else (self.tally.level, self.tally.template)
 
     @property
     def is_defect(self) -> bool:
-        """Whether they name a defect of the product."""
+        """Whether the lines match a rule that indicates a defect of the product."""
         return self.rule is not None and self.rule.judge is LogVerdict.PROBLEM
 
     @property
     def is_hint(self) -> bool:
-        """Whether they may explain what else went wrong."""
+        """Whether the lines may help to explain a violation of another check."""
         noted = self.rule is not None and self.rule.judge is LogVerdict.NOTE
         return not self.is_defect and (noted or bool(self.unexpected))
 
     @property
     def tell_of_full_disk(self) -> bool:
-        """Whether they say that a disk is full."""
+        """Whether the lines report a full disk."""
         return _tells_of_full_disk(self.tally)
 
     def __str__(self) -> str:
-        """Return who wrote how many, the first of them, and what it means; a defect comes first."""
+        """Return the node, the number of lines, an example and its explanation."""
         tally, count = self.tally, sum(burst.count for burst in self.bursts)
         shown = tally.examples[0] if tally.examples else tally.template
         lines = "a line" if count == 1 else f"{count} lines"
@@ -72,7 +72,7 @@ class LogLines(Record, frozen=True):
 
 
 def log_lines(window: Window) -> Iterator[LogLines]:
-    """Yield the lines of a drill, but for those of a full disk that the drill itself filled."""
+    """Yield a drill's log lines by kind, except disk-full errors if the drill filled a disk."""
     rules = {rule.name: rule for rule in window.cluster.log_rules} if window.cluster else {}
     filled = any(fault.kind == "fill-disk" for fault in window.faults)
     for tally in window.logs:
@@ -103,7 +103,7 @@ def _tells_of_full_disk(tally: ev.LogTally) -> bool:
 
 
 def _within(window: Window, bursts: Iterable[LineBurst]) -> list[LineBurst]:
-    """Return what of these bursts lies in the drill; what could not be placed may lie in it."""
+    """Clip bursts of lines to the drill. Bursts without usable timestamps are kept."""
     found = []
     for burst in bursts:
         first, last = max(burst.first, window.start), min(burst.last, window.end)
@@ -115,7 +115,7 @@ def _within(window: Window, bursts: Iterable[LineBurst]) -> list[LineBurst]:
 
 
 def _outside(bursts: Iterable[LineBurst], spans: Sequence[TimeSpan]) -> list[LineBurst]:
-    """Return the ends of bursts that no span covers; what could not be placed may be covered."""
+    """Return the parts of bursts outside the spans. Undated bursts count as inside any span."""
     if not spans:
         return list(bursts)
     found = []
@@ -129,7 +129,7 @@ def _outside(bursts: Iterable[LineBurst], spans: Sequence[TimeSpan]) -> list[Lin
 
 
 def _concerned(rule: LogRule, tally: ev.LogTally) -> set[str]:
-    """Return the nodes whose absence explains lines, by the words of their rule; empty for any."""
+    """Return the nodes whose absence explains the lines of a rule. Empty means any node."""
     words = {*rule.during}
     if words & _OF_ANY_NODE or (words & _OF_PEERS and tally.peer in {"", tally.node}):
         return set()
@@ -137,7 +137,7 @@ def _concerned(rule: LogRule, tally: ev.LogTally) -> set[str]:
 
 
 def troubles(window: Window, nodes: Collection[str] = ()) -> list[TimeSpan]:
-    """Return when one of these nodes, or any, was away or under strain, and some time around it."""
+    """Return the padded periods in which these nodes, or any nodes, were absent or degraded."""
     spans = [(one.lo, one.hi) for one in window.absences if not nodes or one.node in nodes]
     spans += [(one.lo, one.hi) for one in window.strains if not nodes or {*nodes} & {*one.targets}]
     return joined((lo - _BEFORE, hi + _AFTER) for lo, hi in spans)

@@ -1,4 +1,4 @@
-"""What nodes' own stores lack of what was acknowledged, or of what they had shown before."""
+"""Find acknowledged or previously read writes that are missing from the nodes' local data."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _UNKNOWN_VALUES = "holds values that no client wrote"
 
 
 class StoreDefect(NamedTuple):
-    """Something wrong with a node's own store; ``lost`` counts the missing write operations."""
+    """A defect in one node's local data. ``lost`` counts the missing write operations."""
 
     node: str
     kind: str
@@ -41,14 +41,17 @@ class StoreDefect(NamedTuple):
 
 
 class StoresChecked(Record):
-    """What was found when the nodes' own stores were compared with all that had been written.
+    """The result of comparing the nodes' local data with the history of writes.
 
-    ``defects`` holds the first defect of each kind and node. ``lost`` is the number of write operations
-    that are missing from each node that was read at rest, without the losses that the configuration
-    allows. ``failovers`` holds the losses of each failover of a system that may lose writes.
-    ``not_read`` names the nodes that were not read completely in the end, with the reason.
-    ``looked_for`` is the number of writes that were looked up. ``digests_skipped`` is the reason why the
-    nodes' complete data, including that of other clients, was not compared; it is empty if it was.
+    Attributes:
+        defects: The first defect of each kind on each node.
+        lost: The number of write operations that are missing from each node that was read,
+            excluding the losses that the configuration allows.
+        failovers: The losses of each failover, for systems that are allowed to lose writes.
+        not_read: The nodes that were not read completely at the end, each with the reason.
+        looked_for: The number of writes that were verified.
+        digests_skipped: Why the nodes' complete data, including that of other clients, was not
+            compared. It is empty if the data was compared.
     """
 
     defects: list[StoreDefect] = field(default_factory=list)
@@ -60,17 +63,17 @@ class StoresChecked(Record):
 
     @property
     def allowed(self) -> list[FailoverLoss]:
-        """What failovers lost within their limit."""
+        """The failover losses that are within the configuration's limit."""
         return [one for one in self.failovers if one.allowed]
 
     @property
     def lost_as_configured(self) -> int:
-        """How many writes these are."""
+        """The number of lost writes that the configuration allows."""
         return sum(one.count for one in self.allowed)
 
     @property
     def beyond_limit(self) -> list[FailoverLoss]:
-        """What failovers lost that the configuration does not allow."""
+        """The failover losses that exceed the configuration's limit."""
         return [one for one in self.failovers if not one.allowed]
 
 
@@ -81,7 +84,7 @@ def check_stores(
     losses: AllowedLosses,
     changes: LeadershipChanges,
 ) -> StoresChecked:
-    """Compare each node's data, where it was read at rest, with the writes that came before."""
+    """Compare each node's data, as read while writes were stopped, with the earlier writes."""
     checked = StoresChecked()
     excused: set[tuple[int, str]] = set()
     once: dict[str, int] = {}
@@ -178,7 +181,7 @@ def _missing_everywhere(
 def _missing(
     store: ev.StoreRead, history: WriteHistory, once: dict[str, int]
 ) -> dict[str, list[ev.WriteEnded]]:
-    """Return the writes that a store lacks, by key."""
+    """Return the writes that are missing from one node's data, by key."""
     found = {key: list(history.acknowledged(key, -1, store.sent)) for key in store.lacks.examples}
     for key, value in store.values.items():
         position = history.position(key, value)
@@ -196,7 +199,7 @@ def _wrong(
     lost_everywhere: Collection[str],
     missing: Mapping[str, list[ev.WriteEnded]],
 ) -> Iterator[StoreDefect]:
-    """Yield each kind of defect of a store, without what failovers lost."""
+    """Yield each kind of defect in one node's data, excluding losses that failovers explain."""
     name = store.node
     lacks = [key for key in store.lacks.examples if key not in lost_everywhere]
     if count := store.lacks.count - len(store.lacks.examples) + len(lacks):

@@ -1,4 +1,4 @@
-"""Changes of membership that the drill made, and how long a node that was replaced was no voter."""
+"""Find the membership changes that a drill made, and time the replacement of members."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ __all__ = ["MemberChange", "Replacement", "member_changes", "replacements"]
 
 
 class MemberChange(NamedTuple):
-    """The drill changed what a node is: from the first request until it was a voter (again)."""
+    """The period from the drill's first request to change a member until it was a voter."""
 
     node: str
     lo: float
@@ -29,10 +29,10 @@ class MemberChange(NamedTuple):
 
 
 class Replacement(Record):
-    """A node that the drill removed from its cluster, and when it was what again.
+    """The stages of replacing a member: removed, added as learner, caught up and promoted.
 
-    ``caught_up`` is when the learner had applied what the leaders had when it first answered. All
-    but ``removed`` are None when that was not seen.
+    The learner has caught up when it reaches the indices that the leaders had applied at its first
+    status response. A stage is None if it was not observed.
     """
 
     node: str
@@ -43,7 +43,7 @@ class Replacement(Record):
 
 
 def member_changes(window: Window) -> Iterator[MemberChange]:
-    """Yield the changes of a drill; one that did not end has no end."""
+    """Yield the membership changes of a drill. An unfinished change ends at infinity."""
     began: dict[str, float] = {}
     for _, event in window.notable:
         if isinstance(event, ev.MemberChangeIntent):
@@ -54,7 +54,7 @@ def member_changes(window: Window) -> Iterator[MemberChange]:
 
 
 def replacements(window: Window) -> list[Replacement]:
-    """Return every node that the drill removed, in order."""
+    """Return a `Replacement` for each member that the drill removed, in order."""
     found: list[Replacement] = []
     latest: dict[str, Replacement] = {}
     marks: dict[str, dict[str, int]] = {}
@@ -78,7 +78,7 @@ def replacements(window: Window) -> list[Replacement]:
 def _has_caught_up(
     cluster_state: ClusterState, node: str, marks: dict[str, dict[str, int]]
 ) -> bool:
-    """Whether a learner has applied what the leaders had when it first answered."""
+    """Return whether a learner has reached the leaders' indices as of its first response."""
     if node not in marks:
         now = watermarks(cluster_state)
         if now.keys() != {*cluster_state.groups}:

@@ -1,7 +1,7 @@
-"""When a node that runs can reach no majority for certain: what it acknowledges then, it has alone.
+"""Find the periods in which a running node certainly could not reach a write quorum.
 
-Only what is certain counts: a process is down from the moment it was gone until the next one began,
-and a pause or partition holds from the moment it was seen to until its undoing began.
+Only certain periods count. A process is down from its confirmed exit until the next one starts. A
+pause or partition lasts from its confirmation until its undo begins.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ __all__ = ["times_without_majority"]
 
 
 def times_without_majority(window: Window) -> Mapping[str, list[TimeSpan]]:
-    """Return when in the drill each node ran and could not reach a majority of any voters there were."""
+    """Return, for each node, the periods in which it ran but could not reach a write quorum."""
     nodes = sorted(window.after.nodes)
     absent = {node: _down(window, node) for node in nodes}
     cut: dict[tuple[str, str], list[TimeSpan]] = {}
@@ -49,7 +49,7 @@ def times_without_majority(window: Window) -> Mapping[str, list[TimeSpan]]:
 
 
 def _down(window: Window, node: str) -> list[TimeSpan]:
-    """Return when no process of a node existed during the drill, and it still counted among the voters."""
+    """Return the periods in which a node had no process but still counted as a voter."""
     processes = window.processes.get(node, [])
     leave = window.after.votes.stopped_leave
     ends = [*(process.began for process in processes[1:]), window.end]
@@ -62,7 +62,7 @@ def _down(window: Window, node: str) -> list[TimeSpan]:
 
 
 def _fewer_than(least: int, others: Sequence[Sequence[TimeSpan]]) -> list[TimeSpan]:
-    """Return when fewer than ``least`` others were there; each comes with when it was not."""
+    """Return when fewer than ``least`` peers were reachable, given the absences of each peer."""
     ends = sorted({end for spans in others for span in spans for end in span})
     return joined(
         (lo, hi)
@@ -72,7 +72,7 @@ def _fewer_than(least: int, others: Sequence[Sequence[TimeSpan]]) -> list[TimeSp
 
 
 def _smallest_majority(window: Window) -> int:
-    """Return the majority of the smallest set of voters that any node showed."""
+    """Return the write quorum of the smallest voter set that any node reported."""
     views = (*window.opening, *window.turns)
     sizes = {len(part) for view in views for part in view.status.voters or ()}
     return window.after.votes.to_write(min(sizes, default=len(window.after.nodes)))

@@ -1,8 +1,8 @@
-"""When nodes were not seen: what happened to them then is unknown, and no violation rests on it.
+"""Find the observation gaps of a drill, in which the state of a node is unknown.
 
-When a node does not answer, the node, its host or our own link to it may be down. So a silence
-counts only while nothing explains it: a node that was stopped, paused or cut off is away, not
-unseen.
+If a node does not respond, the cause may be the node, its host or the controller's link to it. No
+violation may therefore rest on such a period. A node that the drill stopped, paused or partitioned
+is absent, and its silence is not an observation gap.
 """
 
 from __future__ import annotations
@@ -33,9 +33,9 @@ __all__ = ["TICKS_LATE", "ObservationGaps"]
 _Spans = dict[str, list[TimeSpan]]
 
 TICKS_LATE = 3.0
-"""Seconds without a tick after which the observer itself did not run."""
+"""The controller counts as stalled if the observer records no tick for this many seconds."""
 _SAMPLES_LATE = 1.5
-"""Seconds without a sample of a process, which come each second, after which its host is silent."""
+"""A host counts as silent if its process samples, due every second, are further apart."""
 _WRITE_LATE = 0.1
 """Seconds by which a write has to miss its slot to indicate that the controller was stalled."""
 _SUSPENDED = re.compile(r"controller was suspended for ([\d.]+) s")
@@ -44,10 +44,12 @@ _NOTICED_WITHIN = 1.25
 
 
 class ObservationGaps:
-    """The silences of one drill, by node, none shorter than what makes a node unknown."""
+    """The observation gaps of one drill, by node. Brief silences are ignored."""
 
     def __init__(self, window: Window) -> None:
-        self._window = proxy(window)  # which holds this: so both go when the drill is judged
+        self._window = proxy(
+            window
+        )  # avoids a reference cycle, so that both objects are freed after the drill
         self._silent = _silences(window)
         self._away: _Spans = {name: [] for name in window.after.nodes}
         first = min([window.start, *(lo for spans in self._silent.values() for lo, _ in spans)])
@@ -57,12 +59,12 @@ class ObservationGaps:
 
     @cached_property
     def nodes(self) -> Mapping[str, list[TimeSpan]]:
-        """When a node answered no poll, though it was not known to be away."""
+        """The periods in which each node missed its polls without being known to be absent."""
         return self._unexplained(self._silent, self._window.after.silence)
 
     @cached_property
     def hosts(self) -> Mapping[str, list[TimeSpan]]:
-        """Of that, when its host said nothing of its process either: it may be our own link."""
+        """The gaps in which the node's host was silent too, so the controller's link may be down."""
         silent = self._unexplained(self._silent_hosts, self._window.after.silence)
         return {
             name: joined([*spans, *self.late_returns.get(name, ())])
@@ -71,7 +73,7 @@ class ObservationGaps:
 
     @cached_property
     def late_returns(self) -> Mapping[str, list[TimeSpan]]:
-        """When a restarted node may have been ready already, but that could not be observed."""
+        """The periods in which a restarted node may have been ready but could not be observed."""
         window, late = self._window, dict[str, list[TimeSpan]]()
         lost = window.of(ev.HostLost)
         for absence in window.returns if lost or self.late_ticks else ():
@@ -107,15 +109,15 @@ class ObservationGaps:
 
     @cached_property
     def late_ticks(self) -> list[TimeSpan]:
-        """When the observer itself did not run."""
+        """The periods in which the observer did not run because the controller was stalled."""
         ticks = [self._window.start, *(tick.t for tick in self._window.of(ev.CoverageSampled))]
         return longer(TICKS_LATE, pairwise(ticks))
 
     @cached_property
     def suspensions(self) -> Mapping[TimeSpan, float]:
-        """The seconds for which the controller was suspended, by the time in which that happened.
+        """The duration of each suspension of the controller, by the period in which it occurred.
 
-        The controller's clock stops during a suspension, so the journal's times do not include them.
+        The controller's clock stops during a suspension, so the journal's times do not include it.
         """
         seconds: dict[TimeSpan, float] = {}
         for miss in self._window.of(ev.StatusMissed):
@@ -155,7 +157,10 @@ class ObservationGaps:
         }
 
     def _unrefused(self, node: str, spans: list[TimeSpan]) -> list[TimeSpan]:
-        """Where no process was sampled, as in recordings: a host that refuses connections is up."""
+        """Drop the spans in which a host refused a connection, which proves that it was up.
+
+        This is the fallback for journals without process samples, such as imported recordings.
+        """
         refused = [
             miss.t
             for miss in self._window.of(ev.StatusMissed)
@@ -164,7 +169,7 @@ class ObservationGaps:
         return [(lo, hi) for lo, hi in spans if not any(lo <= t <= hi for t in refused)]
 
     def lost(self, node: str, since: float, until: float = math.inf) -> bool:
-        """Whether its host was out of reach at some time since then."""
+        """Return whether a node's host was unreachable at any time in a period."""
         silent = longer(_SAMPLES_LATE, self._silent_hosts.get(node, ()))
         return any(lo < until and hi > since for lo, hi in silent) or any(
             event.host == node and since <= event.t <= until
@@ -172,7 +177,7 @@ class ObservationGaps:
         )
 
     def at_end(self, node: str) -> bool:
-        """Whether nobody knew what a node said when the drill ended, away or not."""
+        """Return whether a node's status was unknown when the drill ended, for whatever reason."""
         cluster_state = self._window.after
         if _silent_since(cluster_state.node(node)) is not None:
             return True
@@ -181,16 +186,16 @@ class ObservationGaps:
         return any(hi >= self._window.end for _, hi in self._silent.get(node, ()))
 
     def last_full_view(self, *, but: str) -> float:
-        """Return the last moment at which all others that were not away were seen at once."""
+        """Return the last time at which all nodes except ``but`` were observed or known absent."""
         others = [span for name, spans in self.nodes.items() if name != but for span in spans]
         whole = [(self._window.start, self._window.end)]
         return max((hi for _, hi in without(whole, others)), default=self._window.start)
 
     def unsent(self, via: str = "") -> list[TimeSpan]:
-        """Return when writes did not get through to the cluster because of us.
+        """Return the periods in which the controller's writes may not have reached the node ``via``.
 
-        Nobody acknowledges what never arrived. Without ``via``: through too few of the nodes that
-        were there to say that none took writes.
+        Without ``via``, return the periods in which writes reached too few of the running nodes to
+        prove an outage of the whole cluster.
         """
         if via:
             return self._unsent(via)
@@ -202,7 +207,9 @@ class ObservationGaps:
         }
         tried = {name: without(there[name], self._unsent(name)) for name in vias}
         size, votes = len(self._window.after.nodes), self._window.after.votes
-        enough = max(majority(size), size + 1 - votes.to_go_on(size))  # the others alone took none
+        enough = max(
+            majority(size), size + 1 - votes.to_go_on(size)
+        )  # the nodes that were not reached cannot form a quorum
         ends = {t for spans in (*there.values(), *tried.values()) for span in spans for t in span}
         unsent: list[TimeSpan] = []
         for lo, hi in pairwise(sorted(ends)):
@@ -216,7 +223,7 @@ class ObservationGaps:
         return unsent
 
     def _unsent(self, via: str) -> list[TimeSpan]:
-        """A node that leads nothing sends a write on to the leader, and that may be the one we cannot reach."""
+        """Return when the host of ``via``, or of a leader that it redirected to, was unreachable."""
         found = []
         for name, spans in self.hosts.items():
             for lo, hi in spans:
@@ -227,7 +234,7 @@ class ObservationGaps:
 
     @cached_property
     def _failed(self) -> Mapping[tuple[str, str], list[TimeSpan]]:
-        """When requests of failed writes were under way, by the node first asked and the one asked."""
+        """The periods of the requests of failed writes, by first node and requested node."""
         found: dict[tuple[str, str], list[TimeSpan]] = {}
         for write in self._window.of(ev.WriteEnded):
             if write.outcome == "ok":
@@ -238,13 +245,13 @@ class ObservationGaps:
 
 
 def _silences(window: Window) -> _Spans:
-    """Return when each node was silent though its process was not known to be down."""
+    """Return the periods in which each node was silent without being known to be down."""
     found: _Spans = {name: [] for name in window.after.nodes}
     since: dict[str, float] = {}
     ticked = window.start
     for event, before, after, _ in window.notable_steps:
         if isinstance(event, ev.CoverageSampled):
-            if event.t - ticked > TICKS_LATE:  # the observer itself did not run
+            if event.t - ticked > TICKS_LATE:  # the controller was stalled
                 for spans in found.values():
                     spans.append((ticked, event.t))
             ticked = event.t

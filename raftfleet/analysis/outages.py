@@ -1,10 +1,12 @@
-"""Outages: from the last acknowledged write to the next, through each node and through any.
+"""Find write outages, which last from one acknowledged write to the next.
 
-The writers take turns, so together they detect shorter outages than each of them alone.
+Outages are measured through each node and for the whole cluster. The writers are staggered, so
+together they detect shorter outages than a single writer can.
 
 An outage can overlap an observation gap: the controller was stalled, it could not reach the hosts,
 or the journal is missing events. Its duration is then a range. The lower bound is the longest part
-in which writes were seen to fail, and the upper bound is the whole time between two acknowledgements.
+in which writes were seen to fail, and the upper bound is the whole time between two
+acknowledgements.
 """
 
 from __future__ import annotations
@@ -45,30 +47,33 @@ __all__ = [
 ]
 
 PERIODS_SEEN = 2
-"""An outage through all nodes is seen if it lasts this many periods of their writers.
+"""A cluster-wide outage is detectable if it lasts this many write periods.
 
-With one node left, a write is acknowledged every period, and some take longer.
+One period is not enough: with one node left, writes are one period apart, and some take longer.
 """
 SHORTEST_SEEN = 0.25
-"""Or this many seconds, by which any write may be late on a busy machine."""
+"""The shortest detectable outage in seconds. Any write may be this late on a busy machine."""
 
 _STORELESS = 0.5
 _LONG = 1.0
-"""Seconds without an acknowledged write that are an outage though nothing was refused."""
+"""Without a failed write, a node's outage must last longer than this many seconds to count."""
 _SHORTEST = 0.1
 _PERIODS = 4
-"""Or through one node this many periods, or as many times as long as it usually takes, where that is more."""
+"""It must also last this many write periods, or usual acknowledgement intervals if longer."""
 
 
 class Outage(Record, frozen=True):
-    """No write was acknowledged between ``start`` and ``end``.
+    """A period from ``start`` to ``end`` in which no write was acknowledged.
 
-    ``via`` is the node written through, empty for all of them together. ``ended`` is false when
-    the writers stopped before a write was acknowledged again. ``cause`` is the absence it is
-    put down to: the last that had begun. ``lasted`` is for how many seconds nobody took writes:
-    the service was still there when the last write that it took was sent, and there again before
-    the next was acknowledged; it was not there from the first failure to the last through
-    every node. ``storeless`` is for how many seconds of it the store that chooses the leader had none itself.
+    Attributes:
+        via: The node to which the writes were sent, or an empty string for the whole cluster.
+        failed: The number of writes that failed or were skipped.
+        lasted: The range of the time for which the service was unavailable. The lower bound is the
+            period in which writes failed through every node. The upper bound runs from the sending
+            of the last successful write to the next acknowledgement.
+        cause: The most recent absence or fault, to which the outage is attributed.
+        ended: False if the writers stopped before another write was acknowledged.
+        storeless: The seconds of the outage in which the DCS had no leader.
     """
 
     via: str
@@ -114,20 +119,20 @@ class Outage(Record, frozen=True):
 
     @property
     def store_in_words(self) -> str:
-        """Say that the store had no leader, where that was long enough to matter."""
+        """A phrase on how long the DCS had no leader, or "" if that was insignificant."""
         if self.storeless < _STORELESS:
             return ""
         return f"the DCS itself had no leader for {self.storeless:.1f} s of that time"
 
     def overlaps(self, other: Outage) -> bool:
-        """Whether both lasted at some moment."""
+        """Return whether this outage and ``other`` overlap in time."""
         return self.start < other.end and other.start < self.end
 
 
 class Writing(Record, frozen=True):
-    """A stretch of time in which writers were at work; ``period`` is that of the fastest.
+    """A period in which writers were running. ``period`` is the fastest writer's interval.
 
-    How long a gap must be to count does not depend on a slow writer beside a fast one.
+    A slow writer next to a fast one thus does not raise the threshold for detecting outages.
     """
 
     lo: float
@@ -136,7 +141,7 @@ class Writing(Record, frozen=True):
 
 
 def outages(window: Window, blind_spots: ObservationGaps) -> list[Outage]:
-    """Return the outages of a drill, those through each node first."""
+    """Return the outages of a drill: first those through each node, then the cluster-wide ones."""
     vias = {event.via for event in window.of(ev.WriteSkipped)}
     writers = {event.via for event in window.run.journal.of(ev.WriterStarted)}
     writes = window.writes_via
@@ -166,27 +171,30 @@ def longest_bounds(outages: Iterable[Outage]) -> Interval | None:
 
 
 def shortest_seen(window: Window) -> float:
-    """Return how long an outage through all nodes must be to be seen; 0 where nothing was written."""
+    """Return the shortest detectable cluster-wide outage in seconds, or 0 if no writer ran."""
     periods = [one.period for one in writing(window) if one.period]
     return max(SHORTEST_SEEN, PERIODS_SEEN * min(periods)) if periods else 0.0
 
 
 def seen_throughout(window: Window) -> float:
-    """Return the same for the time when writers were slowest, as they are after a long absence."""
+    """Return the shortest outage that was detectable even when the writers were slowest.
+
+    Writers slow down, for example, after a long absence of a node.
+    """
     each = _written(window)
     periods = [_period(each, (one.lo + one.hi) / 2) for one in each if one.period]
     return PERIODS_SEEN * max(periods, default=0.0)
 
 
 def writing(window: Window, via: str = "") -> list[Writing]:
-    """Return when writers were at work in a drill, as spans that do not overlap."""
+    """Return the periods in which writers were running, merged so that they do not overlap."""
     return _joined(_written(window, via))
 
 
 def _written(window: Window, via: str = "") -> list[Writing]:
-    """Return when each writer was at work.
+    """Return the period in which each writer was running.
 
-    A writer that has stopped sending may still wait for answers; that time does not count.
+    The time in which a stopped writer only waits for outstanding responses does not count.
     """
     began: dict[str, ev.WriterStarted] = {}
     found: list[Writing] = []
@@ -206,7 +214,7 @@ def _written(window: Window, via: str = "") -> list[Writing]:
 
 
 def _without_recorded_start(window: Window, via: str) -> list[Writing]:
-    """Return when those writers were at work whose start is missing from a damaged journal."""
+    """Return the periods of the writers whose start event is missing from a damaged journal."""
     started = {event.writer for event in window.run.journal.of(ev.WriterStarted)}
     first_sent: dict[str, float] = {}
     for write in window.of(ev.WriteEnded):
@@ -249,7 +257,7 @@ def _through(window: Window, via: str, tried: _Tried, seen: Sequence[Writing]) -
             elif failed or any(sent < end - _SHORTEST and t >= end for sent, t in tried.slow):
                 # Writers may have been slower there.
                 long = PERIODS_SEEN * max(_period(each, start), _period(each, end))
-            else:  # nobody tried
+            else:  # no write was attempted
                 continue
             if end - start > long:
                 ended = position < len(points) - 2
@@ -341,14 +349,14 @@ def _between_acks(
 
 
 def _period(spans: Sequence[Writing], t: float) -> float:
-    """Return the period of the fastest writer at a time."""
+    """Return the write interval of the fastest writer that was running at time ``t``."""
     return min((one.period for one in spans if one.lo <= t <= one.hi and one.period), default=0.0)
 
 
 def _seen_writing(
     window: Window, via: str, unsent: Mapping[str, Sequence[TimeSpan]]
 ) -> list[Writing]:
-    """Return when writers were at work whose writes could arrive."""
+    """Return the periods in which writers were running and their writes could reach the nodes."""
     vias = [via] if via else sorted(unsent.keys() - {""})
     spans = [span for name in vias for span in _arriving(writing(window, name), unsent[name])]
     return _arriving(_joined(spans), unsent[""])
@@ -365,16 +373,16 @@ def _arriving(spans: Sequence[Writing], unsent: Sequence[TimeSpan]) -> list[Writ
 def _arrived(
     writes: Sequence[ev.WriteEnded], unsent: Sequence[TimeSpan]
 ) -> Sequence[ev.WriteEnded]:
-    """Return the writes but those that failed because of us."""
+    """Return the writes, except those that failed while the controller could not deliver them."""
     for lo, hi in unsent:
         writes = [write for write in writes if write.outcome == "ok" or not lo <= write.sent <= hi]
     return writes
 
 
 class _ThroughNode(NamedTuple):
-    """What was written through one node.
+    """The writes that were sent to one node.
 
-    ``taken`` is when writes were acknowledged, in order. ``slow`` is when those were under way that took long.
+    ``taken`` holds the sorted acknowledgement times, and ``slow`` the periods of the slow writes.
     """
 
     writes: Sequence[ev.WriteEnded]
@@ -383,14 +391,14 @@ class _ThroughNode(NamedTuple):
 
     @classmethod
     def of(cls, writes: Sequence[ev.WriteEnded]) -> Self:
-        """Sort these writes."""
+        """Index the writes of one node."""
         taken = sorted([write.t for write in writes if write.outcome == "ok"])
         slow = [(write.sent, write.t) for write in writes if write.t - write.sent > _SHORTEST]
         return cls(writes, taken, slow)
 
 
 class _Tried:
-    """What was written through one node or through all, to tell how long nobody took it."""
+    """The writes to one node or to all nodes, indexed for measuring outages."""
 
     def __init__(self, nodes: Mapping[str, _ThroughNode]) -> None:
         self.taken = [node.taken for node in nodes.values()]
@@ -404,20 +412,20 @@ class _Tried:
 
     @cached_property
     def _last_sent(self) -> tuple[list[float], list[float]]:
-        """When writes were acknowledged, and the latest moment at which any of those until then was sent."""
+        """The acknowledgement times, and for each the latest send time of a write up to then."""
         writes = chain.from_iterable(self._writes.values())
         taken = sorted((write.t, write.sent) for write in writes if write.outcome == "ok")
         return [t for t, _ in taken], list(accumulate((sent for _, sent in taken), max))
 
     def failures(self, start: float, end: float) -> int:
-        """Return how many writes failed that were sent in this time: answers may be waited for until long after."""
+        """Count the failed writes that were sent in a period, however late their failure came."""
         sent = attrgetter("sent")
         return bisect_right(self._failed, end, key=sent) - bisect_right(
             self._failed, start, key=sent
         )
 
     def lasted(self, start: float, end: float) -> Interval:
-        """Return for how long the service was away that took no write from ``start`` to ``end``."""
+        """Return the range of the unavailability behind a period without acknowledgements."""
         taken, last_sent = self._last_sent
         before = bisect_right(taken, start)
         longest = end - min(last_sent[before - 1] if before else start, start)
@@ -433,7 +441,7 @@ class _Tried:
 
 
 def _usual(acked: Sequence[Sequence[float]]) -> float:
-    """Return the usual time from one acknowledged write to the next through the slowest node."""
+    """Return the median interval between acknowledgements on the slowest node."""
     return max((statistics.median(_gaps(times)) for times in acked if len(times) > 1), default=0.0)
 
 

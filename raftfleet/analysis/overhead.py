@@ -1,4 +1,4 @@
-"""How much of a run's time raftfleet itself took, and how much was waiting for the cluster."""
+"""Split the duration of a run into raftfleet's overhead and time spent waiting for the cluster."""
 
 from __future__ import annotations
 
@@ -20,22 +20,22 @@ __all__ = ["Overhead", "overhead"]
 
 
 class Overhead(Record, frozen=True):
-    """Seconds: the whole run, the union of all waits for the cluster, and the rest."""
+    """The duration of a run, and the part spent waiting for the cluster, in seconds."""
 
     wall: float
     waited: float
 
     @property
     def raftfleet_seconds(self) -> float:
-        """What raftfleet itself took."""
+        """The seconds that were not spent waiting for the cluster."""
         return self.wall - self.waited
 
 
 def overhead(journal: Journal) -> Overhead:
-    """Return how a run's time was spent; waits that overlap are counted once.
+    """Return the duration of a run and its waiting time, counting overlapping waits once.
 
-    From a signal to the exit it asked for is a wait for the cluster too: as long as the host's
-    own stamps say, and no longer. A wait without an end lasts until the journal ends.
+    The time from a signal to the resulting exit, as measured on the host, also counts as waiting. A
+    wait without an end event lasts until the end of the journal.
     """
     if not journal.events:
         return Overhead(0.0, 0.0)
@@ -50,7 +50,7 @@ def _waits(journal: Journal, end: float) -> list[tuple[float, float]]:
 
 
 def _exits(journal: Journal) -> list[tuple[float, float]]:
-    """Return the spans between signals and the exits, or refusals, that followed."""
+    """Return the period from each signal to the exit, or to the end of the wait for it."""
     spans, signalled = [], dict[str, float]()
     for _, event in journal.notable:
         if isinstance(event, NodeSignalled):
@@ -64,7 +64,7 @@ def _exits(journal: Journal) -> list[tuple[float, float]]:
 
 
 def _union(spans: list[tuple[float, float]]) -> float:
-    """Return how long at least one of these spans, sorted by their start, lasts."""
+    """Return the total time that the spans cover. They must be sorted by their start."""
     total, reached = 0.0, float("-inf")
     for start, end in spans:
         total += max(0.0, end - max(start, reached))

@@ -1,8 +1,8 @@
-"""Percentiles of durations, and how sure so few of them can be.
+"""Estimate percentiles of durations, with distribution-free confidence intervals.
 
-How many of some independent values lie below a percentile follows the binomial distribution, whatever
-is measured. So the chance is known that the percentile lies between two of the sorted values. As each
-value is an interval itself, so is what follows from them.
+The number of independent samples below a percentile follows the binomial distribution. That gives
+the probability that the percentile lies between two of the sorted samples. Each sample is an
+interval, so the estimates are intervals too.
 """
 
 from __future__ import annotations
@@ -19,24 +19,24 @@ if TYPE_CHECKING:
 __all__ = ["CERTAINTY", "Percentile", "percentile", "values_needed"]
 
 CERTAINTY: Final = 0.9
-"""How often ``between`` of a `Percentile` holds the true one, at least."""
+"""The confidence level of `Percentile.between`."""
 
 
 class Percentile(Record, frozen=True):
-    """The duration that so many percent of all do not exceed.
+    """A percentile of measured durations.
 
-    ``seconds`` is that of the values that were measured. The true one, which ever more values would
-    come to, lies in ``between``, whose upper end is infinite where there are too few values.
+    ``seconds`` is the percentile of the samples. ``between`` is the confidence interval of the true
+    percentile. Its upper bound is infinite if there are too few samples.
     """
 
     percent: float
     seconds: Interval
     between: Interval
     known: bool
-    """Whether there are enough values to tell it."""
+    """Whether there are enough samples to bound the confidence interval on both sides."""
 
     def within(self, limit: float) -> bool | None:
-        """Whether the true one is at most so many seconds; None when the values do not tell."""
+        """Return whether the true percentile is at most ``limit``, or None if that is undecided."""
         if self.between.hi <= limit:
             return True
         return False if self.between.lo > limit else None
@@ -61,7 +61,7 @@ def percentile(durations: Sequence[Interval], percent: float) -> Percentile:
 
 
 def values_needed(percent: float) -> int:
-    """Return the least number of values that can tell a percentile."""
+    """Return the minimum number of samples that gives a bounded confidence interval."""
     share, count = percent / 100, 2
     while 1 - share**count - (1 - share) ** count < CERTAINTY:
         count += 1
@@ -69,10 +69,10 @@ def values_needed(percent: float) -> int:
 
 
 def _ranks(count: int, share: float, *, bounded: bool) -> tuple[int, int]:
-    """Return the least and the greatest number of values that lie below a percentile.
+    """Return the confidence bounds on the number of samples that lie below a percentile.
 
-    Of all numbers the less likely end is left out as long as the rest is likely enough. ``bounded``: the
-    very ends, none and all, go first, because they leave the percentile without a bound.
+    The less likely end of the range is dropped for as long as the confidence level is kept. With
+    ``bounded``, the counts 0 and ``count`` are dropped first, because they give no bound.
     """
     chances = [_chance(number, count, share) for number in range(count + 1)]
     first, last = (1, count - 1) if bounded else (0, count)
@@ -87,6 +87,6 @@ def _ranks(count: int, share: float, *, bounded: bool) -> tuple[int, int]:
 
 
 def _chance(number: int, count: int, share: float) -> float:
-    """Return the chance that exactly this number of values lies below a percentile."""
+    """Return the binomial probability that exactly ``number`` samples lie below a percentile."""
     ways = math.lgamma(count + 1) - math.lgamma(number + 1) - math.lgamma(count - number + 1)
     return math.exp(ways + number * math.log(share) + (count - number) * math.log1p(-share))

@@ -1,7 +1,7 @@
-"""All processes of every node: started, ready, signalled, gone; in order.
+"""Reconstruct the lifecycle of every node's processes: start, readiness, signals and exit.
 
-Events of one process are matched by its pid and start time. Checks ask processes and not events,
-because a crash may be written long after it happened.
+Events are matched to a process by its pid and start time. Checks use these records instead of the
+events, because a crash may be recorded long after it happened.
 """
 
 from __future__ import annotations
@@ -25,11 +25,11 @@ if TYPE_CHECKING:
 __all__ = ["NodeProcess", "Signal", "processes_of"]
 
 _CLOCKS_AGREE = 2.0
-"""Seconds by which two readings of one boot clock may disagree: it never steps."""
+"""The tolerance, in seconds, between two estimates of the time at which a host booted."""
 
 
 class Signal(Record):
-    """A signal to a process, and the event that says that it outlived its grace period, if any."""
+    """A signal sent to a process. ``not_exited`` is set if the process outlived its grace period."""
 
     index: int
     sent: ev.NodeSignalled
@@ -38,14 +38,14 @@ class Signal(Record):
 
 
 class SeenAlive(NamedTuple):
-    """The host was asked and showed this process alive; ``position`` is the event's index."""
+    """A check on the host that found a process alive. ``position`` is its journal index."""
 
     position: int
     t: float
 
 
 class NodeProcess(Record):
-    """One process of a node; every index is the position of an event in the journal."""
+    """The lifecycle of one process of a node. Each index is an event's position in the journal."""
 
     node: str
     incarnation: Incarnation
@@ -56,50 +56,48 @@ class NodeProcess(Record):
     exited: ev.NodeExited | None = None
     exited_index: int = -1
     vanished: float | None = None
-    """Its host no longer showed it, or showed another process in its place, and nobody saw how it
-    ended."""
+    """When the process was found to be gone or replaced, if its exit was not observed."""
     vanished_index: int = -1
     last_seen: float = float("-inf")
-    """When it was still there."""
+    """The last time at which a vanished process was known to be running."""
     stop_intent: ev.NodeStopIntent | None = None
-    """We were about to signal it then, and whether the signal arrived is not known."""
+    """Set if raftfleet was about to send a signal and its delivery was not confirmed."""
     rebooted: bool = False
-    """Its host rebooted meanwhile."""
+    """The process vanished because its host rebooted."""
     wiped_at: float | None = None
-    """The node's data were removed, so it had ended before, and nobody wrote how."""
+    """When the node was wiped, if no exit of this process was recorded before."""
     removed_at: float | None = None
-    """We were about to remove its node from the cluster then, and some systems end a removed node's
-    process."""
+    """When raftfleet began to remove the node from the cluster. Some systems then exit."""
     found: list[SeenAlive] = field(default_factory=list)
     wiped: bool = False
-    """It began with empty data."""
+    """The process started with empty data."""
     not_before: float = float("-inf")
     supervisor_kill: str = ""
     """For example "killed by systemd (WatchdogSec=)"; empty unless its supervisor ended it."""
 
     @property
     def over(self) -> bool:
-        """Whether its end is known."""
+        """Whether the process is known to have ended."""
         ends = (self.exited, self.vanished, self.wiped_at)
         return any(end is not None for end in ends)
 
     @property
     def began(self) -> float:
-        """When it began, at the earliest; minus infinity when nothing says so."""
+        """The earliest time at which the process may have started, or minus infinity."""
         return self.started.at.lo if self.started else self.not_before
 
     def ready_before(self, signalled: ev.NodeSignalled) -> bool:
-        """Whether it was known to be ready when a signal came."""
+        """Return whether the process was known to be ready when a signal arrived."""
         return self.ready is not None and self.ready.t <= signalled.at.hi
 
     @property
     def ended(self) -> Interval | None:
-        """When its process was gone, when that is known."""
+        """When the process exited, or None if no exit was recorded."""
         return self.exited.at if self.exited else None
 
     @property
     def ended_by_removal(self) -> bool:
-        """Whether it ended by itself after its node was removed from the cluster."""
+        """Whether the process exited by itself after its node was removed from the cluster."""
         return (
             self.exited is not None
             and self.removed_at is not None
@@ -109,7 +107,7 @@ class NodeProcess(Record):
 
     @property
     def ending_signal(self) -> ev.NodeSignalled | None:
-        """The signal that ended it; None when it ended by itself, or has not ended."""
+        """The signal that ended the process, or None if it exited by itself or still runs."""
         if self.exited is None:
             return None
         sent = [s.sent for s in self.signals if s.sent.at.lo <= self.exited.at.hi]
@@ -117,13 +115,13 @@ class NodeProcess(Record):
 
     @property
     def asked_to_stop(self) -> bool:
-        """Whether a signal ended it that it could act on."""
+        """Whether the process was ended by a signal that it could handle, unlike SIGKILL."""
         signal = self.ending_signal
         return signal is not None and not signal.signal.upper().endswith("KILL")
 
 
 def processes_of(events: Sequence[tuple[int, ev.Event]]) -> dict[str, list[NodeProcess]]:
-    """Return every node's processes, oldest first; each event comes with its index."""
+    """Return each node's processes, oldest first, from (journal index, event) pairs."""
     collector = _Collector()
     for index, event in events:
         collector.take(index, event)
@@ -151,7 +149,7 @@ def _supervisor_kill(kills: SupervisorKills, process: NodeProcess) -> str:
 
 
 def _reboots(events: Sequence[tuple[int, ev.Event]]) -> dict[str, list[float]]:
-    """Return when hosts rebooted, on our clock: their boot clocks restarted then."""
+    """Return when each host rebooted, detected by a restart of its monotonic clock."""
     found: dict[str, list[float]] = {}
     before: dict[str, float] = {}
     for _, event in events:
@@ -164,18 +162,18 @@ def _reboots(events: Sequence[tuple[int, ev.Event]]) -> dict[str, list[float]]:
 
 
 class _Collector:
-    """Collects processes while the events go by."""
+    """Builds the process records from a stream of events."""
 
     def __init__(self) -> None:
         self.processes: dict[str, list[NodeProcess]] = {}
         self.wiped: set[str] = set()
-        self.shown: dict[str, float] = {}  # when a node's process was last known to be the same
-        self.silent: dict[str, float] = {}  # since when a node first fell silent after that
+        self.shown: dict[str, float] = {}  # when each node's process was last confirmed
+        self.silent: dict[str, float] = {}  # when each node first stopped responding after that
 
     def take(self, index: int, event: ev.Event) -> None:
         match event:
             case ev.NodeBusy() | ev.CoverageSampled():
-                pass  # most events, so they are not tried with every case
+                pass  # these events are the most frequent, so they skip the other cases
             case ev.NodeWiped():
                 self._wiped(event)
             case ev.NodeFound():
@@ -202,7 +200,7 @@ class _Collector:
         self._last_sign(event)
 
     def _intended(self, event: ev.NodeStopIntent | ev.MemberChangeIntent) -> None:
-        """Keep what we were about to do to the latest process of a node."""
+        """Record an intended stop or removal on the node's latest process."""
         for process in self.processes.get(event.node, [])[-1:]:
             if isinstance(event, ev.NodeStopIntent):
                 process.stop_intent = event
@@ -210,7 +208,7 @@ class _Collector:
                 process.removed_at = event.t
 
     def _last_sign(self, event: ev.Event) -> None:
-        """Keep when the latest process of a node last showed that it lived."""
+        """Record the last sign of life of a node's latest process."""
         match event:
             case ev.NodeStarted():
                 self._shown(event.node, event.incarnation, event.at.lo)
@@ -222,7 +220,7 @@ class _Collector:
                 pass
 
     def _process(self, index: int, node: str, incarnation: Incarnation) -> NodeProcess:
-        """Return the record of this process, a new one if need be."""
+        """Return the record of a process, and create it if it does not exist."""
         processes = self.processes.setdefault(node, [])
         for process in reversed(processes):
             if same_process(process.incarnation, incarnation):
@@ -237,7 +235,10 @@ class _Collector:
         return process
 
     def _add_intended_signal(self, process: NodeProcess, event: ev.NodeExited) -> None:
-        """Treat a process that ended while we were signalling it as signalled: the link broke then."""
+        """Assume that an unconfirmed signal was delivered if the process exited in its grace period.
+
+        The confirmation is lost if the SSH connection breaks while the signal is sent.
+        """
         meant = process.stop_intent
         if meant is not None and meant.t <= event.at.hi and event.at.lo <= meant.t + meant.grace:
             sent = ev.NodeSignalled(

@@ -1,4 +1,4 @@
-"""How long each node took to come back: from its start until it was ready and had caught up."""
+"""Measure how long each started node took to become ready and to catch up."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ __all__ = ["Rejoin", "catch_ups", "ready_at", "rejoin_times"]
 
 
 class Rejoin(Record, frozen=True):
-    """One node that was started in a drill.
+    """The return of one node that was started during a drill.
 
-    ``cause`` is why it had been down: stop, kill, crash, gone, or start when it had not been there
-    before. ``ready`` and ``caught_up`` are when that was, on our clock; None when it was not.
+    ``cause`` is the kind of the preceding absence, such as stop, kill or crash, or "start" for a
+    first start. Times are on the controller's clock, and None if the stage was not reached.
     """
 
     node: str
@@ -37,12 +37,12 @@ class Rejoin(Record, frozen=True):
 
     @property
     def lasted(self) -> Interval | None:
-        """Seconds from its start until it had caught up."""
+        """Seconds from the node's start until it had caught up, or None if it did not."""
         return None if self.caught_up is None else self.caught_up.minus(self.started)
 
 
 def rejoin_times(window: Window, caught_up: Mapping[int, Interval]) -> tuple[Rejoin, ...]:
-    """Return every node that was started in a drill, in order."""
+    """Return a `Rejoin` for each process that was started during a drill, in order."""
     return tuple(
         Rejoin(
             process.node,
@@ -66,7 +66,7 @@ def _cause(window: Window, process: NodeProcess) -> str:
 
 
 def ready_at(process: NodeProcess) -> Interval | None:
-    """Return when a process held all its ports: after the last look that found one closed."""
+    """Return when a process began to listen on all its ports, or None if it never did."""
     if process.ready is None:
         return None
     since = process.ready.since
@@ -76,14 +76,14 @@ def ready_at(process: NodeProcess) -> Interval | None:
 
 
 class _Pending(Record):
-    """A process that is ready and has not caught up yet: what each group's leader had applied."""
+    """A ready process that has not yet reached the leaders' applied indices in ``marks``."""
 
     process: NodeProcess
     ready: Interval
     marks: dict[str, int] = field(default_factory=dict)
 
     def reached(self, cluster_state: ClusterState, leaders: dict[str, int]) -> bool:
-        """Whether it has applied what every group's leader had when it was first asked."""
+        """Return whether the process has reached the first index seen for each group's leader."""
         for group, mark in leaders.items():
             self.marks.setdefault(group, mark)
         complete = set(cluster_state.groups) == set(self.marks)
@@ -91,7 +91,10 @@ class _Pending(Record):
 
 
 def catch_ups(window: Window) -> dict[int, Interval]:
-    """Return when each process was ready and had applied what every leader had by then, by its index."""
+    """Return when each ready process had caught up, by the journal index of the process.
+
+    It has caught up when it reaches the indices that the leaders had applied when it became ready.
+    """
     waiting = [
         _Pending(process, ready)
         for process in window.present
@@ -104,7 +107,7 @@ def catch_ups(window: Window) -> dict[int, Interval]:
     for event, _, after, _ in window.steps:
         while waiting and waiting[-1].ready.hi <= event.t:
             one = waiting.pop()
-            newest[one.process.node] = one  # an earlier process of the node is over
+            newest[one.process.node] = one  # replaces any earlier process of the node
         running = [one for one in newest.values() if _runs(one.process, after)]
         leaders = watermarks(after) if running else {}
         for one in running:
@@ -126,7 +129,7 @@ def _moment(window: Window, one: _Pending, seen: float) -> Interval:
 
 
 def _applied(window: Window, process: NodeProcess, group: str, mark: int) -> float:
-    """Return when a process had, at the earliest, applied this index."""
+    """Return the earliest time at which a process may have applied the index ``mark``."""
     views = (
         view.since
         for view in window.views_from(process.began)

@@ -1,8 +1,8 @@
-"""What was read of the nodes' own stores, round by round, and whether it was read at rest.
+"""Group the reads of the nodes' local data into rounds, and decide which are conclusive.
 
-Two stores may differ while a write is on its way, while a node catches up, or while a group has
-no leader. So a difference proves something only when all was at rest; that nothing differs is
-proof enough wherever no write was under way.
+Replicas may differ while a write is in flight, while a node catches up, or while a Raft group has
+no leader. A difference proves a defect only outside these situations. Equal data is conclusive
+whenever no write was in flight.
 """
 
 from __future__ import annotations
@@ -25,11 +25,13 @@ __all__ = ["ReadRound", "keys_by_name", "last_values", "nodes_not_read", "rounds
 
 
 class ReadRound(Record):
-    """One round of reads, at most one of each node.
+    """One round of reading back local data, with at most one read per node.
 
-    ``writes_under_way`` says why the round proves nothing, empty when no write was under way;
-    ``catching_up`` names the nodes that may rightly lack something, with the reason. ``stores`` holds
-    the complete reads, and ``partial`` the reads that ended early.
+    Attributes:
+        stores: The complete reads, by node.
+        partial: The reads that ended early, by node.
+        writes_under_way: Describes the writes in flight that make the round inconclusive, if any.
+        catching_up: The nodes that are allowed to be missing writes, each with the reason.
     """
 
     number: int
@@ -45,12 +47,12 @@ class ReadRound(Record):
 
     @property
     def usable(self) -> dict[str, ev.StoreRead]:
-        """The reads that can be evidence: none when writes were under way."""
+        """The complete reads, or none if writes were in flight."""
         return {} if self.writes_under_way else self.stores
 
     @property
     def usable_with_partial(self) -> dict[str, ev.StoreRead]:
-        """The reads that can prove a loss. An incomplete read can, but it cannot prove the opposite."""
+        """The reads that can prove a loss. This includes partial reads, which cannot rule one out."""
         return {} if self.writes_under_way else self.stores | self.partial
 
     def digests_skipped(self) -> dict[str, list[str]]:
@@ -65,7 +67,7 @@ class ReadRound(Record):
 
 
 def rounds(window: Window) -> list[ReadRound]:
-    """Return the rounds of reads of a drill, in order."""
+    """Return the read-back rounds of a drill, in order."""
     found: dict[int, ReadRound] = {}
     steps = window.steps
     for index, (event, _, _, _) in enumerate(steps):
@@ -99,16 +101,16 @@ def rounds(window: Window) -> list[ReadRound]:
 def _opened(
     event: ev.StoreRead | ev.ListingRead | ev.ReadMissed, steps: Sequence[Step], index: int
 ) -> ReadRound:
-    """Open the round that begins with the event, which is the step of this index."""
+    """Create the round that begins with ``event``, which is at ``steps[index]``."""
     begun = event.t if isinstance(event, ev.ReadMissed) else event.sent
     one = ReadRound(event.round, begun, event.t)
     cluster_state = steps[index].before
-    # Positions may grow without writes, so what counts is where leaders were when it was asked.
+    # Indices may grow without client writes, so use the leaders' indices as of the request.
     earlier = (steps[at] for at in range(index - 1, -1, -1))
     asked = next((step.after for step in earlier if step.event.t <= begun), cluster_state)
     marks = watermarks(asked)
     if not (asked.cluster and asked.cluster.discards):
-        # Whoever leads may not have been heard since others applied more.
+        # The leader's last status may be older than a follower's.
         applied = {group: seen[-1].index for group, seen in asked.marks.items() if seen}
         marks = {group: max(mark, applied.get(group, mark)) for group, mark in marks.items()}
     leaderless = [group for group in cluster_state.groups if group not in marks]
@@ -124,10 +126,9 @@ def _opened(
 def nodes_not_read(
     window: Window, read: list[ReadRound], excused: Callable[[ReadRound, str], bool]
 ) -> dict[str, str]:
-    """Return the nodes up at the end of whose store nothing is known since the last action.
+    """Return the running nodes without a conclusive read after the last absence, with reasons.
 
-    Each comes with the reason, for a gap in evidence. ``excused`` says whether a read
-    shows something wrong that a node that is catching up may rightly show.
+    ``excused`` returns whether a read is inconclusive because its node was still catching up.
     """
     last = max([window.start, *(absence.hi for absence in window.returns)])
     late = [one for one in read if one.ended >= last]
@@ -153,7 +154,7 @@ def _reason(name: str, read: list[ReadRound], late: list[ReadRound]) -> str:
 
 
 def last_values(read: Sequence[ReadRound]) -> dict[str, tuple[str | None, float]]:
-    """Return the last value read of each key at rest, and when."""
+    """Return the last value read for each key while writes were stopped, and the read's time."""
     last: dict[str, tuple[str | None, float]] = {}
     for one in read:
         for store in one.usable_with_partial.values():
@@ -164,7 +165,7 @@ def last_values(read: Sequence[ReadRound]) -> dict[str, tuple[str | None, float]
 
 
 def keys_by_name(read: Sequence[ReadRound]) -> frozenset[str]:
-    """Return the keys that some store is known to hold because its node's list lacks them."""
+    """Return the keys that are known to exist because they were reported missing from a listing."""
     return frozenset(
         name for one in read for listing in one.listings.values() for name in listing.lacks.examples
     )

@@ -1,4 +1,4 @@
-"""The facts of a whole run that its drills share."""
+"""The facts that all drills of a run share."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ _FAULTS = (ev.FaultIntent, ev.FaultConfirmed, ev.FaultUndone, ev.FaultFailed)
 
 
 class Run:
-    """What happened in a run, in its drills and between them.
+    """The processes, exits, logs and writes of a whole run, during and between its drills.
 
-    ``beginnings`` are when each node's processes began, in order. ``writes`` grows while
-    its drills are judged, see `drills_of`.
+    ``beginnings`` holds the sorted start times of each node's processes. ``writes`` grows while
+    `drills_of` iterates over the drills.
     """
 
     def __init__(self, journal: Journal) -> None:

@@ -1,4 +1,4 @@
-"""Spans of time: joined, cut out of each other, compared."""
+"""Set operations on time spans: union, difference, clipping and overlap."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ __all__ = [
 ]
 
 TimeSpan: TypeAlias = tuple[float, float]
-"""From when to when, in seconds on the controller's clock."""
+"""A start and an end, in seconds on the controller's clock."""
 
 
 def joined(spans: Iterable[TimeSpan]) -> list[TimeSpan]:
-    """Return spans in order, those that overlap as one."""
+    """Return the spans sorted, with overlapping spans merged."""
     found: list[TimeSpan] = []
     for lo, hi in sorted(spans):
         if found and lo <= found[-1][1]:
@@ -36,7 +36,7 @@ def joined(spans: Iterable[TimeSpan]) -> list[TimeSpan]:
 
 
 def without(spans: Iterable[TimeSpan], others: Iterable[TimeSpan]) -> list[TimeSpan]:
-    """Return what is left of spans when others are taken out of them."""
+    """Return the parts of ``spans`` that ``others`` do not cover."""
     left = list(spans)
     for lo, hi in others:
         cut = [((a, min(b, lo)), (max(a, hi), b)) for a, b in left]
@@ -55,7 +55,7 @@ def total(spans: Iterable[TimeSpan]) -> float:
 
 
 def longer(least: float, spans: Iterable[TimeSpan]) -> list[TimeSpan]:
-    """Return the spans that last longer than this."""
+    """Return the spans that last longer than ``least`` seconds."""
     return [(lo, hi) for lo, hi in spans if hi - lo > least]
 
 
@@ -66,5 +66,5 @@ def longest_of(durations: Iterable[Interval | None]) -> Interval | None:
 
 
 def overlapping(spans: Mapping[str, Iterable[TimeSpan]], lo: float, hi: float) -> list[str]:
-    """Return the nodes of which a span lies in this time, at least in part."""
+    """Return the sorted names of the nodes that have a span overlapping ``lo`` to ``hi``."""
     return [n for n, own in sorted(spans.items()) if any(lo < b and a < hi for a, b in own)]

@@ -1,4 +1,4 @@
-"""Finds the processes that their supervisor killed, so that they are not reported as crashes."""
+"""Find the processes that their supervisor killed, so that they are not reported as crashes."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""Who took over from whom, and how far behind its predecessor it was.
+"""Determine how far each new leader lagged behind its predecessor when it was elected.
 
-A follower has the beginning of what its leader has. So the last index that it showed before it took
-over tells since when it had received nothing: since the old leader first showed a higher one.
+A follower's log is a prefix of its leader's. The follower has therefore been lagging since the old
+leader first reported an index above the follower's last index before the election.
 """
 
 from __future__ import annotations
@@ -27,12 +27,15 @@ __all__ = ["Takeover", "takeovers"]
 
 
 class Takeover(Record, frozen=True):
-    """``new`` was first seen to lead a group at ``t``, in place of ``old``, which was ``lost`` then.
+    """The replacement of the leader ``old`` by ``new``. Unknown times are infinite.
 
-    ``alone`` is by when the old one could notice that it had lost the others.
-    ``level`` is when the old leader was last seen to have no more than the new one had received, and
-    ``ahead`` from when on it was seen to have more. ``rejoined`` is when the old one took part again: until
-    then it may have gone on by itself. They are infinite where nothing shows that.
+    Attributes:
+        lost: When the old leader failed.
+        t: When the new leader was first observed as leader.
+        alone: By when the old leader could have noticed that it had lost its followers.
+        level: The last time at which the old leader had nothing that the new one was missing.
+        ahead: The first time at which the old leader had entries that the new one was missing.
+        rejoined: When the old leader rejoined. Until then it may have accepted writes alone.
     """
 
     group: str
@@ -47,7 +50,7 @@ class Takeover(Record, frozen=True):
 
     @property
     def behind(self) -> float:
-        """For how many seconds the new leader had received nothing when the old one was lost."""
+        """The new leader's replication lag when the old leader failed, in seconds."""
         return max(0.0, self.lost.lo - self.ahead)
 
 
@@ -70,10 +73,10 @@ def takeovers(window: Window, changes: LeadershipChanges) -> list[Takeover]:
 
 
 def _alone(window: Window, one: Takeover) -> float:
-    """Return by when the old leader could notice that it had lost the others.
+    """Return by when the old leader could have noticed that it had lost its followers.
 
-    That is when it goes on after it stood still. One that still hears them, but for one that depends on
-    a store, is only left when they follow another.
+    A paused leader notices when it resumes. A leader with an outbound partition still receives from
+    its followers, and notices only when they follow another node, unless it depends on a DCS.
     """
     noticed = one.lost.hi
     hears = window.after.votes.chosen_by is not Chooser.STORE
@@ -87,9 +90,9 @@ def _alone(window: Window, one: Takeover) -> float:
 
 
 def _compared(one: Takeover, old: Sequence[View], new: Sequence[View]) -> Takeover:
-    """Add when the old leader took part again, and when the two were level and when not.
+    """Return the takeover with ``rejoined``, ``level`` and ``ahead`` filled in.
 
-    The latter is known only if their indices can be compared.
+    The last two are set only if the indices of both nodes belong to the same replication history.
     """
     term = max((view.status.term or 0 for view in old if view.t <= one.t), default=0)
     back = (view.since for view in old if view.t > one.t and _takes_part(view, term))
@@ -107,7 +110,7 @@ def _compared(one: Takeover, old: Sequence[View], new: Sequence[View]) -> Takeov
 
 
 def _takes_part(view: View, term: int) -> bool:
-    """Whether a node follows another, or leads anew since this term."""
+    """Return whether a node follows another leader, or is leader in a term above ``term``."""
     status = view.status
     leads_anew = status.role is Role.LEADER and (status.term or 0) > term
     return leads_anew or status.leader not in {None, view.node}
@@ -118,7 +121,7 @@ def _index(view: View) -> int:
 
 
 class _Received(NamedTuple):
-    """Up to which index a node had everything, and what that counts in."""
+    """The bounds on the last index that a node had received, and its replication history."""
 
     least: int
     most: int
@@ -126,7 +129,7 @@ class _Received(NamedTuple):
 
 
 def _received(one: Takeover, new: Sequence[View]) -> _Received | None:
-    """Return what the new leader had when it took over."""
+    """Return the last index that the new leader had received before its election."""
     before = [view for view in new if view.t <= one.t]
     for place in range(len(before) - 1, -1, -1):
         status = before[place].status
@@ -134,7 +137,8 @@ def _received(one: Takeover, new: Sequence[View]) -> _Received | None:
             continue
         least = most = status.last_applied
         if place + 1 == len(before) or before[place + 1].since < one.lost.hi:
-            # It was not asked again after the old leader was lost, and may have received more.
+            # It was not polled again as a follower after the old leader failed, so it may have
+            # received more.
             most = max(most, before[-1].status.last_applied or most)
         return _Received(least, most, status.history)
     return None

@@ -1,4 +1,4 @@
-"""Faults that waited for what a node did: when that began, when the fault was in effect, when it was over."""
+"""Time the faults that were injected on a trigger, such as a node taking a snapshot."""
 
 from __future__ import annotations
 
@@ -19,15 +19,17 @@ if TYPE_CHECKING:
 __all__ = ["Strike", "strikes"]
 
 _ABSENCES = (ev.NodeExited, ev.NodeFound, ev.StatusMissed, ev.CoverageSampled, ev.HostLost)
-"""Events by which a node is away: what struck it may be their cause."""
+"""Events that show a node as absent, and so may be effects of the injected fault itself."""
 
 
 class Strike(Record):
-    """One such fault.
+    """A fault that waited for a condition before it was injected.
 
-    ``due`` is the event that the condition was seen, None if it did not come, and ``struck`` what
-    came of it. ``effect`` is when the fault was in effect, and ``ended_by`` the event that shows that
-    the condition did not hold any more.
+    Attributes:
+        due: The event that shows the condition, or None if the condition never occurred.
+        struck: The event with the result of the injection.
+        effect: When the fault took effect.
+        ended_by: The event that shows that the condition no longer held.
     """
 
     awaits: ev.FaultAwaits
@@ -38,12 +40,12 @@ class Strike(Record):
 
     @property
     def nodes(self) -> tuple[str, ...]:
-        """The nodes that it was done to."""
+        """The nodes into which the fault was injected."""
         return self.struck.nodes if self.struck else ()
 
     @property
     def over(self) -> Interval | None:
-        """When the condition did not hold any more, None when it did to the end."""
+        """When the condition stopped holding, or None if it held until the end."""
         return _time_of(self.ended_by) if self.ended_by else None
 
     @property
@@ -59,7 +61,7 @@ class Strike(Record):
 
 
 def strikes(window: Window) -> list[Strike]:
-    """Return every fault of a drill that waited for a condition, in order."""
+    """Return the triggered faults of a drill, in order."""
     found = {one.wait: Strike(one) for one in window.of(ev.FaultAwaits)}
     if not found:
         return []
@@ -75,7 +77,7 @@ def strikes(window: Window) -> list[Strike]:
 
 
 def _effects(window: Window) -> Iterator[tuple[ev.Event, frozenset[str], Interval]]:
-    """Yield what was done to nodes: the event, the nodes, and when it took effect."""
+    """Yield each confirmed fault or signal as its event, its nodes and when it took effect."""
     targets = {one.fault: frozenset(one.targets) for one in window.of(ev.FaultIntent)}
     for confirmed in window.of(ev.FaultConfirmed):
         yield confirmed, targets.get(confirmed.fault, frozenset()), confirmed.at
@@ -88,7 +90,7 @@ def _effect(
     struck: ev.FaultStruck,
     effects: Iterable[tuple[ev.Event, frozenset[str], Interval]],
 ) -> Interval | None:
-    """Return when a fault took effect: the latest that was done to its nodes since it was due."""
+    """Return when the last action on a triggered fault's nodes took effect."""
     due = strike.due
     done = [
         at
@@ -100,7 +102,7 @@ def _effect(
 
 
 def _find_ends(window: Window, found: Mapping[int, Strike]) -> None:
-    """Find by which event each condition ended for the node that was seen."""
+    """Set ``ended_by`` to the event at which each condition ended on the triggering node."""
     watched: dict[int, _Watched] = {}
     for event, _, after, _ in window.steps:
         if isinstance(event, ev.FaultAwaits):
@@ -113,7 +115,7 @@ def _find_ends(window: Window, found: Mapping[int, Strike]) -> None:
 
 
 class _Watched:
-    """A condition, and by which event it last ended for each node of which it does not hold."""
+    """Tracks a condition, and the event at which it last stopped holding on each node."""
 
     def __init__(self, condition: Condition) -> None:
         self.ended: dict[str, ev.Event] = {}
@@ -121,7 +123,7 @@ class _Watched:
         self._holds: frozenset[str] = frozenset()
 
     def look(self, event: ev.Event, after: ClusterState) -> None:
-        """Take the picture after an event."""
+        """Evaluate the condition on the cluster state after an event."""
         holds = frozenset(self._condition.holds_of(after))
         self.ended |= dict.fromkeys(self._holds - holds, event)
         for node in holds:

@@ -1,4 +1,4 @@
-"""The upgrades of single nodes, and for how long nodes of several versions ran side by side."""
+"""Find the upgrades of individual nodes, and how long the cluster ran mixed versions."""
 
 from __future__ import annotations
 
@@ -23,12 +23,17 @@ _LOG: Final = "\nits last lines:\n"
 
 
 class Upgrade(Record, frozen=True):
-    """A node was given another program or other settings; ``back``: those that it had before.
+    """The upgrade of one node's binary or settings.
 
-    ``old`` and ``new`` are the versions that it said, empty where it said none. ``began`` is when it
-    was still untouched, ``ended`` when it was up again, None if it never was. ``failed`` says what
-    ended it early. ``changed``: another version, or at least another program, ran than
-    before; None when nothing says so. ``outage`` is the longest that began meanwhile.
+    Attributes:
+        back: This step is a rollback.
+        began: When the step began, before the node was changed.
+        ended: When the node was up again, or None if it never was.
+        old: The version that the node reported before, or an empty string.
+        new: The version that the node reported afterwards, or an empty string.
+        changed: Whether the version or the binary changed, or None if that is unknown.
+        failed: The error that ended the step early.
+        outage: The longest outage that began during the step.
     """
 
     node: str
@@ -43,7 +48,7 @@ class Upgrade(Record, frozen=True):
 
 
 class Upgrades(Record, frozen=True):
-    """The upgrades of a drill in order; ``mixed`` ran side by side for so many ``seconds``."""
+    """The upgrade steps of a drill. The versions in ``mixed`` ran concurrently for ``seconds``."""
 
     steps: tuple[Upgrade, ...] = ()
     mixed: tuple[str, ...] = ()
@@ -51,7 +56,7 @@ class Upgrades(Record, frozen=True):
 
 
 def upgrades(window: Window, outages: Sequence[Outage]) -> Upgrades:
-    """Return what was upgraded in a drill, with what each step cost of its ``outages``."""
+    """Return the upgrade steps of a drill, each with the longest outage that it caused."""
     begun = window.of(ev.UpgradeBegan)
     ends = [*(one.t for one in begun[1:]), window.end][: len(begun)]
     steps = tuple(
@@ -92,7 +97,7 @@ def _upgrade(
 
 
 def _another_program(window: Window, node: str, began: float, ended: float | None) -> bool | None:
-    """Whether another file ran afterwards than before."""
+    """Return whether a different executable ran after the upgrade, or None if unknown."""
     started = [one.started for one in window.run.processes.get(node, ()) if one.started]
     before = [one.executable for one in started if one.at.lo <= began]
     after = [one.executable for one in started if ended and began < one.at.lo <= ended]
@@ -101,7 +106,7 @@ def _another_program(window: Window, node: str, began: float, ended: float | Non
 
 
 def _failure(window: Window, since: float, until: float) -> str:
-    """Return why the first task failed in this time, with the last line of the node's log."""
+    """Return the error of the first task that failed in a period, with the last log line."""
     tasks = {task.task: task for task in window.of(ev.TaskStarted)}
     for result in window.of(ev.TaskResult):
         wrong = result.status in {"failed", "unreachable"} and not result.ignored
@@ -117,7 +122,7 @@ def _failure(window: Window, since: float, until: float) -> str:
 
 
 def _mixed_versions(window: Window) -> tuple[tuple[str, ...], float]:
-    """Return the versions that ran side by side in a drill, and for how many seconds."""
+    """Return the versions that ran concurrently during a drill, and for how many seconds."""
     running = [
         (max(lo, window.start), min(hi, window.end), version)
         for processes in window.run.processes.values()
@@ -134,7 +139,7 @@ def _mixed_versions(window: Window) -> tuple[tuple[str, ...], float]:
 
 
 def _versions(window: Window, processes: Sequence[NodeProcess]) -> list[tuple[float, float, str]]:
-    """Return from when to when a node ran which version."""
+    """Return the start, end and version of each process of one node during the drill."""
     said = [one for one in window.run.journal.of(ev.NodeVersion) if one.node == processes[0].node]
     found = []
     for process in processes:

@@ -1,4 +1,4 @@
-"""One drill's part of the journal: its events, folded once, and who was up or away meanwhile."""
+"""One drill's section of the journal, with the cluster state after each event."""
 
 from __future__ import annotations
 
@@ -38,13 +38,13 @@ E = TypeVar("E", bound=ev.Event)
 _CAUSED_BY_DRILL = {"stop", "kill", "removal", *ISOLATING}
 _OF_CLIENTS = frozenset({ev.WriteEnded, ev.ReadEnded})
 _JUST_BEFORE = 10.0
-"""Seconds before a drill for which `Window.away` still answers."""
+"""`Window.away` is also valid for this many seconds before the drill."""
 
 
 class Step(NamedTuple):
-    """An event, with the picture before and after it.
+    """An event with the cluster state before and after it.
 
-    ``news`` are the groups of which a node said more than that it had received or applied more.
+    ``news`` lists the Raft groups whose status changed in more than rising log or applied indices.
     """
 
     event: ev.Event
@@ -54,9 +54,9 @@ class Step(NamedTuple):
 
 
 class View(NamedTuple):
-    """What a node said of a group; a change lies in ``(since, t]``.
+    """One node's status of one Raft group. Any change happened in ``(since, t]``.
 
-    ``process`` counts the node's processes.
+    ``process`` is the ordinal number of the node's process that reported it.
     """
 
     node: str
@@ -68,11 +68,12 @@ class View(NamedTuple):
 
 
 class Window(Record, frozen=True, eq=False, dict=True):
-    """One drill in a journal.
+    """One drill's section of the journal, with cached indexes of its events.
 
-    ``recorded`` holds its events and those that follow until the next drill, ``before`` is the
-    picture when it began. ``generations`` are generations of the cluster's data that
-    the journal does not record.
+    Attributes:
+        recorded: The drill's events, and the events that follow until the next drill.
+        before: The cluster state when the drill began.
+        generations: Synthetic events for wipes of the whole cluster that were not recorded.
     """
 
     run: Run
@@ -83,20 +84,20 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def drill(self) -> ev.DrillStarted:
-        """What the drill declared."""
+        """The drill's start event, which holds its declaration."""
         event = self.recorded[0]
-        assert isinstance(event, ev.DrillStarted)  # noqa: S101 - that is what a span is
+        assert isinstance(event, ev.DrillStarted)  # noqa: S101 - every span starts with one
         return event
 
     @cached_property
     def ended(self) -> ev.DrillEnded | None:
-        """Its last event, None when the run was cut short before it."""
+        """The drill's end event, or None if the journal ends before it."""
         event = self.recorded[self.last - self.span.start]
         return event if isinstance(event, ev.DrillEnded) else None
 
     @property
     def cut(self) -> bool:
-        """Whether it did not run to its end, so that what is missing proves nothing."""
+        """Whether the drill was aborted or truncated, so that a missing event proves nothing."""
         return self.ended is None or bool(self.ended.aborted)
 
     @cached_property
@@ -106,12 +107,12 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def last(self) -> int:
-        """The index of its last event."""
+        """The journal index of the drill's last event."""
         return self.span.until - 1 if self.span.end is None else self.span.end
 
     @cached_property
     def events(self) -> Sequence[ev.Event]:
-        """Its own events, from `drill.started` to `drill.ended`."""
+        """The drill's events, from `drill.started` to `drill.ended`."""
         events = list(self.recorded[: self.last - self.span.start + 1])
         for one in self.generations:
             position = next((i for i, event in enumerate(events) if event.t >= one.t), len(events))
@@ -120,34 +121,34 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def notable(self) -> Sequence[tuple[int, ev.Event]]:
-        """Its events but those that fill a journal (`TRAFFIC`), each with its index there."""
+        """The drill's events with their journal indices, except high-volume ones (`TRAFFIC`)."""
         return self.run.journal.notable_between(self.span.start, self.last + 1)
 
     @cached_property
     def logs(self) -> Sequence[ev.LogTally | ev.LogCollected | ev.LogMissing]:
-        """What was collected of the nodes' logs, in the drill and until the next began."""
+        """The log collection events, from the start of this drill until the next drill."""
         notable = self.run.journal.notable_between(self.span.start, self.span.until)
         kinds = (ev.LogTally, ev.LogCollected, ev.LogMissing)
         return [event for _, event in notable if isinstance(event, kinds)]
 
     @property
     def afterwards(self) -> Sequence[ev.Event]:
-        """What was recorded after its end and before the next drill: the logs, for one."""
+        """The events between the end of this drill and the next, such as collected logs."""
         return self.recorded[self.last - self.span.start + 1 :]
 
     @cached_property
     def start(self) -> float:
-        """When it began."""
+        """When the drill began, on the controller's clock."""
         return self.drill.t
 
     @cached_property
     def end(self) -> float:
-        """When it ended, or the last thing known of it."""
+        """When the drill ended, or the time of its last event if it has no end event."""
         return self.ended.t if self.ended else max(event.t for event in self.events)
 
     @cached_property
     def _folded(self) -> tuple[Sequence[Step], ClusterState]:
-        """Fold its events; writes and reads change only a picture's time, so they are no steps."""
+        """Replay the events into steps and a final state. Writes and reads only advance time."""
         steps, cluster_state, now = [], self.before, self.before.t
         for event in self.events:
             now = event.t if event.t > now else now  # noqa: FURB136 - `max` takes four times as long
@@ -163,12 +164,12 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @property
     def steps(self) -> Sequence[Step]:
-        """Each event with the picture before and after it, without writes and reads."""
+        """Each event except writes and reads, with the cluster state before and after it."""
         return self._folded[0]
 
     @cached_property
     def notable_steps(self) -> Sequence[Step]:
-        """The `steps` without those in which a node that was heard before told no news."""
+        """The `steps`, without status responses of responsive nodes in which only indices rose."""
         return [
             step
             for step in self.steps
@@ -179,16 +180,16 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @property
     def after(self) -> ClusterState:
-        """The picture at its end, while it was still watched."""
+        """The cluster state at the end of the drill."""
         return self._folded[1]
 
     @property
     def cluster(self) -> ev.ClusterDescribed | None:
-        """The description of the cluster that holds for it."""
+        """The cluster description that applies to the drill, if the journal has one."""
         return self.after.cluster
 
     def of(self, kind: type[E]) -> Sequence[E]:
-        """Return its events of one kind."""
+        """Return the drill's events of one type."""
         return cast("Sequence[E]", self._kinds.get(kind, ()))
 
     @cached_property
@@ -200,7 +201,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def writes_via(self) -> Mapping[str, Sequence[ev.WriteEnded]]:
-        """Its writes, by the node that they were sent to."""
+        """The drill's writes, by the node to which they were sent."""
         writes = defaultdict(list)
         for write in self.of(ev.WriteEnded):
             writes[write.via].append(write)
@@ -208,12 +209,12 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def acknowledged(self) -> Sequence[float]:
-        """When writes were acknowledged, in order."""
+        """The sorted times at which writes were acknowledged."""
         return sorted([write.t for write in self.of(ev.WriteEnded) if write.outcome == "ok"])
 
     @cached_property
     def last_written(self) -> Mapping[str, float]:
-        """When each writer was last at work: its last write was due then, or acknowledged."""
+        """When each writer was last active: when its last write was acknowledged or due."""
         last: dict[str, float] = {}
         for write in self.of(ev.WriteEnded):
             at = write.t if write.outcome == "ok" else write.intended or write.sent
@@ -224,12 +225,12 @@ class Window(Record, frozen=True, eq=False, dict=True):
         return last
 
     def inside(self, index: int) -> bool:
-        """Whether the event at this index of the journal belongs to the drill."""
+        """Return whether the event at this journal index belongs to the drill."""
         return self.span.start <= index <= self.last
 
     @cached_property
     def opening(self) -> tuple[View, ...]:
-        """What the nodes that were up had last said before the drill began."""
+        """The last status that each running node reported before the drill began."""
         return tuple(
             View(
                 name, group, sight.since, sight.t, sight.status, self._process_at(name, sight.seen)
@@ -241,7 +242,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def views(self) -> tuple[View, ...]:
-        """Everything nodes said during the drill, in order, without `opening`."""
+        """Every status that nodes reported during the drill, in order, without `opening`."""
         return tuple(
             View(event.node, group, event.since, event.t, status, process)
             for event in self.of(ev.StatusSeen)
@@ -251,9 +252,11 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def turns(self) -> Sequence[View]:
-        """The `views`, but only the first and the last of each row in which nothing but indices rose.
+        """The `views`, keeping only the first and last of each run in which only indices rose.
 
-        Most views lie within such a row. What begins, ends or goes back does so at its ends.
+        This is much shorter than `views`, and still contains every change of role, term or voters
+        and
+        every decrease of an index.
         """
         said = [(one.event, one.news) for one in self.steps if isinstance(one.event, ev.StatusSeen)]
         kept: set[tuple[int, str]] = set()
@@ -274,14 +277,14 @@ class Window(Record, frozen=True, eq=False, dict=True):
         return View(event.node, group, event.since, event.t, event.groups[group], process)
 
     def views_from(self, t: float) -> Iterator[View]:
-        """Yield what nodes said, in order, from the first view on that is not older than ``t``."""
+        """Yield the `views` in order, starting with the first at or after time ``t``."""
         first = bisect_left(self._newest_status, t)
         for event in islice(self.of(ev.StatusSeen), first, None):
             yield from (self._view(event, group) for group in event.groups)
 
     @cached_property
     def _newest_status(self) -> Sequence[float]:
-        """When the newest status so far was seen, for each event."""
+        """The running maximum of the times of the status events, for binary search."""
         return list(accumulate((event.t for event in self.of(ev.StatusSeen)), max))
 
     def _process_at(self, node: str, t: float) -> int:
@@ -294,7 +297,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def present(self) -> Sequence[NodeProcess]:
-        """The processes that were not over when it began, nor began after it."""
+        """The processes that existed at any time during the drill."""
         first, last = self.span.start, self.last
         return [
             process
@@ -322,7 +325,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def faults(self) -> tuple[FaultSpan, ...]:
-        """The faults that were put in place in the drill."""
+        """The faults that were injected during the drill."""
         return tuple(one for one in self._all_faults if self.inside(one.index))
 
     @cached_property
@@ -331,23 +334,29 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def absences(self) -> Sequence[Absence]:
-        """Every time a node was away, in this drill or before, in order."""
+        """The absences of all nodes, including those outside this drill, in order."""
         return absences(self.run.downtimes, self._all_faults)
 
     @cached_property
     def strains(self) -> tuple[FaultSpan, ...]:
-        """The faults, in this drill or before, under which nodes went on as well as they could."""
+        """The faults, in this drill or earlier, that degraded nodes without isolating them."""
         return tuple(one for one in self._all_faults if one.strains)
 
     def strained(self, t: float, *nodes: str, after: float = 0.0) -> bool:
-        """Whether such a fault concerned one of these nodes, or had until ``after`` seconds before."""
+        """Return whether a degrading fault affected any of the nodes at time ``t``.
+
+        A fault still counts for ``after`` seconds after it has ended.
+        """
         return any(
             one.lo <= t <= one.hi + after and {*one.targets, *one.peers}.intersection(nodes)
             for one in self.strains
         )
 
     def without_power(self, node: str, t: float) -> bool:
-        """Whether a node's power was being cut, or was off: its process may notice that before it is ended."""
+        """Return whether a node's power was off, or being cut, at time ``t``.
+
+        A process may notice a simulated power cut, and exit, before it is killed.
+        """
         return any(
             one.kind == "power-off" and node in one.targets and one.intended <= t <= one.hi
             for one in self.faults
@@ -361,7 +370,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def storeless(self) -> Sequence[TimeSpan]:
-        """When the store that chooses the leader had none itself."""
+        """The periods in which the DCS had no leader."""
         seen = self.of(ev.StoreLed)
         ends = [*(one.since for one in seen[1:]), self.end]
         return [(one.t, end) for one, end in zip(seen, ends, strict=False) if not one.leader]
@@ -391,7 +400,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
         return seconds
 
     def away(self, node: str, t: float, *, seen_from: str = "") -> bool:
-        """Whether a node was away at this time of the drill, or out of another's sight."""
+        """Return whether a node was absent at time ``t``, optionally as seen from another node."""
         for one in self._absences_of.get(node, ()):
             if one.lo <= t < one.hi and (not seen_from or one.concerns(seen_from)):
                 return True
@@ -407,7 +416,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
 
 def _news(event: ev.StatusSeen, before: ClusterState, after: ClusterState) -> list[str]:
-    """Return the groups of which a node said more than that it had received or applied more."""
+    """Return the Raft groups whose status changed in more than rising indices."""
     old, new = before.node(event.node).groups, after.node(event.node).groups
     return [
         group

@@ -1,4 +1,4 @@
-"""The history of writes: what was sent for each key, in order, and its outcome."""
+"""The history of client writes: the values sent for each key, in order, and their outcomes."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ OUTCOMES = ("recovered", "overwritten", "vanished", "still unknown")
 
 
 class WriteHistory:
-    """All writes since the cluster's data began, by key and in the order in which they were sent.
+    """All writes since the cluster was last wiped, by key and in the order of sending.
 
-    Every key has one writer and its values never repeat, so the position of a value shows which
-    writes are older. Of keys that no store was ever ``read`` for, only the writes whose outcome is
-    unknown are kept.
+    Each key has one writer and its values never repeat, so a value's position shows which writes
+    are older. For keys that are never read back (not in ``read``), only the writes with an unknown
+    outcome are kept.
     """
 
     def __init__(self, read: Iterable[str]) -> None:
@@ -31,7 +31,7 @@ class WriteHistory:
         self._unknown: list[ev.WriteEnded] = []
 
     def add(self, events: Iterable[ev.Event]) -> None:
-        """Take the next events of the run."""
+        """Add the next events of the run to the history."""
         for event in events:
             if type(event) is ev.WriteEnded:
                 if event.outcome == "unknown":
@@ -57,21 +57,21 @@ class WriteHistory:
             places[write.value] = len(writes) - 1
 
     def _forget(self, prefix: str) -> None:
-        """Forget what was written to all keys that begin so."""
+        """Drop the writes to all keys with this prefix."""
         for key in [key for key in self._writes if key.startswith(prefix)]:
             del self._writes[key], self._places[key]
         self._unknown = [one for one in self._unknown if not one.key.startswith(prefix)]
 
     def knows(self, key: str) -> bool:
-        """Whether anybody wrote this key."""
+        """Return whether the history contains a write to this key."""
         return key in self._writes
 
     def position(self, key: str, value: str | None) -> int | None:
-        """Return the place of a value in its key's order; None for one that nobody wrote."""
+        """Return a value's position in its key's history, or None if no client wrote it."""
         return None if value is None else self._places.get(key, {}).get(value)
 
     def last_acknowledged(self, key: str, by: float) -> int | None:
-        """Return the place of the last write that was acknowledged before this time."""
+        """Return the position of the key's last write that was acknowledged by time ``by``."""
         writes = self._writes.get(key, [])
         for position in range(len(writes) - 1, -1, -1):
             if writes[position].outcome == "ok" and writes[position].t <= by:
@@ -81,9 +81,9 @@ class WriteHistory:
     def acknowledged(
         self, key: str, after: int, by: float, *, read: int = -1
     ) -> Iterator[ev.WriteEnded]:
-        """Yield the writes behind this place that were acknowledged before this time.
+        """Yield the key's writes after position ``after`` that were acknowledged by time ``by``.
 
-        Also those until the place ``read``, which were seen to be there.
+        Unacknowledged writes up to position ``read`` are included, because a read has shown them.
         """
         for place, one in enumerate(self._writes.get(key, [])[after + 1 :], after + 1):
             seen = place <= read and one.outcome != "refused"
@@ -95,7 +95,7 @@ class WriteHistory:
         return (writes for writes in self._writes.values() if len(writes) > 1)
 
     def acknowledged_among(self, store: ev.StoreRead) -> int:
-        """Return how many of the keys that were asked for had been acknowledged by then."""
+        """Count the keys of a read-back that had an acknowledged write when it was sent."""
         return sum(self.last_acknowledged(key, store.sent) is not None for key in store.values)
 
     def recovered(self, last: Mapping[str, tuple[str | None, float]]) -> list[ev.WriteEnded]:
@@ -109,9 +109,10 @@ class WriteHistory:
     def count_unknown_outcomes(
         self, last: Mapping[str, tuple[str | None, float]], listed: frozenset[str]
     ) -> Mapping[str, int]:
-        """Return the real outcome of the writes whose outcome was unknown, by `OUTCOMES`.
+        """Count the writes with an unknown outcome by the result of reading them back (`OUTCOMES`).
 
-        ``last`` is the last value read of each key, and when; ``listed`` are keys known to be there.
+        ``last`` holds the last value read for each key and the time of that read. ``listed`` holds
+        keys that are known to exist.
         """
         outcomes = Counter(dict.fromkeys(OUTCOMES, 0))
         for write in self._unknown:

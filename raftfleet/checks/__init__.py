@@ -1,4 +1,4 @@
-"""Checks: pure functions from a journal to findings, and the verdict that follows from them."""
+"""Checks, which are pure functions from a journal to findings, and the resulting verdict."""
 
 from __future__ import annotations
 

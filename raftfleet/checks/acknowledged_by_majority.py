@@ -1,8 +1,8 @@
-"""`acknowledged-by-majority`: no node acknowledges a write while it reaches too few others.
+"""`acknowledged-by-majority`: a node must not acknowledge writes without a write quorum.
 
-Those are a majority, or as many replicas as the system's settings have a write wait for. Such a write may
-survive by luck, so looking for it later is not enough. Where the configuration allows that such writes are
-lost, only those count that came later than it allows.
+The write quorum is a majority, or the number of replicas that the system is configured to wait
+for. A write without a quorum may survive by luck, so reading it back later is not a sufficient
+test. If the configuration allows such writes for a limited time, only later ones are violations.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ __all__ = ["ACKNOWLEDGED_BY_MAJORITY"]
 _NAME = "acknowledged-by-majority"
 _SHOWN = 3
 _LONG = 2.0
-"""Seconds without a majority in which a write has to be tried."""
+"""A node that has no quorum for longer than this many seconds must have been sent a write."""
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:

@@ -1,4 +1,4 @@
-"""The checks by the names that `expects:` uses."""
+"""The registry of all checks, by the names that playbooks use in `expects:`."""
 
 from __future__ import annotations
 
@@ -75,4 +75,4 @@ CHECKS: Mapping[str, Check] = {
         LOGS_CLEAN,
     )
 }
-"""Every check there is, in the order in which they are shown."""
+"""All checks by name, in the order in which their findings are shown."""

@@ -1,6 +1,7 @@
-"""`api-servers`: `kubectl apply` works again at the end, and fails no longer than people state.
+"""`api-servers`: `kubectl apply` must recover, and must not fail beyond the outage limit.
 
-How long it fails meanwhile is a note: the API server beside a node that is down can apply nothing.
+Shorter failures are only notes, because an API server cannot apply changes while its etcd node
+is down.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 def _failed(
     window: DrillFacts, one: AppliedChanges, text: str, node: str | None
 ) -> Iterator[Finding]:
-    assert one.failed is not None  # noqa: S101 - the caller asks only then
+    assert one.failed is not None  # noqa: S101 - checked by the caller
     text += f" {one.failed.lo:.1f}-{one.failed.hi:.1f} s"
     stated = one.of_all and "outage" in window.drill.stated
     if not one.recovered:

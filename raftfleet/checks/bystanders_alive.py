@@ -1,8 +1,8 @@
-"""`bystanders-alive`: no process that nobody touched died, restarted or was replaced.
+"""`bystanders-alive`: processes that the drill did not target must keep running.
 
-A node that answers is no proof: it may have restarted between two polls. Only its host knows, so
-every bystander's process has to be looked at again after the drill's last action. And a log that
-shows more starts than raftfleet made means a process that something else started.
+A status response does not prove this, because a node may restart between two polls. The process
+of every such node therefore has to be checked on its host after the drill's last action. A log
+that shows more starts than raftfleet made reveals a process that was started externally.
 """
 
 from __future__ import annotations
@@ -23,10 +23,10 @@ __all__ = ["BYSTANDERS_ALIVE"]
 
 _NAME = "bystanders-alive"
 _BEGINS = "configured"
-"""The meaning of the line with which a process begins its log."""
+"""The marker of the first line that a process logs."""
 _SLACK = 1.0
 _SOON = 60.0
-"""Seconds after its start within which a process writes that line."""
+"""A process logs its first line within this many seconds of its start."""
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
@@ -49,7 +49,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _killed_by_supervisor(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
-    """Report the kill. It is a violation only if the node hung without a fault of ours."""
+    """Report a kill by a supervisor. It is a violation unless an injected fault provoked it."""
     if not window.inside(max(process.exited_index, process.vanished_index)):
         return
     earliest, latest = _end_of(process)
@@ -77,9 +77,9 @@ def _end_of(process: NodeProcess) -> tuple[float, float]:
 
 
 def _dependents_down(window: DrillFacts) -> Iterator[Finding]:
-    """Report the units that stopped with a node and were not seen active afterwards.
+    """Report systemd units that stopped with a node and were not seen active afterwards.
 
-    This counts in every drill, whichever checks it expects.
+    These findings affect the verdict of every drill, whichever checks it expects.
     """
     states: dict[tuple[str, str], str] = {}
     for _, event in window.notable:
@@ -98,7 +98,7 @@ def _dependents_down(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _is_bystander(window: DrillFacts, process: NodeProcess) -> bool:
-    """Whether a process was running when the drill began, and the drill did nothing to it."""
+    """Return whether a process ran when the drill began and was not targeted by the drill."""
     if process.started and window.inside(process.index):
         return False
     if process.exited is not None and process.exited_index < window.span.start:
@@ -115,7 +115,7 @@ def _is_bystander(window: DrillFacts, process: NodeProcess) -> bool:
 
 
 def _ended_under_strain(window: DrillFacts, process: NodeProcess) -> bool:
-    """Whether it ended by itself after, for instance, its disk had been filled."""
+    """Return whether a process exited under a degrading fault, such as a full disk."""
     if process.exited is not None:
         at = process.exited.at
         return window.strained(at.lo, process.node) or window.without_power(process.node, at.hi)
@@ -123,7 +123,7 @@ def _ended_under_strain(window: DrillFacts, process: NodeProcess) -> bool:
 
 
 def _ended_in_upgrade(window: DrillFacts, process: NodeProcess) -> bool:
-    """Whether its node was being upgraded, and a service manager started the new program again and again."""
+    """Return whether a process exited during its node's upgrade, as in a restart loop."""
     at = process.last_seen if process.exited is None else process.exited.at.hi
     steps = [one for one in window.upgrades.steps if one.node == process.node and one.began <= at]
     return bool(steps) and (steps[-1].ended is None or at <= steps[-1].ended)
@@ -142,7 +142,7 @@ def _end(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
 
 
 def _unexplained_starts(window: DrillFacts) -> Iterator[Finding]:
-    """Find first lines of processes that raftfleet did not start."""
+    """Report startup lines in the logs that belong to no process that raftfleet started."""
     begun = [
         line
         for line in window.run.journal.of(ev.LogLine)
@@ -166,7 +166,7 @@ def _unexplained_starts(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _is_explained(window: DrillFacts, line: ev.LogLine) -> bool:
-    """Return whether a reboot, a supervisor's restart or an unconfirmed start of ours explains it."""
+    """Return whether a reboot, a supervisor or an unconfirmed start explains a startup line."""
     restarts = (
         _end_of(process)
         for process in window.processes.get(line.node, ())

@@ -1,7 +1,7 @@
-"""`cache-agrees` (warning): what a node's API lists is what its own store holds.
+"""`cache-agrees` (warning): the keys that a node's API lists must match its local data.
 
-A list that comes from a cache may lack what the store has. That is no data loss, but clients
-of that node see less than there is.
+A listing that is served from a cache may omit keys that the node has stored. No data is lost,
+but the clients of that node do not see all of it.
 """
 
 from __future__ import annotations

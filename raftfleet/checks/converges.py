@@ -1,7 +1,8 @@
-"""`converges`: at the drill's end all agree, in every group: leader, term, voters, and what is applied.
+"""`converges`: when the drill ends, all nodes must agree on the state of every Raft group.
 
-Equal indices at one moment prove nothing: under live writes they differ, at rest they may be equal
-by luck. So at the end a node must have applied what existed some seconds before.
+The state comprises the leader, the term, the voters and the applied index. Comparing indices at
+one instant proves nothing: they differ while writes continue, and may be equal by chance. Each
+node must instead have applied the entries that existed a few seconds before the end.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(_NAME, Severity.GAP, "no node was up when the drill ended")
         return
     settles = min(SETTLES, window.end - window.start)
-    # A full disk, for example, stops a node from applying entries, and us from reading its log.
+    # A missing log may share its cause, such as a full disk, with a node that applies no entries.
     logs = {one.node: missing(one) for one in window.logs if isinstance(one, ev.LogMissing)}
     for group in cluster_state.groups:
         found = group_disagreements(cluster_state, group, nodes, now=window.end, settles=settles)
@@ -58,7 +59,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _proven(window: DrillFacts, one: Disagreement, settles: float) -> bool:
-    """Whether it lasted, between nodes that answered and could reach each other."""
+    """Return whether a disagreement persisted between responsive, connected nodes."""
     cluster_state = window.after
     known = {
         name for name in one.nodes if cluster_state.process_state(name) is not ProcessState.UNKNOWN

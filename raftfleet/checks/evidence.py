@@ -1,6 +1,6 @@
-"""The evidence that every verdict needs: that enough happened, and that it was observed.
+"""Check that a drill did enough, and was observed well enough, to support a verdict.
 
-A drill without evidence does not pass. Everything that is missing is reported as a gap.
+Missing evidence is reported as a finding of severity `gap`, which makes the drill inconclusive.
 """
 
 from __future__ import annotations
@@ -76,9 +76,9 @@ def _follower_stops(window: DrillFacts) -> int:
 
 
 def _failovers(window: DrillFacts) -> int:
-    """Count the leaders that were replaced, and those that were cut off and rightly were not.
+    """Count the failovers, including isolated leaders that correctly remained leader.
 
-    Where there are none: the nodes without which clients wrote through others.
+    In a leaderless system, count the nodes during whose absence other nodes accepted writes.
     """
     if window.after.leaderless:
         return sum(_done_without(window, one) for one in departures(window))
@@ -87,7 +87,7 @@ def _failovers(window: DrillFacts) -> int:
 
 
 def _done_without(window: DrillFacts, left: Departure) -> bool:
-    """Whether a write was sent and acknowledged through another node while this one was away."""
+    """Return whether another node acknowledged a write while this node was absent."""
     back = window.end if left.back is None else left.back
     return any(
         write.outcome == "ok"
@@ -98,7 +98,7 @@ def _done_without(window: DrillFacts, left: Departure) -> bool:
 
 
 def _leader_returns(window: DrillFacts) -> int:
-    """Count the stopped leaders that led on, in the same terms, every group they had led."""
+    """Count the restarted leaders that kept all their Raft groups without an election."""
     found = window.leadership_changes
     returned = {(one.victim, one.group) for one in found.of(Outcome.NOT_EXERCISED)}
     returned -= {(f.victim, f.group) for f in found.failovers if f.outcome in _MOVED}
@@ -114,7 +114,7 @@ def _starts(window: DrillFacts) -> int:
 
 
 def _faults(window: DrillFacts, *kinds: str) -> int:
-    """Count the faults that were seen to hold, of these kinds or of any."""
+    """Count the confirmed faults of the given kinds, or of all kinds if none is given."""
     return sum(
         fault.confirmed is not None and (not kinds or fault.kind.startswith(kinds))
         for fault in window.faults
@@ -127,7 +127,7 @@ def _acknowledged(window: DrillFacts, lo: float = -math.inf, hi: float = math.in
 
 
 def _time_of_actions(window: DrillFacts) -> tuple[float, float]:
-    """Return when the first thing was done to a node, and when the last was back."""
+    """Return when the first fault or stop began and when the last one ended."""
     spans = [(absence.lo, absence.hi) for absence in window.absences]
     spans += [(fault.lo, fault.hi) for fault in window.strains]
     inside = [(lo, hi) for lo, hi in spans if lo <= window.end and hi >= window.start]
@@ -151,7 +151,7 @@ def _groups_seen(window: DrillFacts) -> int:
 
 
 def _watched_percent(window: DrillFacts) -> int:
-    """Return how much of the drill was observed, by the ticks of its seconds."""
+    """Return the percentage of the drill during which the observer recorded its ticks."""
     ticks = [event.t for event in window.of(ev.CoverageSampled)]
     length = window.end - window.start
     gaps = (b - a for a, b in pairwise([window.start, *ticks, window.end]))
@@ -197,16 +197,19 @@ EVIDENCE: Mapping[str, Callable[[DrillFacts], int]] = {
     "version_changes": lambda window: sum(bool(one.changed) for one in window.upgrades.steps),
     "watched_percent": _watched_percent,
 }
-"""What `evidence:` may ask for, and how it is counted."""
+"""The keys that a drill's `evidence:` accepts, each with the function that counts it."""
 
 
 def adds_up(name: str) -> bool:
-    """Whether counts of this kind may be added over drills: events may, nodes seen may not."""
+    """Return whether this kind of evidence can be summed over drills.
+
+    Events such as stops can be summed. Percentages and numbers of observed nodes cannot.
+    """
     return not name.endswith(("_percent", "_seen", "_read"))
 
 
 def counted(window: DrillFacts) -> dict[str, int]:
-    """Return how much of everything countable there was."""
+    """Return the drill's count of each kind of evidence, and of its status polls."""
     samples = window.of(ev.CoverageSampled)
     return {
         **{name: count(window) for name, count in EVIDENCE.items()},
@@ -216,7 +219,7 @@ def counted(window: DrillFacts) -> dict[str, int]:
 
 
 def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Finding]:
-    """Return every reason why a drill can have no verdict, whatever it expects."""
+    """Yield findings about missing evidence, regardless of which checks the drill expects."""
     yield from _cut(window)
     yield from _undone_early(window)
     for name, wanted in window.drill.evidence.items():
@@ -252,7 +255,7 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
 
 
 def _none_leads_on(window: DrillFacts) -> str:
-    """Say why no leader can lead on after a fast restart, empty when one can."""
+    """Return why no leader of this system can survive a fast restart, or an empty string."""
     timing = window.cluster.timing if window.cluster else None
     if window.after.leaderless:
         return "the system has no leader"
@@ -289,16 +292,16 @@ NEEDS = {
     "terms-monotonic": "terms",
     "writes-survive": "writes",
 }
-"""Checks, and what they judge by: a part of a system's adapter, or what its nodes say."""
+"""The capability that each check requires: a part of the adapter, or a field of the status."""
 
 
 def inapplicable(check: str, cluster: ClusterDescribed | None) -> bool:
-    """Whether the system itself has nothing that this check could judge."""
+    """Return whether a check does not apply because the system has no such concept."""
     return cluster is not None and NEEDS.get(check) in cluster.inapplicable
 
 
 def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
-    """Name the parts that the system's adapter lacks and this drill needs."""
+    """Report capabilities that the drill requires but the adapter or the system does not have."""
     cluster = window.cluster
     checks = dict.fromkeys((*window.drill.expects, *window.drill.forbids))
     for part in cluster.lacks if cluster else ():
@@ -317,7 +320,7 @@ def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _nothing_promised(window: DrillFacts) -> Iterator[Finding]:
-    """Say where failovers and outages are measured, but compared with nothing."""
+    """Add a note if failovers and outages have neither an expected range nor a limit."""
     cluster, drill = window.cluster, window.drill
     compared = {"failover-in-interval", "progress"}.intersection((*drill.expects, *drill.forbids))
     if cluster and cluster.timing is None and compared and not drill.budget:
@@ -340,7 +343,7 @@ def _cut(window: DrillFacts) -> Iterator[Finding]:
 
 
 def why_not_started(window: DrillFacts) -> list[Finding]:
-    """Return why a drill was refused or ended before it did anything to a node; empty if it started."""
+    """Return why a drill ended before it changed any node, or an empty list if it started."""
     actions = (
         ev.FaultIntent,
         ev.NodeSignalled,
@@ -376,9 +379,9 @@ def _hint_aborted(why: str) -> str:
 
 
 def _failed_tasks(window: DrillFacts) -> Iterator[Finding]:
-    """A task that failed ended the drill's tasks: the tasks after it were not run.
+    """Report the failed tasks, after which the drill's remaining tasks did not run.
 
-    Items of a loop do not count separately: the result of the whole task does.
+    A task with a loop is reported once, by its overall result.
     """
     names = {task.task: task.name for task in window.of(ev.TaskStarted)}
     for result in window.of(ev.TaskResult):
@@ -390,7 +393,7 @@ def _failed_tasks(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _undone_early(window: DrillFacts) -> Iterator[Finding]:
-    """Name the faults that did not last as long as the drill meant them to."""
+    """Report faults that a host undid early because the cluster lock was not renewed."""
     for fault in window.faults:
         if fault.undone_by == "deadman":
             text = (
@@ -414,7 +417,7 @@ def _unseen_groups(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _watch(window: DrillFacts) -> Iterator[Finding]:
-    """Check that watching went on after the last action for as long as the drill declares."""
+    """Report an observation period that was shorter than the drill's `watch:` setting."""
     acted = (
         *(ev.NodeSignalled, ev.NodeStarted, ev.NodeExited),
         *(ev.FaultUndone, ev.FaultIntent, ev.MemberChanged),
@@ -436,14 +439,14 @@ def _gap(text: str, hint: str = "", group: str | None = None) -> Finding:
 
 _PERIODS = 50
 _AT_LEAST = 1.0
-"""A node may be silent for this many poll periods, or for a second if that is longer."""
+"""A node may miss `_PERIODS` polls in a row, or this many seconds of polls if that is longer."""
 _WAKES = 3.0
-"""Seconds a node may need to answer again after a pause."""
+"""Seconds that a node may need to respond again after a pause."""
 _STATES = {"D": "waiting for a device", "T": "stopped", "t": "traced", "Z": "a zombie"}
 
 
 def coverage_gaps(window: DrillFacts) -> Iterator[Finding]:
-    """Return a gap for every node that was not watched for too long, and for missing ticks."""
+    """Yield a gap for each long silence of a running node, and for each controller stall."""
     yield from _missing_ticks(window)
     worst: dict[str, tuple[float, float]] = {}
     period = window.cluster.poll_period if window.cluster else 0.0
@@ -482,7 +485,7 @@ def _state(window: DrillFacts, node: str, since: float, until: float) -> str:
 
 
 def _accountable(processes: list[NodeProcess], since: float, until: float) -> float:
-    """Return the longest part of a stretch in which the node was up, ready and not stopping."""
+    """Return the longest part of a period in which the node was ready and not being stopped."""
     longest = 0.0
     for process in reversed(processes):
         begin = _ready_at(process)
@@ -494,12 +497,12 @@ def _accountable(processes: list[NodeProcess], since: float, until: float) -> fl
         )
         longest = max(longest, min(until, end) - max(since, begin))
         if end <= since:
-            break  # those before it had ended by then, too
+            break  # all earlier processes had ended by then too
     return longest
 
 
 def _paused(standstills: list[Absence], node: str, since: float, until: float) -> float:
-    """Return how much of a stretch the node was paused by a fault, and a moment afterwards."""
+    """Return for how many seconds of a period the node was paused or waking from a pause."""
     paused = [absence for absence in standstills if absence.node == node]
     return sum(
         max(0.0, min(until, absence.hi + _WAKES) - max(since, absence.lo)) for absence in paused
@@ -523,7 +526,7 @@ def _missing_ticks(window: DrillFacts) -> Iterator[Finding]:
 
 
 def damage(journal: Journal) -> Iterator[Finding]:
-    """Return where the journal ends too early, and what is missing before that."""
+    """Yield findings for a journal that is empty, truncated, unreadable or missing events."""
     if journal.live:
         return
     if not journal.events:
@@ -542,7 +545,7 @@ def damage(journal: Journal) -> Iterator[Finding]:
 
 
 def _holes(journal: Journal) -> Iterator[Finding]:
-    """Return missing events; those within a drill are findings of the drill."""
+    """Report events that are missing outside drills. Each drill reports its own."""
     if journal.in_sequence:
         return
     seqs = journal.seqs
@@ -580,7 +583,7 @@ def _what_is_missing(journal: Journal) -> str:
 
 
 def emptied_notes(window: DrillFacts) -> Iterator[Finding]:
-    """Report each node whose data was emptied, once for all checks."""
+    """Report each node whose data was wiped, so that individual checks do not have to."""
     for one in window.emptied:
         if was_member(window, one.node, one.t):
             who = "" if one.by_raftfleet else " outside raftfleet"

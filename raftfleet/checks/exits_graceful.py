@@ -1,4 +1,4 @@
-"""`exits-graceful`: every node that was asked to stop did so gracefully and in time."""
+"""`exits-graceful`: every node that was asked to stop must shut down cleanly and in time."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def _exit(one: Exit) -> Iterator[Finding]:
     else:
         after = "" if one.latency is None else f" {one.latency.middle:.2f} s after SIG{one.signal}"
         text = f"{one.node} {_TEXTS[one.kind]}{after}: {one.why}"
-        # A crash of a node that has just been removed harms nobody.
+        # The crash of a node that has just been removed does not affect the cluster.
         removed = one.process.ended_by_removal
         severity = Severity.WARNING if removed else Severity.VIOLATION
         yield Finding("exits-graceful", severity, text, one.node, t=t)

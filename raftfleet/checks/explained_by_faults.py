@@ -1,7 +1,7 @@
-"""Findings that a fault of the drill explains say so: "..., while the clock of n1 was an hour ahead".
+"""Append the probable cause to findings, as in "..., while the disk of n1 was full".
 
-That is so if the fault held when the finding began, or had just ended, and was done to a node that
-the finding speaks of.
+A fault explains a finding if it was active at the time of the finding, or had just ended, and
+targeted a node that the finding mentions.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 __all__ = ["explained_by_faults"]
 
 _JUST_AFTER: Final = 5.0
-"""Seconds after its end in which a fault still explains something."""
+"""A fault can still explain a finding for this many seconds after it has ended."""
 _MENTIONS: Final = {
     "clock-jump": "clock",
     "cpu-load": "busy",
@@ -37,9 +37,9 @@ _MENTIONS: Final = {
     "slow-disk": "disk",
     "slow-link": "slow",
 }
-"""Words of messages that speak of such a fault already, beside its kind."""
+"""For each kind of fault, a word that shows that a message already mentions it."""
 _ASIDE: Final = re.compile(r"\b(?:after|during) the [\w -]+ of \S+")
-"""Says when something was; the finding is not about that node."""
+"""Matches a phrase that only dates a finding. The finding is not about the node in it."""
 _UNITS: Final = (
     (3600, "an hour", "hours"),
     (60, "a minute", "minutes"),
@@ -48,7 +48,7 @@ _UNITS: Final = (
 
 
 class _State(NamedTuple):
-    """What was the matter with whom: "the clock of n1", "an hour ahead"."""
+    """A fault's effect as subject and predicate, such as "the clock of n1" and "an hour ahead"."""
 
     subject: str
     state: str
@@ -63,11 +63,11 @@ _PLAIN: Final = {
     "pause": _State("", "paused"),
     "power-off": _State("", "without power"),
 }
-"""Kinds of which nothing more can be said; the node's name follows the first part."""
+"""The effects of the faults that have no parameters. The node's name completes the subject."""
 
 
 def explained_by_faults(window: Window, findings: Iterable[Finding]) -> Iterator[Finding]:
-    """Yield the findings of a drill, each with the fault that explains it, if there is one."""
+    """Yield a drill's findings, each extended by the fault that explains it, if any."""
     faults = [one for one in window.faults if not one.failed]
     nodes = [node.name for node in window.cluster.nodes] if window.cluster else []
     for finding in findings:
@@ -91,7 +91,7 @@ def explained_by_faults(window: Window, findings: Iterable[Finding]) -> Iterator
 def _explaining(
     finding: Finding, faults: Sequence[FaultSpan], nodes: Sequence[str]
 ) -> FaultSpan | None:
-    """Return the fault that explains a finding: of several, the last that began."""
+    """Return the fault that explains a finding, preferring active and then recent faults."""
     t = finding.t
     if t is None or finding.cause or finding.severity is Severity.NOTE:
         return None
@@ -119,7 +119,10 @@ def _mentioned(kind: str, message: str) -> bool:
 
 
 def _concerns(fault: FaultSpan, about: set[str]) -> bool:
-    """Whether it was done to one of these nodes; a link counts only between two of them."""
+    """Return whether a fault targeted any of these nodes.
+
+    If the finding also mentions other nodes, a link fault must involve at least one of them.
+    """
     if not about.intersection(fault.targets):
         return False
     others = about.difference(fault.targets)
@@ -127,7 +130,7 @@ def _concerns(fault: FaultSpan, about: set[str]) -> bool:
 
 
 def _state(fault: FaultSpan, nodes: Sequence[str]) -> _State:
-    """Return in words what was the matter, and how much as far as the journal says it."""
+    """Describe the effect of a fault, with its magnitude if the journal records it."""
     whom, how = " and ".join(fault.targets), fault.settings
     peers = [peer for peer in fault.peers if peer not in fault.targets]
     some = f" {' and '.join(peers)}" if len(peers) < len(nodes) - len(fault.targets) else ""
@@ -155,7 +158,7 @@ def _state(fault: FaultSpan, nodes: Sequence[str]) -> _State:
 
 
 def _wrong_by(seconds: int) -> str:
-    """Return by how much a clock is wrong: "an hour ahead", "90 seconds behind"."""
+    """Describe a clock offset, such as "an hour ahead" or "90 seconds behind"."""
     if not seconds:
         return "wrong"
     size, one, several = next(unit for unit in _UNITS if seconds % unit[0] == 0)

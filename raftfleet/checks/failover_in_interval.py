@@ -1,7 +1,7 @@
-"""`failover-in-interval`: each failover took as long as the system's own timing promises.
+"""`failover-in-interval`: each failover must take as long as the configured timeouts predict.
 
-What is late because hosts were busy is a gap. And, whether the drill expects that or not, no
-failover takes longer than people promise: `budget: {failover: 40s}`.
+A failover that was late because the hosts were overloaded is inconclusive. The user's limit, such
+as `budget: {failover: 40s}`, applies even if the drill does not expect this check.
 """
 
 from __future__ import annotations
@@ -70,7 +70,7 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
         )
         severity = Severity.GAP if failover.unseen else Severity.VIOLATION
         if failover.versus_promise == "below":
-            # A busy leader is late with what keeps others from electing.
+            # A busy leader sends heartbeats late, so election timers may already have been running.
             severity = Severity.WARNING
         elif waited := _waited(window, failover, failover.elected.lo - failover.predicted.hi):
             severity, text = Severity.GAP, f"{text}. However, {waited}"
@@ -78,14 +78,14 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
 
 
 def _waited(window: DrillFacts, failover: Failover, late: float) -> str:
-    """Say which of the other nodes waited for a processor meanwhile, if as long as this came too late."""
+    """Describe a survivor that waited for a CPU for at least ``late`` seconds, if any did."""
     until = window.end if failover.t is None else failover.t
     others = [name for name in window.after.nodes if name != failover.victim]
     return waited_for_a_processor(window, others, failover.counted_from.lo, until, least=late)
 
 
 def _held_to_limit(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
-    """Find a failover that took longer than its limit, or was not watched for as long."""
+    """Report a failover that exceeded the user's limit, or may have exceeded it."""
     limit, said = window.drill.budget["failover"], window.drill.stated["failover"]
     took, group = failover.elected, failover.group
     if took is None or failover.outcome not in {Outcome.ELECTED, Outcome.CENSORED}:
@@ -123,7 +123,10 @@ def _own_share(window: DrillFacts, failover: Failover) -> Interval:
 
 
 def slowest_failover(window: DrillFacts) -> Interval | None:
-    """Return how long the slowest failover took as a limit counts it, None without any."""
+    """Return the duration of the slowest failover, or None if there was no failover.
+
+    The time in which the drill itself left no quorum is excluded, as it is for limits.
+    """
     took = [
         Interval(
             0.0 if one.unseen or window.holes else max(0.0, one.elected.lo - share.hi),
@@ -141,7 +144,7 @@ def slowest_failover(window: DrillFacts) -> Interval | None:
 
 
 def _censored(failover: Failover) -> Finding:
-    assert failover.elected is not None  # noqa: S101 - a censored failover has its lower end
+    assert failover.elected is not None  # noqa: S101 - a censored failover has a lower bound
     waited = f"{failover.elected.lo:.2f} s"
     if failover.predicted is None:
         text = f"{failover.group}: no leader was elected within {waited}, and the expected range is unknown"

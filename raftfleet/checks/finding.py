@@ -16,10 +16,10 @@ __all__ = ["Check", "Finding", "Severity"]
 
 
 class Severity(enum.StrEnum):
-    """How severe a finding is.
+    """The effect of a finding on the verdict.
 
-    A violation fails a drill, a gap in evidence leaves it inconclusive; a warning does neither
-    unless the drill forbids it, a note never does.
+    A violation fails the drill. A gap in the evidence makes it inconclusive. A warning fails the
+    drill only if the drill lists the check under `forbids:`. A note has no effect.
     """
 
     VIOLATION = "violation"
@@ -31,10 +31,13 @@ class Severity(enum.StrEnum):
 class Finding(Record, frozen=True):
     """One result of a check.
 
-    ``t`` is when it happened, on the controller's clock; ``cause`` what it is put down to.
-    ``stated``: it counts whatever the drill expects, above all because people stated a limit.
-    ``hint`` is what to do next, empty for what its check always advises. ``during`` is the fault that
-    explains it, in words; its message ends with them.
+    Attributes:
+        t: When it happened, on the controller's clock.
+        cause: The fault or stop to which it is attributed.
+        stated: It affects the verdict even if the drill does not expect the check, for example
+            because the user set a limit.
+        hint: The next action. If it is empty, the check's default hint is used.
+        during: The phrase at the end of the message that describes the explaining fault.
     """
 
     check: str
@@ -50,10 +53,12 @@ class Finding(Record, frozen=True):
 
 
 class Check(Record, frozen=True):
-    """A pure function from a drill's part of the journal to findings, under its name.
+    """A named, pure function from the facts of a drill to findings.
 
-    ``hint`` is what to do about its findings. ``unexpected`` is what a violation comes to in a drill
-    that does not expect the check.
+    Attributes:
+        hint: The next action for findings that have no hint of their own.
+        unexpected: The severity to which a violation is lowered in a drill that does not expect
+            the check.
     """
 
     name: str

@@ -1,4 +1,4 @@
-"""`leader-moves`: a group moves when its leader was stopped, at a higher term, and only then."""
+"""`leader-moves`: a failed leader must be replaced in a higher term, and a healthy one not."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
 
 
 def _cut_short(window: DrillFacts, failover: Failover) -> bool:
-    """Whether the drill meant to take the quorum, and did so when only some groups had moved."""
+    """Return whether a planned loss of quorum came when only some Raft groups had failed over."""
     return (
         failover.outcome is Outcome.NO_QUORUM
         and window.drill.allow_quorum_loss
@@ -76,7 +76,7 @@ def _cut_short(window: DrillFacts, failover: Failover) -> bool:
 
 
 def not_exercised(check: str, failover: Failover) -> Finding:
-    """Say that a failover did not take place, and why."""
+    """Return a finding that explains why an expected failover did not take place."""
     if failover.outcome is Outcome.NO_QUORUM:
         why = "too few voters were left to elect a leader"
         hint = "start the other nodes first, or do not expect a failover in this drill"
@@ -97,7 +97,10 @@ def not_exercised(check: str, failover: Failover) -> Finding:
 
 
 def _move(move: Move) -> Finding:
-    """Report a group that moved without a reason; one that a node caused is `leader-undisturbed`."""
+    """Report the replacement of a healthy leader.
+
+    `leader-undisturbed` reports the cases that a returning node caused.
+    """
     text = (
         f"{move.group}: leadership moved from {move.old} (term {move.old_term}) to {move.new} "
         f"(term {move.new_term}), although {move.old} had not been stopped"

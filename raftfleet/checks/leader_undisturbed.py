@@ -1,7 +1,7 @@
-"""`leader-undisturbed` (warning): no healthy leader loses its group to a node that came back.
+"""`leader-undisturbed` (warning): a returning node must not depose a healthy leader.
 
-A node that is cut off keeps raising its term. Without a pre-vote it deposes a healthy leader when
-it is back: at once, or half a minute later, when an old connection recovers.
+A partitioned node keeps raising its term. Without pre-vote, it forces an election when it
+returns, either immediately or up to half a minute later, when an old connection recovers.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ def _disturbed(window: DrillFacts, move: Move) -> Finding:
     )
     if move.storeless:
         text += f"; {STORELESS}"
-    is_explained = move.storeless or last.node == move.old  # it had been away itself
+    is_explained = move.storeless or last.node == move.old  # the leader itself had been absent
     severity = Severity.GAP if move.unseen and not is_explained else Severity.WARNING
     return Finding(_NAME, severity, text, move.old, move.group, move.t, move.cause)
 

@@ -1,7 +1,7 @@
-"""`reads-and-writes-in-order`: what clients were told of keys that they share fits into one order.
+"""`reads-and-writes-in-order` (alias `linearizable`): shared keys must be linearizable.
 
-That is what people rely on who build a lock or a counter on a store: a value that is replaced stays
-replaced, and of several who replace the same value only one wins.
+Locks and counters depend on this. An overwritten value must never be read again, and only one
+of several compare-and-swap operations on the same value may succeed.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _may_be_lost(losses: AllowedLosses) -> str:
-    """Return why acknowledged changes may be gone, empty if none may."""
+    """Return why acknowledged writes may have been lost in this drill, or an empty string."""
     return (losses.takeovers and losses.why) or (losses.power_cuts and losses.why_forgotten) or ""
 
 
@@ -79,7 +79,7 @@ def _operation(event: ev.SharedKeyUsed) -> Operation:
 
 
 def _why(key: str, operations: Sequence[Operation], wrong: Unexplained) -> str:
-    """Say what is wrong, by the name that people have for it where there is one."""
+    """Describe a violation as a double compare-and-swap, as a stale read, or generically."""
     one = wrong.operation
     if one.kind is Kind.SWAP and one.swapped:
         for other in operations:
@@ -106,7 +106,7 @@ def _why(key: str, operations: Sequence[Operation], wrong: Unexplained) -> str:
 
 
 def _replaced(operations: Sequence[Operation], read: Operation) -> Operation | None:
-    """Return an acknowledged change that came after the one that was read, and before the read."""
+    """Return the latest acknowledged write that replaced the value before the read began."""
     changes = [one for one in operations if not one.changes_nothing]
     written = [one for one in changes if one.value == read.value]
     since = max((one.ended for one in written), default=-math.inf)

@@ -1,7 +1,7 @@
-"""`locks-hold`: one client holds a lock at a time, and keeps it as long as it renews its lease.
+"""`locks-hold`: a lock has one holder at a time, who keeps it while renewing its lease.
 
-A client certainly holds a lock from the answer that gave it to it, until it asks to give it back, or until
-the lease ends that was last acknowledged.
+A client certainly holds a lock from the response that granted it until the client requests its
+release, or until the last acknowledged lease expires.
 """
 
 from __future__ import annotations
@@ -25,7 +25,10 @@ _NAME = "locks-hold"
 
 
 class _Holding(Record, frozen=True):
-    """A client that held a lock: ``taken`` is the answer that gave it to it, ``renewed`` the last one."""
+    """The period in which one client held a lock.
+
+    ``taken`` is the response that granted the lock, and ``renewed`` the last successful response.
+    """
 
     taken: ev.SharedLockUsed
     renewed: ev.SharedLockUsed
@@ -50,7 +53,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _holding(answers: Iterable[ev.SharedLockUsed]) -> _Holding | None:
-    """Return from when until when the client of these answers certainly held the lock."""
+    """Return when a client certainly held the lock, given all responses to that client."""
     acknowledged = [one for one in answers if one.outcome == "ok" and one.kind != "release"]
     if not acknowledged or acknowledged[0].kind != "take":
         return None

@@ -1,4 +1,4 @@
-"""Lines of logs that may explain what the other checks of a drill found."""
+"""Select the log lines that may explain the violations that other checks found."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ __all__ = ["log_hints"]
 
 _MOST = 3
 _NEAR = 10.0
-"""Seconds between a line and what it may explain."""
+"""The maximum number of seconds between a log line and a violation that it may explain."""
 
 
 def log_hints(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[Finding]:
-    """Yield the few lines that are most likely to explain a violation, those first.
+    """Yield warnings for the log lines most likely to explain a violation, best first.
 
-    Without a violation there is nothing to explain, and only a full disk is worth a warning.
+    If there is no violation, only lines about a full disk are reported.
     """
     if LOGS_CLEAN.name in window.drill.forbids:
-        return  # it has reported all of them
+        return  # `logs-clean` has already reported every line
     violations = [
         one
         for one in findings
@@ -45,7 +45,7 @@ def log_hints(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[Findi
 
 
 def _unusual(window: DrillFacts, violations: Sequence[Finding]) -> list[LogLines]:
-    """Return what may explain something, without what nodes also wrote while nothing was wrong."""
+    """Return the candidate lines, except kinds that also appeared while all nodes were healthy."""
     began = [lo for lo, hi in troubles(window) if hi >= window.start]
     began += [one.t - _NEAR for one in violations if one.t is not None]
     first = min(began, default=window.end)
@@ -55,7 +55,10 @@ def _unusual(window: DrillFacts, violations: Sequence[Finding]) -> list[LogLines
 
 
 def _closeness(lines: LogLines, violations: Sequence[Finding]) -> int:
-    """Return 2 for lines that came near a violation and are about its node, 1 for one of both."""
+    """Score the relevance of log lines to the violations.
+
+    Being close in time and concerning the same node each add 1. A full disk always scores 3.
+    """
     if lines.tell_of_full_disk:
         return 3
     nodes = {lines.tally.node, lines.tally.peer}

@@ -1,7 +1,7 @@
-"""`logs-clean`: no line of a log that names a defect of the product.
+"""`logs-clean`: no log line may match a rule that indicates a defect of the product.
 
-All other lines are hints at most: `log_hints.py` picks those that may explain what other checks
-found. In a drill that forbids warnings of this check, every unexpected warning and error counts.
+Other lines are at most hints, which `log_hints.py` selects. If the drill lists this check under
+`forbids:`, every unexpected warning or error line is a violation.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ __all__ = ["LOGS_CLEAN", "about_lines"]
 _NAME = "logs-clean"
 _READ = "read the surrounding lines in logs/ of the run directory"
 _SILENCE = 60.0
-"""Seconds that a live node may write nothing before the drill ends."""
+"""The log of a running node may end at most this many seconds before the drill does."""
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
@@ -42,7 +42,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def about_lines(window: DrillFacts, lines: LogLines, severity: Severity) -> Finding:
-    """Return a finding about lines of a log, with what to do about them."""
+    """Return a finding that quotes log lines and suggests the next action."""
     tally, rule = lines.tally, lines.rule
     text, hint = str(lines), _READ
     if lines.tell_of_full_disk:
@@ -56,7 +56,7 @@ def about_lines(window: DrillFacts, lines: LogLines, severity: Severity) -> Find
 
 
 def _missing(window: DrillFacts) -> Iterator[Finding]:
-    """Name the logs in which a line that decides the verdict may be missing."""
+    """Report logs that are missing or incomplete, and so could hide a violation."""
     unread = [event for event in window.logs if isinstance(event, ev.LogMissing)]
     for event in unread:
         yield Finding(_NAME, Severity.GAP, missing(event), event.node, hint=HINT_MISSING)

@@ -1,8 +1,8 @@
-"""`membership-agrees`: all live nodes see the same voters in every group.
+"""`membership-agrees`: all live nodes must report the same voters for every Raft group.
 
-While a change of membership is on its way nodes differ for a moment. So only a difference that
-lasts counts, or one that is there when the drill ends. It is put down to the node that sees what
-most others do not.
+Nodes disagree briefly while a membership change is replicated. A disagreement is therefore a
+violation only if it persists, or still exists when the drill ends. It is attributed to the node
+that differs from the majority.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 class _Watch:
-    """Follows since when the live nodes have differed in a group."""
+    """Tracks since when the live nodes have disagreed on the voters of each Raft group."""
 
     def __init__(self, window: DrillFacts) -> None:
         self._window = window
@@ -48,7 +48,7 @@ class _Watch:
             elif isinstance(event, ev.NodeExited | ev.NodeReady | ev.NodeFound | ev.FaultUndone):
                 self._look(after, after.groups)
             elif isinstance(event, ev.CoverageSampled):
-                self._look(after, tuple(self._differ))  # some may not have been seen since
+                self._look(after, tuple(self._differ))  # some nodes may have stopped responding
             yield from self._lasting(event.t)
         for group, (since, views) in sorted(self._differ.items()):
             if group not in self._reported:
@@ -67,7 +67,7 @@ class _Watch:
             }
             if len(shown) == 1 and group in self._compared:
                 self._differ.pop(group, None)
-                continue  # all views are the same, counted or not
+                continue  # all nodes agree, including those that would be ignored
             views = {
                 name: status.voters
                 for name, status in cluster_state.views(group).items()
@@ -89,10 +89,11 @@ class _Watch:
 
 
 def _counts(cluster_state: ClusterState, name: str, status: GroupStatus) -> bool:
-    """Whether a view can be compared.
+    """Return whether the voters that a node reports can be compared with those of other nodes.
 
-    A starting node may not have read its state yet, and one that is paused or cut off cannot hear
-    of a change. But a node that was started while it was cut off has to find its cluster first.
+    A starting node may not have loaded its state yet. A paused or partitioned node cannot learn of
+    changes. A node that was started during its partition is compared nevertheless, because it must
+    not form a cluster of its own.
     """
     node = cluster_state.node(name)
     since = cluster_state.isolated.get(name)

@@ -1,8 +1,8 @@
-"""`membership-unchanged`: the voters stay who they were, at every moment and in every view.
+"""`membership-unchanged`: no node may ever report voters other than the original ones.
 
-Who they were is what most nodes saw when the drill began. They are reset with every generation of
-the cluster's data. A node whose data was emptied learns the history of the voters first. While the
-drill itself removes and adds a node, only that node may come and go, and it has to be back at the end.
+The baseline is the set that most nodes reported when the drill began. It is reset when the whole
+cluster is wiped. A wiped node may report older sets while it replays the log. While the drill
+replaces a member, only that node may leave and join, and it must be a voter again at the end.
 """
 
 from __future__ import annotations
@@ -73,7 +73,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _made_by_drill(view: View, baseline: View, changes: Iterable[MemberChange]) -> bool:
-    """Whether the voters differ only by nodes that the drill was removing or adding then."""
+    """Return whether the voters differ only by nodes that the drill was removing or adding."""
     moving = {one.node for one in changes if one.lo <= view.t and view.since <= one.hi + SETTLES}
 
     def others(voters: Iterable[tuple[str, ...]] | None) -> set[frozenset[str]]:
@@ -83,7 +83,7 @@ def _made_by_drill(view: View, baseline: View, changes: Iterable[MemberChange]) 
 
 
 def _replaced(one: Replacement) -> Finding:
-    """Say how long a node was no voter, and what it was meanwhile."""
+    """Return a note with the time that each stage of a member's replacement took."""
 
     def after(stamp: Interval | None) -> str:
         if stamp is None:
@@ -99,7 +99,7 @@ def _replaced(one: Replacement) -> Finding:
 
 
 def _opening(heard: Iterable[View]) -> dict[tuple[str, int], View]:
-    """Return, for each group, a view that most nodes shared before the drill."""
+    """Return the voters that most nodes reported before the drill, as one view per Raft group."""
     shown: dict[str, dict[str, View]] = {}
     for view in heard:
         if view.status.voters:
@@ -124,7 +124,7 @@ def _changed(view: View, baseline: View) -> Finding:
 
 
 def _forgotten(window: DrillFacts) -> Iterator[Finding]:
-    """Find nodes that are up when the drill ends and know of no voters at all."""
+    """Report nodes that are ready when the drill ends but have an empty set of voters."""
     for name, node in sorted(window.after.nodes.items()):
         if not node.ready:
             continue

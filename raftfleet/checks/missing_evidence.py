@@ -14,7 +14,7 @@ __all__ = ["HINT_CONTROLLER", "HINT_GAP", "shortfall", "silence_hint"]
 HINT_CONTROLLER: Final = "raftfleet itself did not run: repeat the drill from a machine that is not overloaded or suspended"
 HINT_GAP: Final = "fix the cause of the observation gap and run the drill again"
 _ALSO_SILENT: Final = 1.0
-"""Seconds without a response from which on another node counts as affected too."""
+"""Another node counts as affected too if it gave no response for longer than this, in seconds."""
 _HINT_WRITES: Final = "`raftfleet analyze` shows the outages; if there are none, raise write_rate or lengthen the drill"
 _HINT_TASKS: Final = "check in the task output why the drill's tasks were skipped or had no effect"
 _HINT_STATUS: Final = "`raftfleet status` shows why nodes do not respond"
@@ -55,7 +55,7 @@ _SHORTFALLS: Final = {
 
 
 def shortfall(window: DrillFacts, name: str, have: int, wanted: int) -> tuple[str, str]:
-    """Return the message and the next action for a kind of evidence of which there is too little."""
+    """Return the message and the next action for evidence that is below its required count."""
     if name == "watched_percent":
         text = f"nodes were observed for only {have}% of the drill ({wanted}% required)"
         if stalled := total(window.blind_spots.late_ticks):
@@ -66,7 +66,7 @@ def shortfall(window: DrillFacts, name: str, have: int, wanted: int) -> tuple[st
 
 
 def silence_hint(window: DrillFacts, node: str, lo: float, hi: float) -> str:
-    """Return the next action for a node that did not respond: blame the controller, link or node."""
+    """Return the next action for a silent node, depending on the probable cause of the silence."""
     gaps, half = window.blind_spots, (hi - lo) / 2
     if total(within([*gaps.late_ticks, *gaps.stalls(half), *gaps.suspensions], lo, hi)) > half:
         return HINT_CONTROLLER

@@ -1,11 +1,11 @@
-"""`terms-monotonic`, `applied-monotonic`, `applied-within-log`: what may only rise, and how far.
+"""`terms-monotonic`, `applied-monotonic` and `applied-within-log`: Raft's counter invariants.
 
-A term is kept on disk, so it may not go back even across a restart. What is applied may start
-lower in a new process, which replays its snapshot and its log; within one process it may not go
-back, and a new process has to reach again what the one before it had applied. Both are reset
-when a node's data was emptied, by whomever, and with every generation of the cluster. Where nodes
-may discard the end of what they show as applied, to follow another leader, it counts within one term,
-and where they say what it counts in, within that.
+The term is persistent, so it must not decrease even across a restart. The applied index must not
+decrease within one process. A new process may start lower while it replays its snapshot and log,
+but must reach the previous index again. Wiping a node or the whole cluster resets both counters.
+
+Some systems discard applied entries in order to follow a new leader. Their applied indices are
+compared only within one term and, if nodes report one, within one replication history.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ def _applied(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _never_caught_up(window: DrillFacts) -> Iterator[Finding]:
-    """Find nodes that came back and never applied again what they had applied before."""
+    """Report restarted nodes that never reached their previous applied index again."""
     highest: dict[tuple[str, str, _Epoch], dict[int, int]] = {}
     latest: dict[tuple[str, str], _Epoch] = {}
     for view, epoch in _epochs(window, of_terms=_discards(window)):
@@ -62,7 +62,7 @@ def _never_caught_up(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _backwards(window: DrillFacts, name: str, what: str, *, per_process: bool) -> Iterator[Finding]:
-    """Find where a number went back for one node, group, epoch and (``per_life``) process."""
+    """Report decreases of a status field per node, Raft group, epoch and optionally process."""
     highest: dict[tuple[object, ...], int] = {}
     latest: dict[tuple[object, ...], View] = {}
     reported: set[tuple[object, ...]] = set()
@@ -96,9 +96,10 @@ def _backwards(window: DrillFacts, name: str, what: str, *, per_process: bool) -
 
 
 def _is_outdated(window: DrillFacts, since: View, before: int) -> bool:
-    """Whether a node showed an earlier term only until it had a leader again, and nobody led in it.
+    """Return whether a lower term was only a stale report that the node corrected later.
 
-    PostgreSQL, whose leader others choose, begins with the term that it last wrote down.
+    This happens where a coordinator elects the leader: PostgreSQL starts with the last term that it
+    stored. The term is not merely stale if any node became leader in it.
     """
     return (
         window.after.votes.elsewhere
@@ -113,7 +114,7 @@ def _is_outdated(window: DrillFacts, since: View, before: int) -> bool:
 
 
 def _leads_again(window: DrillFacts, since: View, term: int) -> str:
-    """Return who leads in this earlier term from then on, empty when nobody is seen to."""
+    """Return the node that was leader in ``term`` at or after a view, or an empty string."""
     later = (view for view in window.views if view.t >= since.t and view.group == since.group)
     return next(
         (one.node for one in later if one.status.role is Role.LEADER and one.status.term == term),
@@ -122,7 +123,7 @@ def _leads_again(window: DrillFacts, since: View, term: int) -> str:
 
 
 def _began_unseen(window: DrillFacts, before: View, view: View) -> bool:
-    """Whether a node's process began while nobody saw the node, and did not log what it found."""
+    """Return whether a node restarted unobserved and did not log that it recovered its data."""
     if view.process == before.process or window.run.logs.recovered(view.node, before.t, view.t):
         return False
     return window.blind_spots.lost(view.node, before.t, view.t)
@@ -133,9 +134,10 @@ def _discards(window: DrillFacts) -> bool:
 
 
 def _epochs(window: DrillFacts, *, of_terms: bool) -> Iterator[tuple[View, _Epoch]]:
-    """Yield every view with how often its node had been reset by then.
+    """Yield each view with its epoch, within which the node's counters are comparable.
 
-    With ``of_terms`` also with its term, and with the history that its indices count in.
+    The epoch counts how often the node had been wiped. With ``of_terms``, it also includes the term
+    and the replication history.
     """
     terms: dict[tuple[str, str], int] = {}
     everybody = [event.t for event in window.of(ev.ClusterGeneration)]

@@ -1,4 +1,4 @@
-"""`no-alarms` (warning): no node says of itself that something is wrong, such as a full store."""
+"""`no-alarms` (warning): no node may raise an alarm, such as for an exhausted storage quota."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`no-busy-loop`: at rest no node burns a core."""
+"""`no-busy-loop`: no node may use a whole CPU core while the cluster is idle."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ __all__ = ["NO_BUSY_LOOP"]
 
 _NAME = "no-busy-loop"
 _SETTLES = 5.0
-"""Seconds after the last node is back before the cluster counts as at rest."""
+"""The cluster counts as idle this many seconds after the last node has returned."""
 _ENOUGH = 3.0
-"""Seconds of rest that must have been sampled of a node."""
+"""The minimum number of idle seconds for which each node's CPU usage must be sampled."""
 _BURNING = 0.9
-"""A share of one core: a loop that never waits comes close to all of it."""
+"""The fraction of one core above which a process counts as spinning."""
 _HOLE = 0.1
 _FOR = 5.0
-"""Seconds of full use without a pause: no normal work at rest takes that long."""
+"""Spinning for this many seconds is a violation. Normal idle work never takes that long."""
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
@@ -56,10 +56,10 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _longest(samples: list[ev.NodeBusy]) -> Interval:
-    """Return the longest stretch in which every sample shows a core burning."""
+    """Return the longest period in which every sample shows the process spinning."""
     longest, since, until = Interval(0.0, 0.0), None, 0.0
     for sample in samples:
-        if sample.since > until + _HOLE:  # nobody looked in between
+        if sample.since > until + _HOLE:  # the samples are not contiguous
             since = None
         until = sample.t
         if sample.cpu <= _BURNING * (sample.t - sample.since):
@@ -72,7 +72,7 @@ def _longest(samples: list[ev.NodeBusy]) -> Interval:
 
 
 def _at_rest(absences: Iterable[Absence], t: float) -> bool:
-    """Whether nobody was away then, nor shortly before."""
+    """Return whether all nodes were up at this time and shortly before."""
     return all(absence.lo > t or absence.hi + _SETTLES <= t for absence in absences)
 
 

@@ -1,8 +1,8 @@
-"""`node-list-complete`: every live node is in every live node's own node list.
+"""`node-list-complete`: the node list of every live node must contain all live nodes.
 
-The list is kept beside Raft's membership, by heartbeats, and lags behind it. After a node was away, or
-where it was wrong before, such a list is a warning. It is a violation when nobody had been away and it
-stays wrong.
+This list is maintained by heartbeats, separately from the Raft membership, and lags behind it.
+An incomplete list is a warning if a node had been absent, or if the list was incomplete before
+the drill. It is a violation if it stays incomplete without such a reason.
 """
 
 from __future__ import annotations
@@ -25,15 +25,15 @@ __all__ = ["NODE_LIST_COMPLETE"]
 
 _NAME = "node-list-complete"
 _STAYS = 45.0
-"""Seconds from which it is a violation that a node is missing that nobody had taken away."""
+"""An unexplained omission from a list becomes a violation after this many seconds."""
 _LAGS = 2.0
-"""Seconds that a list may need to hear of a node that is back."""
+"""Seconds that a list may take to include a node that has returned."""
 
 
 class _Missing(NamedTuple):
-    """A node was missing from another's list from ``since`` to ``until``.
+    """A period in which the node ``missing`` was not in the list of the node ``listing``.
 
-    ``before``: it was missing when the drill began.
+    ``before`` is true if it was already missing when the drill began.
     """
 
     listing: str
@@ -44,7 +44,7 @@ class _Missing(NamedTuple):
 
     @property
     def seconds(self) -> float:
-        """For how long."""
+        """The duration of the period."""
         return self.until - self.since
 
 
@@ -70,7 +70,7 @@ def _severity(window: DrillFacts, one: _Missing) -> Severity:
 
 
 def _back_before(window: DrillFacts, one: _Missing) -> Absence | None:
-    """Return the absence that was the last to be over while the node was missing."""
+    """Return the last absence that ended before the node reappeared in the list."""
     return next((absence for absence in reversed(window.returns) if absence.hi <= one.until), None)
 
 
@@ -89,7 +89,7 @@ def _text(window: DrillFacts, one: _Missing) -> str:
 
 
 class _Watch:
-    """Follows which live node is missing from which list, and since when."""
+    """Tracks which live nodes are missing from which node lists, and since when."""
 
     def __init__(self, window: DrillFacts) -> None:
         self._window = window
@@ -113,13 +113,13 @@ class _Watch:
             elif isinstance(event, ev.ReadMissed) and event.what == "peers":
                 self._lists.pop(event.node, None)
             elif isinstance(event, ev.StatusSeen | ev.WriteEnded):
-                continue  # the tick of each second is often enough
+                continue  # checking at the observer's tick, once per second, is enough
             found += self._closed(self._pairs(after), event.t)
         found += self._closed(set(), self._window.end)
         return found
 
     def _began_with(self, node: str) -> None:
-        """Remember whom the first list that we know of lacked."""
+        """Record the nodes that are missing from the first known list of a node."""
         self.read.add(node)
         absent = self._window.before.nodes.keys() - {*self._lists[node]}
         self._before |= {(node, other) for other in absent}
@@ -131,14 +131,14 @@ class _Watch:
             name
             for name, node in cluster_state.nodes.items()
             if node.process in {ProcessState.ALIVE, ProcessState.UNKNOWN} and node.groups
-            if node.silent_since is None  # neither its list nor whether it is alive is known now
+            if node.silent_since is None  # a silent node's list and liveness are unknown
             if not self._window.away(name, cluster_state.t - _LAGS)
             and not self._window.away(name, cluster_state.t)
         }
         return {(a, b) for a in live & self._lists.keys() for b in live - set(self._lists[a])}
 
     def _closed(self, now: set[tuple[str, str]], t: float) -> list[_Missing]:
-        """Return what ended, and take note of what began."""
+        """Return the omissions that have ended, and record the start of new ones."""
         ended = [
             _Missing(*pair, since, t, pair in self._before)
             for pair, since in self._since.items()

@@ -1,8 +1,8 @@
-"""`one-leader-per-term`: no two leaders share a term (Raft's election safety, figure 3 of the paper).
+"""`one-leader-per-term`: at most one leader per term (Election Safety in the Raft paper).
 
-Two leaders in different terms are legal: the older one has not heard yet. They are a note, and so
-are two in one term where the system's votes are ordered by term and node id: there nobody may
-share a vote.
+Two leaders in different terms are legal, because the older one has not yet learned of the
+election. They are reported as a note. Some systems order votes by term and node ID. They may have
+two leaders in one term, but not with the same vote.
 """
 
 from __future__ import annotations
@@ -68,7 +68,7 @@ def _leaders_of_one_term(
 
 
 def _vote(after: ClusterState, name: str, group: str, term: int) -> tuple[int, int, str]:
-    """Return the vote that a node led a term by: that of the node it names as leader."""
+    """Return the vote under which a node was leader: the vote for the leader that it reports."""
     status = after.status(name, group)
     named = status.leader if status and (status.role, status.term) == (Role.LEADER, term) else None
     return after.vote(named or name, term)

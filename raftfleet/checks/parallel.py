@@ -1,4 +1,4 @@
-"""Does work side by side, each part in a process of its own."""
+"""Run a function on several items in parallel, each in a forked process."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ Result = TypeVar("Result")
 
 
 def can_fork() -> bool:
-    """Whether a copy of this process can go on by itself, and there is a processor for it."""
+    """Return whether forking is safe (one thread) and useful (more than one CPU)."""
     return threading.active_count() == 1 and len(os.sched_getaffinity(0)) > 1
 
 
 def in_parallel(items: Iterable[Item], work: Callable[[Item], Result]) -> Iterator[Result]:
-    """Yield the result of ``work`` for each item, in order, while later items are being made.
+    """Yield the result of ``work`` for each item, in order, computed in forked processes.
 
-    Each process sees everything as it was when its item was made.
+    Each process sees the memory as it was when its item was taken from ``items``.
     """
     most = len(os.sched_getaffinity(0))
     running: deque[tuple[int, int]] = deque()
@@ -38,12 +38,12 @@ def in_parallel(items: Iterable[Item], work: Callable[[Item], Result]) -> Iterat
             yield _result(*running.popleft())
     finally:
         for pid, answer in running:
-            os.close(answer)  # writing ends it
+            os.close(answer)  # the child exits when it writes to the closed pipe
             os.waitpid(pid, 0)
 
 
 def _begin(item: Item, work: Callable[[Item], Result]) -> tuple[int, int]:
-    """Start the work; return the process and where its result can be read."""
+    """Fork a worker. Return its pid and the file descriptor from which to read its result."""
     answer, end = os.pipe()
     pid = os.fork()
     if pid:
@@ -54,7 +54,7 @@ def _begin(item: Item, work: Callable[[Item], Result]) -> tuple[int, int]:
         with os.fdopen(end, "wb") as file:
             try:
                 said = pickle.dumps((work(item), None))
-            except Exception as error:  # noqa: BLE001 - raised where the result is read
+            except Exception as error:  # noqa: BLE001 - raised again in the parent
                 said = pickle.dumps((None, error))
             file.write(said)
     finally:

@@ -1,10 +1,10 @@
-"""`progress`: writes never stand still longer than the drill's budget, until its watch ends.
+"""`progress`: no write outage may exceed its limit, up to the end of the observation period.
 
-The budget is `budget: {outage: SECONDS}`, or what people promise elsewhere; it holds whether the
-drill expects progress or not. Without one, the limit is the longest time that the elections which
-were held may take, plus the exit before them and the writers' slots around them; a leader that nobody replaces in
-time has no exit to wait for. Faults in a row add up. Where the timing is not known either, only an outage that never ended is too
-long.
+A limit that the user set, such as `budget: {outage: SECONDS}`, applies even if the drill does
+not expect this check. The default limit is the sum of the longest expected election, the time
+allowed for an exit, and a few write periods. The exit time is not granted if no successor is
+elected in time. Consecutive faults extend the limit. If the system's timeouts are unknown too,
+only an outage that never ended is a violation.
 """
 
 from __future__ import annotations
@@ -38,9 +38,9 @@ _INSTANT = 0.001
 _SLOTS = 4
 _MOST_ROUNDS = 3
 _JUST_BEFORE = 1.0
-"""Seconds for which writes may still be acknowledged once a node is being struck."""
+"""Writes may still be acknowledged for this many seconds after a fault's injection has begun."""
 _LAG = 0.1
-"""Share of the watch, or as many seconds, by which writers may end early."""
+"""Writers may stop early by this fraction of the observation period plus this many seconds."""
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
@@ -188,9 +188,9 @@ def _demotions(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _nobody_took_over(window: DrillFacts, outage: Outage) -> bool:
-    """Whether it lasted because no other node led by when the timing promises it, nor later.
+    """Return whether the outage was caused by an election that never completed.
 
-    Who states how long an outage may last has said what matters to them.
+    This is always false if the user set an outage limit, because that limit takes precedence.
     """
     return "outage" not in window.drill.budget and any(
         failover.outcome is Outcome.CENSORED
@@ -204,9 +204,10 @@ def _nobody_took_over(window: DrillFacts, outage: Outage) -> bool:
 
 
 def longest_outage(window: DrillFacts) -> Interval | None:
-    """Return how long the longest outage was as a limit counts it, None where nothing was written.
+    """Return the duration of the longest cluster-wide outage, or None if no writer ran.
 
-    Where none was seen it was shorter than what is seen.
+    The time in which the drill itself left no quorum is excluded, as it is for limits. If no outage
+    was detected, the range extends from zero to the shortest detectable outage.
     """
     if not writing(window):
         return None
@@ -220,7 +221,7 @@ def longest_outage(window: DrillFacts) -> Interval | None:
 
 
 def _no_quorum_seen(window: DrillFacts, outage: Outage) -> list[str]:
-    """Return whose hosts could not be reached meanwhile, if the others were too few to go on."""
+    """Return the nodes whose hosts were unreachable, if the remaining nodes had no quorum."""
     unseen = overlapping(window.blind_spots.hosts, outage.start, outage.end)
     absent = {a.node for a in window.absences if a.lo < outage.end and a.hi > outage.start}
     left = len(window.after.nodes.keys() - absent - set(unseen))
@@ -228,7 +229,7 @@ def _no_quorum_seen(window: DrillFacts, outage: Outage) -> list[str]:
 
 
 def _was_away(window: DrillFacts, outage: Outage) -> bool:
-    """Whether the node that was written through was itself away meanwhile."""
+    """Return whether the node that received the writes was itself absent during the outage."""
     return any(
         absence.node == outage.via and absence.lo < outage.end and absence.hi > outage.start
         for absence in window.absences
@@ -251,10 +252,10 @@ def _budget(window: DrillFacts) -> float:
 
 
 def _for_faults_in_a_row(window: DrillFacts, outage: Outage) -> float:
-    """Return how many seconds longer an outage may be because a fault met an election.
+    """Return the extra seconds allowed for an outage in which a fault interrupted an election.
 
-    The next leader may be struck before it took a write. Or nobody led when a node was struck, so that no failover
-    counts the rounds of the election.
+    A fault may hit the next leader before it has accepted a write. It may also hit a node while
+    there is no leader, in which case no failover accounts for the election rounds.
     """
     timing = _timing(window)
     if timing is None or "outage" in window.drill.budget:
@@ -283,7 +284,7 @@ def _terms_passed(window: DrillFacts, outage: Outage, group: str) -> int:
 
 
 def _missing_writes(window: DrillFacts) -> Iterator[Finding]:
-    """Check that writers wrote while nodes were away, and to the end."""
+    """Report absences, and the end of the observation period, during which no writer ran."""
     spans = writing(window)
     if not window.of(ev.WriteEnded):
         stated = "outage" in window.drill.stated
@@ -298,14 +299,14 @@ def _missing_writes(window: DrillFacts) -> Iterator[Finding]:
         ):
             text = f"nothing was written during the {absence.kind} of {absence.node}"
             yield Finding(_NAME, Severity.GAP, text, absence.node, t=absence.lo, hint=_HINT_WRITE)
-    if spans:  # a damaged journal may lack the start of every writer
+    if spans:  # the start of every writer may be missing from a damaged journal
         yield from _ended_early(window, max(span.hi for span in spans))
 
 
 def _ended_early(window: DrillFacts, last: float) -> Iterator[Finding]:
-    """Check that writers went on while the drill watched, after the last node was back.
+    """Report writers that stopped before the end of the observation period.
 
-    What comes after the watch, reading back and collecting logs, has no time limit.
+    Writers need not run during the read-back and log collection that follow it.
     """
     back = [absence.hi for absence in window.returns]
     if window.cut or not back:

@@ -1,8 +1,8 @@
-"""`reads-current`: no read returns less than what had been acknowledged before it was sent.
+"""`reads-current`: a read must not return a value older than the last acknowledged write.
 
-That is the promise of systems that ask a majority, or their leader, before they answer. Where a node
-answers from its own store, it may be behind; but it must not answer with less than it has applied.
-A leader that was frozen or cut off and answers as if it still led breaks either.
+Systems guarantee this if they consult a quorum or the leader for each read. A node that serves
+reads from local data may lag, but must not return anything older than it has applied. A paused
+or partitioned leader that keeps serving reads after it was replaced can violate both rules.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ __all__ = ["READS_CURRENT"]
 
 _NAME = "reads-current"
 _RECORDED = 1.0
-"""Seconds after which the journal shows what a leader had applied when it acknowledged a write."""
+"""The journal records a leader's applied index within this many seconds of a write."""
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
@@ -63,11 +63,11 @@ def _outdated(
     key: str,
     value: str | None,
 ) -> str:
-    """Return what was wrong with an answer, if anything."""
+    """Describe why a value that was read is stale, or return an empty string if it is not."""
     writes = window.run.writes
     position = writes.position(key, value)
     if value is not None and position is None:
-        return ""  # nobody wrote that: `writes-survive` looks into it
+        return ""  # no client wrote this value, which `writes-survive` reports
     after = -1 if position is None else position
     lost = window.allowed_losses
     acknowledged = writes.acknowledged(key, after, read.sent)
@@ -79,7 +79,7 @@ def _outdated(
         if by > read.sent or not applied.has(read.via, by, read.sent):
             return ""
         if overlapping(window.blind_spots.nodes, newer.t, by):
-            return ""  # who applied it first was perhaps not seen
+            return ""  # an observation gap may hide which node applied the write first
     have = "missing" if value is None else value
     return (
         f"{key} was {have}, although {newer.value} had been acknowledged {read.sent - newer.t:.2f} s"
@@ -88,7 +88,7 @@ def _outdated(
 
 
 def _replaced(window: DrillFacts, node: str, t: float) -> str:
-    """Return who had taken over from a node, if it was replaced as a leader before."""
+    """Return a phrase that names the node's successor, if it was replaced as leader before."""
     for failover in reversed(window.leadership_changes.failovers):
         if failover.victim == node and failover.new_leader and (failover.t or t) < t:
             return f"although {failover.new_leader} had replaced it as leader of {failover.group}"

@@ -1,7 +1,7 @@
-"""`rejoins`: a restarted node recovers its data, does not join as a new node, and catches up.
+"""`rejoins`: a restarted node must recover its data and catch up, not join as a new node.
 
-It has caught up when it has applied what each group's leader had applied at the instant the node
-was ready, or, for a group without a leader then, at the instant it had one again.
+It has caught up when it reaches the index that each Raft group's leader had applied when the
+node became ready. For a group without a leader at that time, the next leader's index is used.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ _NAME = "rejoins"
 
 
 class _Return(Record):
-    """A node that came back: what it has to reach, and whether it has."""
+    """The progress of a restarted node towards the applied indices in ``marks``."""
 
     process: NodeProcess
     known: bool
@@ -55,7 +55,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _followed(window: DrillFacts) -> list[_Return]:
-    """Follow every node that was started, from its start until it has caught up."""
+    """Track each node that was started in the drill until it has caught up."""
     returns: list[_Return] = []
     for event, _, after, _ in window.steps:
         if isinstance(event, ev.NodeStarted):
@@ -124,9 +124,9 @@ def _recovery(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
 
 
 def _cut_short(window: DrillFacts, process: NodeProcess, following: list[NodeProcess]) -> bool:
-    """Whether it had its data, was stopped while it started, and is judged by the next start.
+    """Return whether a node with data was stopped during startup, so that its next start counts.
 
-    A node may get a snapshot, and a drill strike then, before it logs what it found.
+    A drill may stop a node while it receives a snapshot, before it has logged its recovery.
     """
     signalled = process.ending_signal
     return (
@@ -147,7 +147,7 @@ def _catching_up(window: DrillFacts, one: _Return) -> Iterator[Finding]:
         yield Finding(_NAME, Severity.NOTE, text, node)
         return
     unseen = window.cut or one.process.rebooted or window.blind_spots.at_end(node)
-    if one.leaderless:  # it may be one that nobody sees
+    if one.leaderless:  # the leader may be a node that is not responding
         unseen = unseen or any(window.blind_spots.at_end(name) for name in window.after.nodes)
     # After an observation gap, it takes a moment until every node's status is known again.
     just_before = window.end - SETTLES

@@ -1,7 +1,7 @@
-"""`stores-equal`: at rest, every node's own store holds the same.
+"""`stores-equal`: all replicas must hold the same data once writes have stopped.
 
-What an API lists may come from a cache, and equal indices do not prove equal content: a snapshot
-may be installed without its content. So the stores themselves are compared.
+The nodes' local data is compared directly. An API listing may come from a cache, and equal
+indices do not prove equal data, because a snapshot may be installed without its content.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ def _round(one: ReadRound) -> Iterator[Finding]:
     minority = _minority(one)
     rest = [name for name in sorted(one.usable) if name not in minority]
     sizes = {read.count for read in one.usable.values()}
-    # Two halves of one size: somebody is wrong, and nothing says who.
+    # In a tie, the replicas have diverged but no single node can be blamed.
     undecided = len(minority) >= len(rest) and len(sizes) == 1
     for name in minority:
         if name in one.catching_up:
@@ -65,9 +65,9 @@ def _round(one: ReadRound) -> Iterator[Finding]:
 
 
 def _whole_stores(one: ReadRound) -> Iterator[Finding]:
-    """Compare everything that the nodes hold up to a point that all of them have.
+    """Compare digests of the nodes' complete data up to a revision that all nodes have.
 
-    That is settled history, so it has to be equal even while new writes are under way.
+    That part of the history is committed, so it must be equal even while writes continue.
     """
     for reason, names in one.digests_skipped().items():
         text = f"only the drill's own keys were compared on {', '.join(names)}: {reason}"
@@ -83,7 +83,7 @@ def _whole_stores(one: ReadRound) -> Iterator[Finding]:
 
 
 def _minority(one: ReadRound) -> list[str]:
-    """Return the nodes whose stores are not like most; of equally many, not like the larger."""
+    """Return the nodes whose data differs from the majority. In a tie, more keys win."""
     contents = {name: _content(read, one) for name, read in sorted(one.usable.items())}
     kinds = Counter(contents.values())
     if len(kinds) < 2:
@@ -95,7 +95,7 @@ def _minority(one: ReadRound) -> list[str]:
 
 
 def _content(read: StoreRead, one: ReadRound) -> tuple[object, ...]:
-    """Return what can be compared of a store: only what is known of all of them."""
+    """Return a comparable summary of a read, using only the fields that all nodes provided."""
     others = one.usable.values()
     same_keys = len({frozenset(other.values) for other in others}) == 1
     return (

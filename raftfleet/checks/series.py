@@ -1,7 +1,7 @@
-"""Judges a drill that was repeated: one verdict for all runs, and how their durations are spread.
+"""Judge a series of repeated runs: their combined verdict and their percentiles.
 
-Each run counts once, with its slowest failover and its longest outage: those of one run may depend on
-each other.
+Each run contributes only its slowest failover and its longest outage, because the measurements
+within one run are not independent.
 """
 
 from __future__ import annotations
@@ -34,9 +34,9 @@ _CHECKS = {"failover": FAILOVER_IN_INTERVAL.name, "outage": PROGRESS.name}
 
 
 class PercentileLimit(Record, frozen=True):
-    """How many seconds so many percent of the runs may take at most, and how that was said.
+    """A limit, in seconds, on a percentile of the failovers or outages of a series.
 
-    ``what`` is limited: ``failover`` or ``outage``.
+    ``what`` is ``failover`` or ``outage``. ``source`` describes where the user set the limit.
     """
 
     what: str
@@ -46,19 +46,19 @@ class PercentileLimit(Record, frozen=True):
 
 
 class SeriesRun(Record, frozen=True):
-    """One run of a series, the cluster that it had, and whether it left that down on purpose."""
+    """One run of a series. ``left_down`` is true if it stopped the cluster on purpose."""
 
     judgement: Judgement
     cluster: ClusterDescribed | None
     left_down: bool = False
 
     def longest(self, what: str) -> Interval | None:
-        """Return its slowest ``failover`` or its longest ``outage``."""
+        """Return the run's slowest ``failover`` or longest ``outage``, or None if it has none."""
         found = [one for drill in self.judgement.drills if (one := drill.longest.get(what))]
         return Interval(max(o.lo for o in found), max(o.hi for o in found)) if found else None
 
     def in_brief(self) -> SeriesRun:
-        """Return it with its verdict and longest times, and the first of what each check has against it."""
+        """Return a small copy with the verdicts, longest durations and first finding per check."""
         drills = tuple(map(_in_brief, self.judgement.drills))
         return replace(self, judgement=replace(self.judgement, drills=drills, exits=()))
 
@@ -66,7 +66,8 @@ class SeriesRun(Record, frozen=True):
 class Series(Record, frozen=True):
     """The runs of a drill that is to be repeated ``wanted`` times.
 
-    ``stopped`` says why the last run that was begun is none of them. If it is ``brief``, so are its runs.
+    ``stopped`` is the reason why the last attempted run was not counted. ``brief`` is true if the
+    runs were reduced with `SeriesRun.in_brief`.
     """
 
     name: str
@@ -82,14 +83,14 @@ class Series(Record, frozen=True):
         return [one for one in found if one is not None]
 
     def percentiles(self, what: str) -> list[Percentile]:
-        """Return the percentiles of these that people know or have limited; none without any."""
+        """Return p50, p95, p99 and each limited percentile, or nothing without measurements."""
         durations = self.durations(what)
         limited = [limit.percent for limit in self.limits if limit.what == what]
         wanted = sorted({*_PERCENTS, *limited}) if durations else ()
         return [percentile(durations, percent) for percent in wanted]
 
     def judgement(self) -> Judgement:
-        """Return all runs judged as one: with all their drills, and what is found of all together."""
+        """Return one judgement with the drills and findings of all runs and of the series."""
         judged = [run.judgement for run in self.runs]
         findings = [finding for one in judged for finding in one.findings]
         return Judgement(
@@ -102,7 +103,7 @@ class Series(Record, frozen=True):
 
     @property
     def findings(self) -> tuple[Finding, ...]:
-        """What is found of all runs together, not of one."""
+        """The findings about the series as a whole, without those of individual runs."""
         return tuple(self._found())
 
     def _found(self) -> Iterator[Finding]:
@@ -110,7 +111,9 @@ class Series(Record, frozen=True):
             if finding := self._held_to(limit):
                 yield finding
         clusters = [run.cluster for run in self.runs if run.cluster]
-        builds = {one.build for one in clusters if one.build}  # no node may have answered
+        builds = {
+            one.build for one in clusters if one.build
+        }  # the build is unknown if no node responded
         mixed = len({bool(cluster.simulated) for cluster in clusters}) > 1
         if mixed or len(builds) > 1 or any(one.timing != clusters[0].timing for one in clusters):
             text = "the build or the timeouts of the cluster changed between runs"
@@ -121,7 +124,7 @@ class Series(Record, frozen=True):
             yield Finding("series", Severity.GAP, text, hint="resume the series with --continue")
 
     def _held_to(self, limit: PercentileLimit) -> Finding | None:
-        """Return what stands against a limit: that it is broken, or that nobody can tell."""
+        """Return a finding if a percentile limit is exceeded or cannot be decided."""
         durations = self.durations(limit.what)
         check, what = _CHECKS[limit.what], f"p{limit.percent:g} of the {limit.what}s"
         if not durations:
@@ -142,7 +145,7 @@ class Series(Record, frozen=True):
         return Finding(check, Severity.GAP, text, hint=self._more(2 * count))
 
     def _more(self, runs: int) -> str:
-        """Say how to have so many runs, if not all that were wanted are enough."""
+        """Return a hint with the options that extend the series to this number of runs."""
         return (
             f"resume the series with {f'--repeat {runs} ' if runs > self.wanted else ''}--continue"
         )

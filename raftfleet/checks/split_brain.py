@@ -1,8 +1,9 @@
-"""`split-brain`: a leader that was replaced acknowledges no more writes.
+"""`split-brain`: a leader must not acknowledge writes after it has been replaced.
 
-One that is cut off, or whose keeper died, may not know that another node has taken over. What it
-acknowledges from then on is thrown away when it is back. Where the configuration lets a leader go on
-alone for as long as it likes, that is a note; where only for some seconds, what comes later counts.
+A leader that is partitioned, or whose managing agent has died, may not notice the election. Any
+writes that it acknowledges from then on are discarded when it rejoins. If the configuration
+allows this indefinitely, the finding is a note. If it allows it for some seconds, only later
+writes are violations.
 """
 
 from __future__ import annotations
@@ -55,14 +56,14 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _may_go_on_until(window: DrillFacts, node: str, replaced: float) -> float:
-    """Return how long the configuration lets a leader go on that was replaced at this moment."""
+    """Return until when the configuration allows a replaced leader to acknowledge writes."""
     losses = window.allowed_losses
     taken = [one for one in losses.takeovers if (one.old, one.t) == (node, replaced)]
     return max((losses.until(one) for one in taken), default=0.0)
 
 
 def _acknowledged(window: DrillFacts) -> Mapping[str, list[tuple[float, float]]]:
-    """Return when the requests through each node were sent and answered that acknowledged a write."""
+    """Return, for each node, the send and response times of the writes that it acknowledged."""
     found: dict[str, list[tuple[float, float]]] = {}
     for write in window.of(ev.WriteEnded):
         if write.outcome == "ok":
@@ -73,12 +74,14 @@ def _acknowledged(window: DrillFacts) -> Mapping[str, list[tuple[float, float]]]
 
 
 def _alone_until(window: DrillFacts, node: str, t: float) -> float:
-    """Return until when a node that was away could certainly not pass a write on to another."""
+    """Return until when an absent node certainly could not forward writes to another node."""
     others = window.after.nodes.keys() - {node}
     away = (
         one
         for one in window.absences
-        if one.node == node and one.lo <= t and one.kind != "hanging-disk"  # it still reaches them
+        if one.node == node
+        and one.lo <= t
+        and one.kind != "hanging-disk"  # a hanging disk does not block forwarding
     )
     return max((one.back for one in away if not one.peers or one.peers >= others), default=t)
 

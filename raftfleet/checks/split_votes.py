@@ -1,6 +1,6 @@
-"""`split-votes` (warning): a group had to vote more than once until it had a leader again.
+"""`split-votes` (warning): a failover should need only one election.
 
-Each further election makes a failover longer, and what the timing predicts of it.
+Each additional election lengthens both the failover and its expected range.
 """
 
 from __future__ import annotations

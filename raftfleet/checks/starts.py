@@ -1,4 +1,4 @@
-"""`starts`: every node that was started is really up, and stays so."""
+"""`starts`: every node that was started must become ready and keep running."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _survived(window: DrillFacts) -> bool:
-    """Whether something was broken and all nodes run all the same: then none had to be started."""
+    """Return whether all nodes survived a confirmed fault, so that none had to be started."""
     broken = any(fault.confirmed for fault in window.faults)
     return broken and all(
         node.process is not ProcessState.DOWN for node in window.after.nodes.values()
@@ -87,7 +87,7 @@ def _never_ready(
 
 
 def _incomplete(window: DrillFacts, process: NodeProcess, ready: ev.NodeReady) -> Iterator[Finding]:
-    """Check the evidence of readiness: all ports held, and its own view of the voters."""
+    """Report a ready node that has closed ports, is not a voter, or is a different process."""
     ports = window.cluster.ports.get(process.node, ()) if window.cluster else ()
     held = set(ready.listening)
     closed = [
@@ -107,7 +107,7 @@ def _incomplete(window: DrillFacts, process: NodeProcess, ready: ev.NodeReady) -
 
 
 def _never_began(window: DrillFacts) -> Iterator[Finding]:
-    """Find intended starts that never led to a process."""
+    """Report attempted starts that never produced a process."""
     meant: dict[str, ev.NodeStartIntent] = {}
     for _, event in window.notable:
         if isinstance(event, ev.NodeStartIntent):
@@ -126,7 +126,7 @@ def _never_began(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _ended(window: DrillFacts, process: NodeProcess, text: str, t: float) -> Finding:
-    """Say that a process ended by itself, with the last error it logged."""
+    """Return a violation for an unexpected exit, with the last error that the process logged."""
     said = window.run.logs.last_error(process, t)
     return _wrong(process, f"{text}; last logged error: {said[:_LONGEST]}" if said else text, t)
 

@@ -1,4 +1,4 @@
-"""A judgement as JSON: what `summary.json` holds and `analyze --json` prints."""
+"""Convert a judgement to the JSON of `summary.json` and `analyze --json`."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _WEIGHT = (Severity.VIOLATION, Severity.GAP, Severity.WARNING, Severity.NOTE)
 
 
 def judgement_json(judgement: Judgement) -> json.Summary:
-    """Return the judgement as plain values; an end that is not known is null, never infinite."""
+    """Return a judgement as JSON-compatible values. Unknown bounds are null, never infinite."""
     rows = [_finding(finding, "") for finding in judgement.findings]
     for drill in judgement.drills:
         rows += [_finding(finding, drill.drill) for finding in drill.findings]
@@ -62,7 +62,7 @@ def judgement_json(judgement: Judgement) -> json.Summary:
 
 
 def series_json(series: Series) -> json.Summary:
-    """Return what `judgement_json` does, for all runs of a series together."""
+    """Return the combined judgement of a series as JSON-compatible values, with percentiles."""
     return {
         **judgement_json(series.judgement()),
         "series": {
@@ -92,7 +92,7 @@ def series_json(series: Series) -> json.Summary:
 
 
 def _total(judgement: Judgement) -> dict[str, int]:
-    """Return the evidence of all drills: counts add up, what was seen does not."""
+    """Combine the evidence of all drills: sum the events, and take the extreme of the rest."""
     total: dict[str, int] = {}
     for drill in judgement.drills:
         for name, count in drill.evidence.items():

@@ -1,7 +1,7 @@
-"""What `summary.json` holds, as types: its published JSON Schema is made from them.
+"""The types of `summary.json`, from which its published JSON Schema is generated.
 
-Times are seconds on the run's own clock, as are the `t` of a journal's events. An interval holds the
-true value; null is an end that is not known.
+Times are seconds on the run's clock, like the `t` of journal events. A measurement is a pair of
+a lower and an upper bound, in which null stands for an unknown bound.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ Terms = Annotated[list[int | None], _PAIR]
 
 
 class NotExercised(TypedDict):
-    """A failover that the drill wanted and that did not come.
+    """A failover that the drill intended but that did not take place.
 
     If ``unobserved`` is true, it may have taken place during an observation gap.
     """
@@ -52,16 +52,18 @@ class NotExercised(TypedDict):
 
 
 class Drill(TypedDict):
-    """A drill: ``needed`` is the least evidence that carries its verdict.
+    """The result of one drill.
 
-    ``lost`` is how many acknowledged writes each node's own store lacks, ``lost_as_configured`` how many
-    no node has any more, as the system's configuration allows; earlier versions did not say it.
-    ``mixed_versions_seconds`` is for how long nodes of several versions ran side by side. ``kubectl`` is what
-    became of changes through the API servers of Kubernetes.
+    ``needed`` is the minimum evidence that the drill requires for a verdict. ``lost`` is the number
+    of acknowledged writes that are missing from each node. ``lost_as_configured`` is the number of
+    writes whose loss the system's configuration allows; older versions omit it.
+    ``mixed_versions_seconds`` is how long nodes ran different versions. ``kubectl`` holds the
+    results
+    of changes applied through the Kubernetes API servers.
 
-    ``longest_outage`` is the range of the longest outage, or null if there was none. ``counted_outage``
-    and ``counted_failover`` are what limits are compared with: they exclude the time in which the drill
-    left no quorum. If ``journal_damaged`` is true, measurements may be missing.
+    ``longest_outage`` is the range of the longest outage, or null if there was none.
+    ``counted_outage`` and ``counted_failover`` are compared with limits, and exclude the time in
+    which the drill left no quorum. If ``journal_damaged`` is true, measurements may be missing.
     """
 
     drill: str
@@ -82,10 +84,11 @@ class Drill(TypedDict):
 
 
 class Kubectl(TypedDict):
-    """Changes through one API server: beside a node, or at the address that clients use.
+    """The results of `kubectl apply` through one node's API server or the shared endpoint.
 
-    ``failed`` is the longest time in which all of them failed, ``slowest`` how long the slowest took that was
-    applied. ``recovered``: they did not fail to the end.
+    ``failed`` is the longest period in which every request failed. ``slowest`` is the latency of
+    the
+    slowest successful request. ``recovered`` is false if that period lasted until the drill ended.
     """
 
     server: str
@@ -95,9 +98,9 @@ class Kubectl(TypedDict):
 
 
 class Upgrade(TypedDict):
-    """A node that was given another program or other settings, or went ``back`` to what it had.
+    """The upgrade of one node's binary or settings, or its rollback if ``back`` is true.
 
-    ``outage`` is the longest time without an acknowledged write that began meanwhile, null for none.
+    ``outage`` is the longest write outage that began during this step, or null if there was none.
     """
 
     node: str
@@ -111,7 +114,7 @@ class Upgrade(TypedDict):
 
 
 class Finding(TypedDict):
-    """What a check found: a violation fails the drill, a gap makes it inconclusive."""
+    """One result of a check. A violation fails the drill, and a gap makes it inconclusive."""
 
     drill: str
     check: str
@@ -124,9 +127,10 @@ class Finding(TypedDict):
 
 
 class Failover(TypedDict):
-    """A group that got another leader, or did not within the time that was watched (censored).
+    """The failover of one Raft group. It is ``censored`` if no election was observed in time.
 
-    If ``unobserved`` is true, an observation gap widened the range. ``place`` is then null unless the
+    If ``unobserved`` is true, an observation gap widened the range. ``place`` is then null unless
+    the
     whole range lies below, inside or above the predicted one.
     """
 
@@ -157,7 +161,7 @@ Exit = TypedDict(
         "why": str,
     },
 )
-"""How a process ended."""
+"""The exit of a process, with its class and its latency after the signal."""
 
 Outage = TypedDict(
     "Outage",
@@ -174,15 +178,15 @@ Outage = TypedDict(
         "cause": str | None,
     },
 )
-"""A time without acknowledged writes, through one node or through any (null).
+"""A period without acknowledged writes through the node ``via``, or through any node if null.
 
-``seconds`` includes observation gaps, which cover ``unobserved_seconds``. ``bounds`` is the range of what
-``seconds`` would have been without them.
+``seconds`` includes the observation gaps, which cover ``unobserved_seconds``. ``bounds`` is the
+range in which the true duration lies.
 """
 
 
 class Group(TypedDict):
-    """How one group got another leader."""
+    """The stages of one Raft group's election of a new leader."""
 
     group: str
     term: Terms
@@ -193,7 +197,7 @@ class Group(TypedDict):
 
 
 class Timeline(TypedDict):
-    """What happened when, from a leader's end to its return."""
+    """The stages of a failover, from the leader's failure until that node has caught up again."""
 
     drill: str
     victim: str
@@ -210,7 +214,7 @@ class Timeline(TypedDict):
 
 
 class Rejoin(TypedDict):
-    """A node that was started and caught up, or did not."""
+    """When a node was started, became ready and caught up. Null means that it did not."""
 
     drill: str
     node: str
@@ -237,7 +241,7 @@ class SeriesRun(TypedDict):
 class Percentile(TypedDict):
     """A percentile of the slowest failovers or longest outages of all runs.
 
-    The true one lies in ``between``, which is 90 % sure; ``seconds`` is null when there are too few runs.
+    ``between`` is its 90% confidence interval. ``seconds`` is null if there are too few runs.
     """
 
     what: str
@@ -247,7 +251,7 @@ class Percentile(TypedDict):
 
 
 class Series(TypedDict):
-    """A drill that was to be repeated ``wanted`` times."""
+    """The runs and percentiles of a drill that was to be repeated ``wanted`` times."""
 
     wanted: int
     runs: list[SeriesRun]
@@ -276,7 +280,7 @@ class Summary(TypedDict):
 
 
 def summary_schema() -> dict[str, Any]:
-    """Return the JSON Schema of `summary.json`; keys that it does not name may be added."""
+    """Return the JSON Schema of `summary.json`. It permits additional keys."""
     titled = Annotated[Summary, msgspec.Meta(title="summary.json of a raftfleet run")]
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",

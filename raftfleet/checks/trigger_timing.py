@@ -1,4 +1,4 @@
-"""Evidence that faults struck while the condition held that they had waited for."""
+"""Check that each triggered fault took effect while its trigger condition still held."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ _HINT = "make the condition last longer, for example with more data or a slow li
 
 
 def struck_in_time(window: DrillFacts) -> Iterator[Finding]:
-    """Say of each fault that waited when it struck; one that missed its moment is a gap."""
+    """Yield a note on the timing of each triggered fault, or a gap if it missed its condition."""
     said = [window.ended.aborted if window.ended else ""]
-    said += [  # a failed task is a gap by itself, unless somebody ignores it
+    said += [  # a failed task is already reported as a gap, unless its failure is ignored
         str(result.result.get("msg", ""))
         for result in window.of(ev.TaskResult)
         if result.status == "failed" and not (result.ignored or result.rescued)
@@ -47,8 +47,8 @@ def struck_in_time(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _told(strike: Strike) -> str:
-    """Return how long after the condition began the fault was in effect, and whether that was in time."""
-    assert strike.due is not None  # noqa: S101 - the caller has looked
+    """Describe how long after its trigger a fault took effect, and whether that was in time."""
+    assert strike.due is not None  # noqa: S101 - checked by the caller
     node, condition = strike.due.node, strike.awaits.condition
     what = f"{strike.awaits.fault} of {', '.join(strike.nodes)}"
     if strike.effect is None:

@@ -1,4 +1,4 @@
-"""`upgraded`: every node that was upgraded came up, and says at the end what it was upgraded to."""
+"""`upgraded`: every upgraded node must start, and report its new version at the end."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _failed(window: DrillFacts, one: Upgrade, number: int) -> Finding:
-    """Say which step failed, why, and how the node was left."""
+    """Return a finding with the failed step, its error and the node's resulting state."""
     if window.cut and not one.failed:
         text = (
             f"it is unknown whether {one.node} started with its new binary: the drill ended early"

@@ -1,6 +1,7 @@
-"""The verdict: runs every check on every drill of a journal.
+"""Run every check on every drill of a journal, and derive the verdict.
 
-fail > inconclusive > pass, worst wins. A violation found in thin evidence still fails.
+The worst result decides: fail, then inconclusive, then pass. A violation fails a drill even if
+other evidence is missing.
 """
 
 from __future__ import annotations
@@ -63,7 +64,7 @@ if TYPE_CHECKING:
 __all__ = ["DrillJudgement", "Judgement", "Verdict", "judge"]
 
 _LONG = 100_000
-"""Events that take a second to judge."""
+"""Journals with this many events take about a second to judge, and are judged in parallel."""
 
 
 class Verdict(enum.StrEnum):
@@ -83,18 +84,23 @@ class Verdict(enum.StrEnum):
 
     @classmethod
     def worst(cls, verdicts: Iterable[Verdict]) -> Verdict:
-        """Return the worst of several; pass for none."""
+        """Return the worst of the verdicts, or `PASS` if there are none."""
         order = (cls.FAIL, cls.INCONCLUSIVE, cls.PASS)
         return min(verdicts, key=order.index, default=cls.PASS)
 
 
 class DrillJudgement(Record, frozen=True):
-    """One drill, judged.
+    """The verdict, findings and measurements of one drill.
 
-    ``evidence`` counts what there was, ``needed`` what the drill asked for. ``start`` and ``end``
-    are on the controller's clock, ``ended_at`` is Unix time. ``completed``: it ran to its end.
-    ``stores`` is what the nodes' own stores lack. ``shortest_outage`` is how many seconds nobody had to
-    take writes for that to be seen.
+    Attributes:
+        evidence: The count of each kind of evidence.
+        needed: The minimum counts that the drill requires.
+        start: When the drill began, on the controller's clock.
+        end: When the drill ended, on the controller's clock.
+        ended_at: When the drill ended, as Unix time.
+        completed: The drill ran to its end.
+        stores: The writes that are missing from the nodes' local data.
+        shortest_outage: The shortest outage that the writers could detect, in seconds.
     """
 
     drill: str
@@ -114,9 +120,9 @@ class DrillJudgement(Record, frozen=True):
     stores: StoresChecked
     shortest_outage: float = 0.0
     longest: Mapping[str, Interval | None] = field(default_factory=dict)
-    """How long the slowest ``failover`` and the longest ``outage`` were, as limits count them.
+    """The slowest ``failover`` and the longest ``outage``, as they are compared with limits.
 
-    ``total failover`` and ``total outage`` also include the time in which the drill itself left no quorum.
+    ``total failover`` and ``total outage`` also include the time in which the drill left no quorum.
     """
     upgrades: Upgrades = Upgrades()
     applied_changes: tuple[AppliedChanges, ...] = ()
@@ -133,10 +139,10 @@ class DrillJudgement(Record, frozen=True):
 
 
 class Judgement(Record, frozen=True):
-    """A run, judged: its drills in order, and what concerns the run as a whole.
+    """The results of a run: its drills in order, and the findings about the run as a whole.
 
-    ``exits`` are those of the whole run, in and between its drills. ``simulated`` names the nodes
-    that ran a simulator instead of the real product.
+    ``exits`` holds all exits, during and between drills. ``simulated`` names the nodes that ran a
+    simulator instead of the real product.
     """
 
     run: str
@@ -147,14 +153,14 @@ class Judgement(Record, frozen=True):
 
     @property
     def verdict(self) -> Verdict:
-        """The worst of all; a run without a drill proved nothing, so it is inconclusive."""
+        """The worst verdict of the run. A run without drills is inconclusive."""
         if not self.drills:
             return Verdict.INCONCLUSIVE
         return Verdict.worst([Verdict.of(self.findings), *(drill.verdict for drill in self.drills)])
 
     @property
     def exit_code(self) -> ExitCode:
-        """What the drills mean for the process's exit code; a run without any asks for nothing."""
+        """The exit code for this verdict. A run without drills or findings exits successfully."""
         if not self.drills:
             return ExitCode.INCONCLUSIVE if self.findings else ExitCode.PASSED
         return {
@@ -170,7 +176,7 @@ class Judgement(Record, frozen=True):
 
 
 def judge(journal: Journal) -> Judgement:
-    """Judge a journal; the same journal always gives the same judgement."""
+    """Judge a journal. The same journal always gives the same judgement."""
     with _without_garbage_collection():
         run = Run(journal)
         drills = _drills(run)
@@ -181,13 +187,13 @@ def judge(journal: Journal) -> Judgement:
 
 
 def _drills(run: Run) -> tuple[DrillJudgement, ...]:
-    """Judge the drills; those of a long run in two processes."""
+    """Judge all drills of a run, in two processes if the journal is long."""
 
     def judged(part: range) -> tuple[DrillJudgement, ...]:
         return tuple(map(_drill, drills_of(run, part.start, part.stop)))
 
     count = len(run.journal.spans)
-    first = count * 3 // 5  # the second has to fold these as well
+    first = count * 3 // 5  # the second process also has to replay the first part
     if len(run.journal.events) < _LONG or not first or not can_fork():
         return judged(range(count))
     return tuple(chain.from_iterable(in_parallel([range(first), range(first, count)], judged)))
@@ -195,7 +201,7 @@ def _drills(run: Run) -> tuple[DrillJudgement, ...]:
 
 @contextmanager
 def _without_garbage_collection() -> Iterator[None]:
-    """Pause the garbage collector: among millions of events it is slow and finds nothing."""
+    """Pause the garbage collector, which is slow with millions of events and frees nothing."""
     enabled = gc.isenabled()
     gc.disable()
     try:
@@ -252,7 +258,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
 
 
 def _checked(window: DrillFacts) -> Iterator[Finding]:
-    """Run every check; what the drill does not expect is shown as a note."""
+    """Run every applicable check, and adjust the severities to what the drill expects."""
     drill = window.drill
     for name in drill.expects:
         if name not in CHECKS:

@@ -1,8 +1,8 @@
-"""`writes-survive`: what was acknowledged is in every node's own store, and stays there.
+"""`writes-survive`: every acknowledged write must be, and remain, in every node's data.
 
-A write whose outcome is unknown may be there or not; it is followed up. But a value that was read
-once and is gone later is lost, whatever the outcome of its write was. What a failover may lose, as the
-system is configured, is a warning.
+A write with an unknown outcome may or may not be present, and a note reports which. Once a value
+has been read, its disappearance is a loss regardless of the outcome of its write. Losses that
+the system's configuration allows in a failover are warnings.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ __all__ = ["WRITES_SURVIVE"]
 
 _NAME = "writes-survive"
 _LONG = 1.0
-"""Seconds from which on the lag of a new leader is named as the reason."""
+"""A new leader's replication lag is mentioned if it is at least this many seconds."""
 _CLOSER = (
     "monitor the replication lag, and configure the leader to refuse writes when it is too high"
 )
@@ -70,7 +70,7 @@ def _how_many(lost: Sequence[FailoverLoss], window: DrillFacts) -> str:
 
 
 def _lag(lost: Sequence[FailoverLoss]) -> str:
-    """Name the new leader that was behind most, if that was long enough to matter."""
+    """Return a phrase with the largest replication lag of a new leader, if it is significant."""
     most = max((one.takeover for one in lost), key=lambda one: one.behind)
     if most.behind < _LONG:
         return ""
