@@ -57,8 +57,8 @@ def test_what_may_be_lost_is_a_warning_that_counts_it(ask: Ask) -> None:
     (finding,) = ask("writes-survive", journal)
     assert finding.severity is Severity.WARNING
     assert finding.message == (
-        "2 of 3 acknowledged writes are gone from every node, the oldest from 0.3 s before n1 was"
-        " lost, as the configuration allows: replicas follow later"
+        "2 of 3 acknowledged writes are missing from every node, the oldest from 0.3 s before n1"
+        " failed, as the configuration allows: replicas follow later"
     )
     glance = summarize_verdict(judge(journal), journal)
     assert (glance.whole.lost_as_configured, set(glance.whole.lost.values())) == (2, {0})
@@ -140,7 +140,7 @@ def test_writes_count_as_lost_though_their_keys_were_written_again(ask: Ask) -> 
         assert finding.severity is Severity.WARNING
         count = 32 if again else 28
         assert finding.message.startswith(
-            f"12 of {count} acknowledged writes are gone from every node, the oldest from 3."
+            f"12 of {count} acknowledged writes are missing from every node, the oldest from 3."
         )
         assert headline(summarize_verdict(judge(journal), journal)).startswith(
             "verdict: PASS, 12 writes lost as configured  told on told"
@@ -150,8 +150,8 @@ def test_writes_count_as_lost_though_their_keys_were_written_again(ask: Ask) -> 
 @pytest.mark.parametrize(
     ("may_lose", "limit"),
     [
-        (WITHOUT_PROMISE, "replicas that keep up lack no more than 5 s"),
-        (ASYNCHRONOUS, "the settings allow no more than 5 s"),
+        (WITHOUT_PROMISE, "a healthy replica lags by at most 5 s"),
+        (ASYNCHRONOUS, "allows a loss of at most 5 s"),
     ],
 )
 def test_a_replica_that_was_far_behind_may_not_take_over(
@@ -160,7 +160,7 @@ def test_a_replica_that_was_far_behind_may_not_take_over(
     journal = configured(behind(17), may_lose)
     (finding,) = ask("writes-survive", journal)
     assert (finding.severity, finding.node) == (Severity.VIOLATION, "n2")
-    assert finding.message.startswith("68 of 88 acknowledged writes are gone from every node")
+    assert finding.message.startswith("68 of 88 acknowledged writes are missing from every node")
     assert re.search(r"the oldest from 17\.\d s .+; n2 was 17\.\d s behind", finding.message)
     assert finding.message.endswith(limit)
     glance = summarize_verdict(judge(journal), journal)
@@ -180,7 +180,9 @@ def test_what_a_replaced_leader_takes_until_it_follows_counts_too(ask: Ask) -> N
     story.say("n1", leader="n2", term=2, last_applied=10).let(1)
     story.write("a", "3", via="n1").write("a", "4", via="n2").write("b", "4", via="n2").let(1)
     (finding,) = ask("writes-survive", configured(story, WITHOUT_PROMISE))
-    assert finding.message.startswith("2 of 6 acknowledged writes are gone from every node, as the")
+    assert finding.message.startswith(
+        "2 of 6 acknowledged writes are missing from every node, as the"
+    )
 
 
 @pytest.mark.parametrize(("seconds", "severity"), [(1, Severity.WARNING), (7, Severity.VIOLATION)])

@@ -204,7 +204,7 @@ def test_alive_at_the_deadline_is_none_and_shows_what_it_ignores(ask: Ask) -> No
     (one,) = judge(journal).exits
     assert (one.kind, one.status) == (ExitClass.NONE, None)
     (finding,) = ask("exits-graceful", journal)
-    assert "started to ignore (SigIgn 0000000000000003)" in finding.message
+    assert "ignores (SigIgn 0000000000000003)" in finding.message
 
 
 def test_a_mask_without_the_signal_is_shown_as_it_is() -> None:
@@ -244,14 +244,14 @@ def test_lines_whose_stamps_cannot_be_placed_give_no_class() -> None:
 
     (one,) = judge(with_changes(story().stop("n3").end().journal(), unplaced)).exits
     assert one.kind is ExitClass.UNKNOWN
-    assert "cannot be placed" in one.why
+    assert "clock offset" in one.why
 
 
 def test_without_a_status_only_the_log_proves_that_an_exit_was_graceful() -> None:
     assert only_exit(story().stop("n3", status=None)).kind is ExitClass.GRACEFUL
     one = only_exit(story().stop("n3", status=None, lines=["shutdown_requested"]))
     assert one.kind is ExitClass.UNKNOWN
-    assert one.why == "nobody kept its exit status, and its log shows no whole shutdown"
+    assert one.why == "its exit status was not recorded, and its log shows no complete shutdown"
     (one,) = judge(story().stop("n3", status=None).end(missing=["n3"]).journal()).exits
     assert one.kind is ExitClass.UNKNOWN
 
@@ -283,7 +283,7 @@ def test_without_a_stamp_on_the_host_the_latency_comes_from_both_ends() -> None:
     ("cluster", "words"),
     [
         (lambda: story().stop("n3", took=2.5), "n3 exited slowly 2.50 s after SIGINT"),
-        (lambda: story().stop("n3", lines=[]), "ended by its own watchdog"),
+        (lambda: story().stop("n3", lines=[]), "its own watchdog"),
         (lambda: story().stop("n3", status=101), "n3 crashed"),
         (lambda: story().resist("n3"), "did not exit"),
     ],

@@ -146,7 +146,11 @@ def test_no_leader_has_to_return_where_leaders_hand_over(
     cluster.drill("leader-moves", evidence={"leader_returns": 1})
     journal = cluster.stop("n1").elect("n2", term=2).let(1).end().journal()
     found = [one for one in judge(journal).drills[0].findings if one.check == "evidence"]
-    (one,) = [one for one in found if "lead on" in one.message or "leader_returns" in one.message]
+    (one,) = [
+        one
+        for one in found
+        if "keep its leadership" in one.message or "leader_returns" in one.message
+    ]
     assert one.severity is severity
 
 
@@ -189,7 +193,7 @@ def test_a_deadline_before_the_promise_is_over_proves_nothing_of_the_time(ask: A
     journal = story().stop("n1").let(5).end().journal()
     found = ask("failover-in-interval", journal)
     assert {f.severity for f in found} == {Severity.GAP}
-    assert "watched for only 5.00 s" in found[0].message
+    assert "5.00 s that were observed" in found[0].message
 
 
 @pytest.mark.parametrize(
@@ -254,7 +258,7 @@ def test_a_failover_may_come_as_late_as_nodes_waited_for_a_processor(
     journal = cluster.let(1).stop("n1").let(7.5).elect("n2", term=2).let(1).end().journal()
     found = ask("failover-in-interval", journal)
     assert {one.severity for one in found} == {severity}
-    said = "but the threads of n3 waited 2.4 s in all for a processor of their busy host"
+    said = "n3 waited a total of 2.4 s"
     assert (said in found[0].message) == (severity is Severity.GAP)
 
 
@@ -264,7 +268,7 @@ def test_split_votes_are_allowed_their_time_and_are_a_finding_of_their_own(ask: 
     assert ask("failover-in-interval", journal) == []
     found = ask("split-votes", journal)
     assert [(f.severity, f.group) for f in found] == [(Severity.WARNING, g) for g in GROUPS]
-    assert "it took 2 elections until n2 led" in found[0].message
+    assert "2 elections" in found[0].message
 
 
 def limited(cluster: Story, seconds: float) -> Journal:
@@ -288,7 +292,7 @@ def test_a_failover_beyond_what_was_promised_fails_any_drill() -> None:
     cluster = Story().running().drill().stop("n1").let(9).elect("n2", term=9).let(1)
     ((severity, text),) = broken(limited(cluster, 8))
     assert severity is Severity.VIOLATION
-    assert "n2 led 8.98-9.00 s after the exit of n1, over the limit (--max-failover 8s)" in text
+    assert "8.98-9.00 s after the exit of n1, over the limit (--max-failover 8s)" in text
     assert "no quorum" not in text
     assert broken(limited(cluster, 9.1)) == []
 
@@ -298,14 +302,14 @@ def test_the_time_without_a_quorum_is_the_drills_own_share() -> None:
     cluster.start("n3").let(3).elect("n2", term=2).let(1)
     assert broken(limited(cluster, 5)) == [], "nobody could have been elected for most of 8.7 s"
     ((_, text),) = broken(limited(cluster, 3.5))
-    assert "4.0 s count, without the time in which the drill left no quorum" in text
+    assert "no quorum, it took 4.0 s" in text
 
 
 def test_a_failover_that_was_not_watched_for_its_limit_is_a_gap() -> None:
     cluster = Story().running().drill().stop("n1").let(4)
     ((severity, text),) = broken(limited(cluster, 8))
     assert severity is Severity.GAP
-    assert "watched for only 4.00 s" in text
+    assert "4.00 s that were observed" in text
 
 
 def test_a_survivor_whose_log_is_behind_may_take_longer() -> None:
@@ -327,7 +331,7 @@ def test_without_a_promise_a_failover_is_compared_with_nothing_and_that_is_said_
     (drill,) = judge(journal).drills
     assert {one.outcome for one in drill.failovers} == {Outcome.ELECTED}
     assert not [f for f in drill.findings if f.check in EXPECTS]
-    (said,) = [f for f in drill.findings if "nothing is promised" in f.message]
+    (said,) = [f for f in drill.findings if "no expected range" in f.message]
     assert said.severity is Severity.NOTE
 
 
@@ -407,7 +411,7 @@ def test_a_move_after_a_node_came_back_is_that_nodes_doing(ask: Ask) -> None:
     (finding,) = ask("leader-undisturbed", journal)
     assert finding.severity is Severity.WARNING
     assert finding.cause == "stop of n3"
-    assert "after the stop of n3 was over" in finding.message
+    assert "after the stop of n3 ended" in finding.message
 
 
 def test_a_move_from_a_leader_that_is_on_its_way_out_is_no_surprise(ask: Ask) -> None:

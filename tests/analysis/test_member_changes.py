@@ -64,15 +64,15 @@ def test_a_member_that_was_replaced_is_fine_and_its_phases_are_told(ask: Ask) ->
     assert drill.evidence["members_replaced"] == 1
     (note,) = ask("membership-unchanged", journal)
     assert note.message == (
-        "n3 was removed, and after that: a learner 0.38-0.42 s, caught up 1.58-1.62 s, "
-        "a voter 1.68-1.72 s"
+        "n3 was removed, then became a learner after 0.38-0.42 s, caught up after 1.58-1.62 s, "
+        "and became a voter after 1.68-1.72 s"
     )
 
 
 def test_a_member_that_does_not_come_back_is_found(ask: Ask) -> None:
     found = ask("membership-unchanged", told().removed().let(9).end().journal(), Severity.VIOLATION)
     assert [one.message for one in found] == [
-        f"data: {name} sees [n1 n2], the voters were [n1 n2 n3]" for name in ("n1", "n2")
+        f"data: {name} reports [n1 n2], but the voters were [n1 n2 n3]" for name in ("n1", "n2")
     ]
 
 
@@ -81,14 +81,14 @@ def test_another_member_that_goes_meanwhile_is_found(ask: Ask) -> None:
     story.say("n1", voters=(("n1",),)).let(0.1).say("n1", voters=TWO)
     journal = story.added().promoted().end().journal()
     (found,) = ask("membership-unchanged", journal, Severity.VIOLATION)
-    assert "n1 sees [n1]" in found.message
+    assert "n1 reports [n1]" in found.message
 
 
 def test_voters_that_change_long_after_the_drill_changed_them_are_found(ask: Ask) -> None:
     story = told().removed().added().promoted()
     story.say("n2", voters=TWO).let(0.1).say("n2", voters=ALL)
     (found,) = ask("membership-unchanged", story.end().journal(), Severity.VIOLATION)
-    assert "n2 sees [n1 n2]" in found.message
+    assert "n2 reports [n1 n2]" in found.message
 
 
 def test_a_removed_member_that_still_votes_is_found(ask: Ask) -> None:
@@ -97,7 +97,7 @@ def test_a_removed_member_that_still_votes_is_found(ask: Ask) -> None:
     story.say("n3", role=Role.CANDIDATE, leader=None, term=2).let(1)
     (found,) = ask("membership-agrees", story.end().journal(), Severity.VIOLATION)
     assert found.node == "n3"
-    assert "n3 sees [n1 n2 n3], n1 and n2 see [n1 n2]" in found.message
+    assert "n3 reports [n1 n2 n3], n1 and n2 see [n1 n2]" in found.message
 
 
 def test_a_learner_that_was_promoted_without_its_data_is_found(ask: Ask) -> None:
@@ -112,5 +112,5 @@ def test_a_removed_process_that_crashes_is_a_warning(ask: Ask) -> None:
     journal = story.added().promoted().end().journal()
     (found,) = ask("exits-graceful", journal)
     assert found.severity is Severity.WARNING
-    assert "it had been removed from its cluster, and ended with status 1" in found.message
+    assert "it had been removed from its cluster, and exited with status 1" in found.message
     assert ask("bystanders-alive", journal) == []

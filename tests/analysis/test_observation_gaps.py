@@ -264,7 +264,7 @@ def test_a_node_that_vanished_while_we_meant_to_stop_it_did_not_die_by_itself(as
     journal = ended(cluster.go(9))
     assert violations(journal) == []
     (gap,) = ask("exits-graceful", journal)
-    assert "how n1 exited is not known" in gap.message
+    assert "unknown how n1 exited" in gap.message
     (failover,) = judge(journal).failovers
     assert (failover.cause, failover.counts_from) == ("stop", "last contact")
     assert failover.elected is not None

@@ -62,11 +62,11 @@ def test_a_cut_journal_says_where_it_ends_and_what_is_missing(journal: Path) -> 
     journal.write_bytes(b"".join(lines[: ended - 1]))
     (run, *_) = gaps(journal)
     assert f"with event {ended - 1} (" in run
-    assert "missing is the rest of drill told, with its logs, and all that followed" in run
+    assert "the rest of drill told, its logs" in run
     journal.write_bytes(b"".join(lines[: ended + 1]))
     (run,) = gaps(journal)
     assert f"with event {ended + 1} (drill.ended)" in run
-    assert "missing is all that followed drill told" in run
+    assert "after drill told" in run
 
 
 def test_an_empty_journal_is_called_so(journal: Path) -> None:
@@ -90,7 +90,7 @@ def test_a_damaged_line_is_named(journal: Path) -> None:
 
 def test_two_journals_in_one_file_are_no_journal_of_one_run(journal: Path) -> None:
     journal.write_bytes(journal.read_bytes() * 2)
-    assert any("this is more than one journal" in text for text in gaps(journal))
+    assert any("more than one journal" in text for text in gaps(journal))
 
 
 def test_the_command_of_a_cut_run_tells_what_else_was_to_come(tmp_path: Path) -> None:

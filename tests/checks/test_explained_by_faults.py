@@ -23,7 +23,7 @@ def told(
         story.undo(kind, node)
     story.let(60).everybody_listed().let(1)
     findings = judge(story.end().journal()).drills[0].findings
-    return next(one for one in findings if "lacked" in one.message and one.node == "n2")
+    return next(one for one in findings if "was missing" in one.message and one.node == "n2")
 
 
 @pytest.mark.parametrize(
@@ -36,7 +36,7 @@ def told(
         (
             "cpu-load",
             {"settings": {"percent": 80}},
-            "while the host of n1 was 80 % busy with something else",
+            "while the host of n1 was 80 % loaded by other processes",
         ),
         ("fill-disk", {}, "while the disk of n1 was full"),
         ("failing-disk", {}, "while the disk of n1 was failing"),
@@ -76,7 +76,7 @@ def test_a_fault_of_a_node_that_only_came_back_then_is_not_named() -> None:
     story.stop("n1").let(8).start("n1", role="follower").everybody_listed().let(1)
     story.fault("clock-jump", "n1", clock_ahead=3600).peers("n2", "n1", "n2").let(60)
     findings = judge(story.everybody_listed().let(1).end().journal()).drills[0].findings
-    lacked = next(one for one in findings if "lacked n3" in one.message)
+    lacked = next(one for one in findings if "was missing n3" in one.message)
     assert "stop of n1 was over" in lacked.message
     assert "clock" not in lacked.message
 

@@ -106,7 +106,7 @@ def test_a_healed_follower_that_deposes_a_healthy_leader_disturbs_it(ask: Ask) -
         "n1",
         "partition of n3",
     )
-    assert "lost it to n3 (term 4) 30.0 s after the partition of n3 was over" in finding.message
+    assert "replaced by n3 (term 4) 30.0 s after the partition of n3 ended" in finding.message
     assert ask("leader-moves", journal) == []
 
 
@@ -114,7 +114,7 @@ def test_a_leader_that_had_to_win_its_group_again_was_disturbed(ask: Ask) -> Non
     cluster = story("leader-undisturbed").fault("pause", "n3").let(5).undo("pause", "n3").let(1)
     cluster.say("n1", role=Role.FOLLOWER, leader=None, term=3).let(2).elect("n1", term=4).let(1)
     (finding,) = ask("leader-undisturbed", cluster.end().journal())
-    assert "lost it and won it back (term 4)" in finding.message
+    assert "re-elected (term 4)" in finding.message
 
 
 @pytest.mark.parametrize(("away", "severity"), [("n1", Severity.WARNING), ("n3", Severity.GAP)])
@@ -153,9 +153,9 @@ def test_watching_has_to_go_on_after_the_last_undo() -> None:
     cluster = Story().running().drill("membership-agrees", watch=10.0)
     cluster.fault("partition", "n3", peers=["n1", "n2"]).let(20).undo("partition", "n3").let(3)
     (drill,) = judge(cluster.end().journal()).drills
-    assert [f.severity for f in drill.findings if "watched for 3.0 s of 10 s" in f.message] == [
-        Severity.GAP
-    ]
+    assert [
+        f.severity for f in drill.findings if "only 3.0 s after the last action" in f.message
+    ] == [Severity.GAP]
 
 
 def test_a_cut_off_leader_that_is_killed_fails_over_once_from_its_last_contact() -> None:

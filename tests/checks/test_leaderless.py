@@ -54,7 +54,7 @@ def test_a_limit_for_failovers_is_not_passed_by_having_none() -> None:
     limits = {"budget": {"failover": 5.0}, "stated": {"failover": "your limit 5 s"}}
     told = Peers().drill(*OF_LEADERS, watch=0.0, **limits).stop("n1")
     (gap,) = [one for one in judged(told).findings if one.severity is Severity.GAP]
-    assert "judges nothing where there is no leader" in gap.message
+    assert "has no leader" in gap.message
 
 
 def test_nodes_that_take_writes_converge(ask: Ask) -> None:

@@ -62,7 +62,7 @@ def test_two_who_replaced_the_same_value_are_named(ask: Ask) -> None:
     told.used("swap", "3", "n2", expected="1", since=0.15).end()
     (found,) = ask(NAME, told.journal(), Severity.VIOLATION)
     assert found.stated
-    assert "two clients replaced 1 in k, which only one can" in found.message
+    assert "two clients replaced 1 in k" in found.message
     assert "with 2 through n1" in found.message
     assert "with 3 through n2" in found.message
 
@@ -79,7 +79,7 @@ def test_a_value_that_came_back_is_named(ask: Ask) -> None:
     told.end()
     (found,) = ask(NAME, told.journal(), Severity.VIOLATION)
     assert found.node == "n3"
-    assert "k was 1 again through n3, though 2 had been acknowledged through n2" in found.message
+    assert "n3 returned 1 for k, although 2 had been acknowledged through n2" in found.message
 
 
 def test_what_cannot_be_decided_leaves_the_drill_inconclusive(
@@ -92,4 +92,4 @@ def test_what_cannot_be_decided_leaves_the_drill_inconclusive(
     told.used("read", "nobody wrote it").end()
     (found,) = ask(NAME, told.journal())
     assert (found.severity, found.stated) == (Severity.GAP, True)
-    assert "is not decided" in found.message
+    assert "undecided" in found.message

@@ -55,7 +55,7 @@ def test_two_who_held_it_at_once_are_named(ask: Ask) -> None:
     told.asked("release", 2, "n2").end()
     (found,) = ask(NAME, told.journal(), Severity.VIOLATION)
     assert found.stated
-    assert "two clients held k at once" in found.message
+    assert "two clients held k concurrently" in found.message
     assert "through n1, the other 2.1 s later through n2" in found.message
 
 
@@ -80,7 +80,7 @@ def test_a_lease_that_ended_though_it_was_renewed_is_a_violation(ask: Ask) -> No
     (found,) = ask(NAME, told.journal(), Severity.VIOLATION)
     assert found.stated
     assert found.message == (
-        "n3 said that the lease of k had ended, 3.2 s after n2 had renewed it for 20 s"
+        "n3 reported the lease of k as expired 3.2 s after n2 had renewed it for 20 s"
     )
 
 

@@ -45,7 +45,7 @@ def test_a_line_that_names_a_defect_fails_the_drill_whatever_its_level() -> None
     drill = judged(cluster.end().journal())
     (finding,) = drill.of(Severity.VIOLATION)
     assert (drill.verdict, finding.check, finding.node) == (Verdict.FAIL, NAME, "n2")
-    assert "n2: the state is broken; it wrote" in finding.message
+    assert "n2: the state is broken" in finding.message
 
 
 def test_what_was_written_before_the_drill_is_not_judged() -> None:
@@ -94,8 +94,8 @@ def test_a_violation_is_shown_with_the_three_lines_that_are_most_likely_to_expla
     assert [one.check for one in drill.of(Severity.VIOLATION)] == ["exits-graceful"]
     assert [one.message.partition("told: ")[2] for one in drill.of(Severity.WARNING)] == [
         "late (it had little time)",
-        "just before (no rule knows it)",
-        "a moment before (no rule knows it)",
+        "just before (no log rule matches it)",
+        "a moment before (no log rule matches it)",
     ]
 
 
@@ -132,7 +132,7 @@ def test_a_full_disk_is_worth_a_warning_unless_the_drill_filled_it() -> None:
     line = "cannot append: No space left on device (os error 28)"
     (finding,) = of_logs(story().lines("n2", line, level="ERROR").end().journal())
     assert finding.severity is Severity.WARNING
-    assert finding.message.startswith("a disk is full: n2 wrote")
+    assert finding.message.startswith("a disk is full: n2")
     cluster = story().fault("fill-disk", "n2").let(2).lines("n2", line, level="ERROR", last=7)
     cluster.lines("n1", f"n2 says: {line}", level="ERROR")
     cluster.lines("n2", line, level="ERROR", rule="defect").let(3).undo("fill-disk", "n2").let(9)
@@ -148,7 +148,7 @@ def test_the_way_out_is_where_rules_for_this_system_are(place: str) -> None:
 
     cluster = story(forbids=(NAME,)).lines("n1", "who knows").let(1)
     (finding,) = of_logs(with_changes(cluster.end().journal(), described))
-    assert finding.hint.endswith(f"say so in {place or 'the log rules of the system'}")
+    assert finding.hint.endswith(place or "the log rules of the system")
 
 
 # --- missing logs -------------------------------------------------------------------------------

@@ -55,7 +55,7 @@ def test_the_node_that_deviates_is_named_though_it_comes_first(ask: Ask) -> None
     (agrees,), (unchanged,) = (ask(name, journal) for name in EXPECTED)
     assert agrees.node == unchanged.node == "n1"
     assert "n1 sees [n1], n2 and n3 see [n1 n2 n3]" in agrees.message
-    assert "n1 sees [n1], the voters were [n1 n2 n3]" in unchanged.message
+    assert "n1 reports [n1], but the voters were [n1 n2 n3]" in unchanged.message
 
 
 def test_a_node_whose_data_was_emptied_learns_of_old_voters_first(ask: Ask) -> None:
@@ -113,7 +113,7 @@ def told_voters() -> tuple[str, ...]:
 def test_a_node_that_forgets_its_voters_is_found(ask: Ask) -> None:
     journal_of_run = story().stop("n3").let(1).start("n3", voters=()).let(1)
     (finding,) = ask("membership-unchanged", journal_of_run.end().journal())
-    assert "n3 knows of no voters" in finding.message
+    assert "n3 no longer reports any voters" in finding.message
 
 
 def test_a_starting_node_may_know_no_voters_yet(ask: Ask) -> None:

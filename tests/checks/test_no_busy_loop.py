@@ -19,7 +19,7 @@ def test_a_busy_loop_at_rest_is_a_violation(ask: Ask) -> None:
     cluster.cpu["n2"] = 0.99
     (finding,) = ask(NAME, cluster.let(10).end().journal())
     assert (finding.severity, finding.node) == (Severity.VIOLATION, "n2")
-    assert "a whole core for 10 s" in finding.message
+    assert "core for 10 s" in finding.message
 
 
 def test_a_burst_is_none(ask: Ask) -> None:

@@ -33,14 +33,14 @@ def test_a_node_that_had_been_away_may_stay_off_the_lists(ask: Ask, seconds: flo
     (found,) = ask(NAME, cluster.everybody_listed().let(1).end().journal())
     assert (found.severity, found.node) == (Severity.WARNING, "n1")
     late = (
-        f"lacked n3 for {seconds:.1f} s, until {seconds + 3:.1f} s after the pause of n3 was over"
+        f"was missing n3 for {seconds:.1f} s, until {seconds + 3:.1f} s after the pause of n3 ended"
     )
     assert late in found.message
 
 
 def test_a_node_may_be_missing_from_its_own_list(ask: Ask) -> None:
     (finding,) = ask(NAME, story().peers("n2", "n1", "n3").let(10).end().journal())
-    assert "lacked itself" in finding.message
+    assert "missing itself" in finding.message
 
 
 def test_without_a_fault_a_list_that_stays_wrong_is_a_violation(ask: Ask) -> None:
@@ -56,7 +56,9 @@ def test_a_list_that_was_wrong_before_the_drill_is_no_violation_of_it(ask: Ask) 
     cluster.peers("n3", "n1", "n2", "n3").fault("pause", "n3").let(5).undo("pause", "n3").let(60)
     (found,) = ask(NAME, cluster.end().journal())
     assert found.severity is Severity.WARNING
-    assert found.message == "the node list of n1 lacked itself before the drill did anything"
+    assert (
+        found.message == "the node list of n1 was already missing itself before the drill started"
+    )
 
 
 def test_a_list_that_cannot_be_read_says_nothing_of_who_is_in_it(ask: Ask) -> None:

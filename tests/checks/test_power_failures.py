@@ -44,7 +44,7 @@ def blackout(may_forget: MayLose | None, *, before: float = 1) -> Journal:
 def test_what_is_synced_later_may_be_gone(ask: Ask) -> None:
     (finding,) = ask("writes-survive", blackout(MayLose("it syncs every 5 s", 5)))
     assert finding.severity is Severity.WARNING
-    assert "1 of 2 acknowledged writes are gone from every node" in finding.message
+    assert "1 of 2 acknowledged writes are missing from every node" in finding.message
     assert "before n1 lost power, as the configuration allows" in finding.message
     assert finding.message.endswith("it syncs every 5 s")
 
@@ -55,4 +55,4 @@ def test_what_is_synced_later_may_be_gone(ask: Ask) -> None:
 def test_what_had_to_be_synced_is_lost(ask: Ask, may_forget: MayLose | None, before: float) -> None:
     (finding,) = ask("writes-survive", blackout(may_forget, before=before))[:1]
     assert finding.severity is Severity.VIOLATION
-    assert "lacks 1 of " in finding.message or "lacks acknowledged writes" in finding.message
+    assert "n1 is missing" in finding.message

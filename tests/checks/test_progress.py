@@ -147,7 +147,7 @@ def test_a_limit_below_what_writers_could_see_is_not_kept_by_silence(ask: Ask) -
     limit = {"budget": {"outage": 0.15}, "stated": {"outage": "--max-outage 150ms"}}
     (finding,) = ask("progress", story(**limit).writes(2, via="n2").end().journal())
     assert finding.severity is Severity.GAP
-    assert "below 0.2 s were not seen all the time, and your limit is 0.15 s" in finding.message
+    assert "shorter than 0.2 s, but the limit is 0.15 s" in finding.message
 
 
 def test_an_outage_without_an_end_is_at_least_so_long() -> None:
@@ -167,7 +167,7 @@ def test_nobody_taking_over_in_time_fails_unless_the_budget_allows_it(ask: Ask) 
         return cluster.undo("pause", "n1").writes(5, via="n2").end().journal()
 
     (finding,) = ask("progress", nobody_took_over())
-    assert "nobody took over in the time" in finding.message
+    assert "no leader was elected" in finding.message
     assert ask("progress", nobody_took_over(budget={"outage": 9.0})) == []
 
 

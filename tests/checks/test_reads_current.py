@@ -62,8 +62,8 @@ def test_a_leader_that_was_replaced_answers_as_if_it_still_led(ask: Ask) -> None
     (found,) = ask(NAME, cluster.over().journal())
     assert (found.severity, found.node) == (Severity.VIOLATION, "n1")
     assert found.message == (
-        "n1 returned outdated values in 2 of 3 reads, though n2 had taken data over from it: "
-        "k was 1, though 2 had been acknowledged 0.10 s before it was asked for"
+        "n1 returned stale values in 2 of 3 reads, although n2 had replaced it as leader of data: "
+        "k was 1, although 2 had been acknowledged 0.10 s before the read was sent"
     )
 
 
@@ -101,5 +101,5 @@ def test_without_an_answer_nothing_is_known(ask: Ask) -> None:
     (gap,) = ask(NAME, cluster.let(1).end().journal())
     assert (gap.severity, gap.message) == (
         Severity.GAP,
-        "no read of an acknowledged write was answered",
+        "no read of an acknowledged write received a response",
     )

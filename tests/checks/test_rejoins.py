@@ -50,7 +50,7 @@ def test_a_log_that_shows_only_warnings_cannot_say_what_a_node_found(ask: Ask) -
 
     (note,) = ask("rejoins", with_changes(journal, only_warnings))
     assert (note.severity, note.node) == (Severity.NOTE, "n3")
-    assert "nothing but warnings" in note.message
+    assert "only warnings" in note.message
 
 
 def test_catching_up_is_measured_against_the_instant_of_readiness_not_the_end(ask: Ask) -> None:
@@ -91,7 +91,7 @@ def test_a_log_that_says_neither_is_a_gap(ask: Ask) -> None:
     cluster = story("rejoins").stop("n3").start("n3", lines=[]).let(1)
     (finding,) = ask("rejoins", cluster.end().journal())
     assert finding.severity is Severity.GAP
-    assert "says neither" in finding.message
+    assert "shows neither" in finding.message
 
 
 def cut_short(*, empty: bool | None = False) -> Story:
@@ -103,7 +103,7 @@ def cut_short(*, empty: bool | None = False) -> Story:
 def test_a_node_stopped_before_it_logged_either_is_judged_by_its_next_start(ask: Ask) -> None:
     found = ask("rejoins", cut_short().start("n3").let(1).end().journal())
     assert {f.severity for f in found} == {Severity.NOTE}
-    assert any("before its log said" in f.message for f in found)
+    assert any("before it logged" in f.message for f in found)
     found = ask("rejoins", cut_short().start("n3", lines=["joining"]).let(1).end().journal())
     assert Severity.VIOLATION in {f.severity for f in found}
 
@@ -130,7 +130,7 @@ def ready_without_a_line() -> Story:
 )
 def test_the_next_start_does_not_speak_for_it_when(ask: Ask, cluster: Callable[[], Story]) -> None:
     found = ask("rejoins", cluster().journal())
-    assert [f.severity for f in found if "says neither" in f.message] == [Severity.GAP]
+    assert [f.severity for f in found if "shows neither" in f.message] == [Severity.GAP]
 
 
 def test_a_system_that_logs_neither_is_judged_by_what_its_nodes_have(ask: Ask) -> None:
@@ -159,7 +159,7 @@ def test_the_lines_of_the_life_before_do_not_count(ask: Ask) -> None:
 def test_a_node_that_does_not_come_back_is_found(ask: Ask) -> None:
     cluster = story("rejoins").stop("n3").spawn("n3", lines=["recovering"]).let(5)
     (finding,) = ask("rejoins", cluster.end().journal())
-    assert "n3 did not come back" in finding.message
+    assert "n3 did not become ready" in finding.message
 
 
 def test_a_node_that_was_down_before_the_drill_counts_as_coming_back(ask: Ask) -> None:
@@ -178,7 +178,7 @@ def test_without_a_leader_nothing_can_be_caught_up_with(ask: Ask) -> None:
     cluster.start("n3", role=Role.FOLLOWER, leader=None).let(1)
     found = ask("rejoins", cluster.end().journal())
     assert [f.severity for f in found] == [Severity.GAP]
-    assert "no group had a leader" in found[0].message
+    assert "no Raft group had a leader" in found[0].message
 
 
 # --- converges -------------------------------------------------------------------------------
@@ -279,7 +279,7 @@ def test_a_bystander_that_restarted_unseen_is_found(ask: Ask) -> None:
     cluster.lives["n2"] = Incarnation(555, 77, 2)
     (finding,) = ask("bystanders-alive", cluster.end().journal())
     assert (finding.severity, finding.node) == (Severity.VIOLATION, "n2")
-    assert "not the process it was" in finding.message
+    assert "disappeared or was replaced" in finding.message
 
 
 def test_a_bystander_that_is_gone_is_found(ask: Ask) -> None:
@@ -288,7 +288,7 @@ def test_a_bystander_that_is_gone_is_found(ask: Ask) -> None:
     assert [f.node for f in ask("bystanders-alive", cluster.end().journal())] == ["n2"]
     cluster = story("bystanders-alive").stop("n3").let(1).gone("n2", status=-9)
     (finding,) = ask("bystanders-alive", cluster.end().journal())
-    assert "ended by itself (status -9)" in finding.message
+    assert "unexpectedly (status -9)" in finding.message
 
 
 def test_when_every_node_was_touched_there_is_no_bystander(ask: Ask) -> None:

@@ -52,13 +52,13 @@ def test_two_leaders_in_one_term_are_found_once_in_their_group(ask: Ask) -> None
     cluster.say("n3", "meta", role=Role.LEADER, leader="n3").let(1)
     (finding,) = ask("one-leader-per-term", cluster.end().journal(), Severity.VIOLATION)
     assert finding.group == "meta"
-    assert "n2 and n3 both led term 2" in finding.message
+    assert "n2 and n3 were both leader in term 2" in finding.message
 
 
 def test_a_leader_of_before_the_drill_counts_too(ask: Ask) -> None:
     cluster = story().say("n2", "data", role=Role.LEADER, leader="n2")
     (finding,) = ask("one-leader-per-term", cluster.end().journal(), Severity.VIOLATION)
-    assert "n1 and n2 both led term 1" in finding.message
+    assert "n1 and n2 were both leader in term 1" in finding.message
 
 
 def two_of_one_term(leader: str = "n3") -> Story:
@@ -73,7 +73,7 @@ def test_where_votes_go_by_node_too_a_term_may_have_two_leaders(ask: Ask) -> Non
     journal = two_of_one_term().end().journal()
     (finding,) = ask("one-leader-per-term", journal)
     assert finding.severity is Severity.NOTE
-    assert "n2 and n3 both led term 2, each by a vote of its own" in finding.message
+    assert "n2 and n3 were both leader in term 2, with different votes" in finding.message
     assert ask("leader-moves", journal) == []
     (failover,) = judge(journal).failovers
     assert (failover.new_leader, failover.new_term, failover.elections) == ("n3", 2, 1)
@@ -128,14 +128,14 @@ def test_a_term_that_goes_back_is_found_even_across_a_restart(ask: Ask) -> None:
     cluster = failed_over().stop("n2").let(1).start("n2", term=1).let(1)
     found = ask("terms-monotonic", cluster.end().journal())
     assert {(f.node, f.group) for f in found} == {("n2", "data"), ("n2", "meta")}
-    assert "term of n2 went back from 2 to 1" in found[0].message
+    assert "term of n2 decreased from 2 to 1" in found[0].message
 
 
 def test_a_replaced_leader_that_takes_the_lead_back_is_named(ask: Ask) -> None:
     cluster = story().fault("pause", "n1").let(5).elect("n2", term=2).let(1).undo("pause", "n1")
     cluster.let(1).elect("n1", term=1).let(1).say("n1", last_applied=99).let(1)
     found = ask("terms-monotonic", cluster.end().journal())
-    back = "from 2 to 1: n1 took the lead back, without what was written in term 2"
+    back = "from 2 to 1: n1 became leader again, without the writes of term 2"
     assert found
     assert all(back in one.message for one in found)
 
@@ -176,17 +176,17 @@ def test_what_raftfleet_emptied_is_said_once() -> None:
     cluster.record(ev.NodeWiped(node="n2", paths=("/srv/n2",)))
     cluster.start("n2", lines=["joining"], **NOTHING).let(1)
     found = judge(cluster.end().journal()).drills[0].findings
-    said = [f.message for f in found if "emptied" in f.message]
-    assert said == ["the data of n2 was emptied: its terms and indices start from zero"]
+    said = [f.message for f in found if "wiped" in f.message]
+    assert said == ["the data of n2 was wiped, so its terms and indices start from zero"]
 
 
 @pytest.mark.parametrize("empty", [True, None])
 def test_a_node_that_somebody_else_emptied_may_start_over(ask: Ask, empty: bool | None) -> None:
     journal = begun_anew(failed_over(), empty=empty)
     assert [ask(name, journal) for name in SAFETY] == [[], [], [], []]
-    said = [f.message for f in judge(journal).drills[0].findings if "emptied" in f.message]
+    said = [f.message for f in judge(journal).drills[0].findings if "wiped" in f.message]
     assert said == [
-        "the data of n2 was emptied, and not by raftfleet: its terms and indices start from zero"
+        "the data of n2 was wiped outside raftfleet, so its terms and indices start from zero"
     ]
 
 
@@ -200,7 +200,7 @@ def test_a_dip_of_one_sample_is_found(ask: Ask) -> None:
     cluster = story().say("n2", "meta", last_applied=9).let(0.02).say("n2", "meta", last_applied=10)
     (finding,) = ask("applied-monotonic", cluster.let(1).end().journal())
     assert (finding.node, finding.group) == ("n2", "meta")
-    assert "went back from 10 to 9" in finding.message
+    assert "decreased from 10 to 9" in finding.message
 
 
 def test_a_new_process_may_replay_from_below(ask: Ask) -> None:
@@ -216,7 +216,7 @@ def test_a_new_process_has_to_reach_again_what_the_old_one_had_applied(ask: Ask)
     assert {(f.severity, f.node, f.group) for f in found} == {
         (Severity.VIOLATION, "n3", group) for group in ("data", "meta")
     }
-    assert "had applied 10 and came back only to 9" in found[0].message
+    assert "index 10 before its restart, but afterwards reached only 9" in found[0].message
     cut = ask("applied-monotonic", cluster.recorder.journal())
     assert {f.severity for f in cut} == {Severity.VIOLATION}
 
@@ -241,7 +241,7 @@ def test_an_answer_written_before_its_processs_start_belongs_to_the_new_process(
 def test_applying_past_the_log_is_found(ask: Ask) -> None:
     cluster = story().say("n1", "data", last_applied=12, last_log=11).let(1)
     (finding,) = ask("applied-within-log", cluster.end().journal())
-    assert "n1 applied 12, its log ends at 11" in finding.message
+    assert "n1 applied index 12, but its log ends at 11" in finding.message
 
 
 def test_indices_that_are_not_known_are_passed_over(ask: Ask) -> None:
@@ -279,17 +279,17 @@ def all_emptied(*, concurrently: bool) -> Story:
 def test_a_cluster_that_somebody_else_emptied_begins_its_terms_anew() -> None:
     (drill,) = judge(all_emptied(concurrently=True).let(9).end().journal()).drills
     assert drill.of(Severity.VIOLATION) == ()
-    assert any("the data of all nodes was emptied" in f.message for f in drill.of(Severity.GAP))
+    assert any("all nodes started with empty data" in f.message for f in drill.of(Severity.GAP))
 
 
 def test_two_leaders_after_a_cluster_was_emptied_are_found(ask: Ask) -> None:
     cluster = all_emptied(concurrently=True)
     cluster.say("n3", role=Role.LEADER, leader="n3", term=1)
     (found,) = ask("one-leader-per-term", cluster.let(9).end().journal(), Severity.VIOLATION)
-    assert found.message == "data: n2 and n3 both led term 1"
+    assert found.message == "data: n2 and n3 were both leader in term 1"
 
 
 def test_nodes_that_were_emptied_one_after_the_other_are_still_the_same_cluster(ask: Ask) -> None:
     journal = all_emptied(concurrently=False).let(9).end().journal()
     (found,) = ask("one-leader-per-term", journal, Severity.VIOLATION)
-    assert found.message == "data: n1 and n2 both led term 1"
+    assert found.message == "data: n1 and n2 were both leader in term 1"

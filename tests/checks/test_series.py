@@ -45,11 +45,11 @@ def series(runs: Sequence[SeriesRun], *limits: tuple[float, float], wanted: int 
     ("slow", "count", "percent", "verdict", "said"),
     [
         (0, 50, 95, Verdict.PASS, ""),
-        (1, 50, 95, Verdict.INCONCLUSIVE, "cannot tell whether it is over the limit"),
+        (1, 50, 95, Verdict.INCONCLUSIVE, "too few to decide"),
         (25, 50, 95, Verdict.FAIL, "over the limit"),
-        (0, 44, 95, Verdict.INCONCLUSIVE, "too few to tell p95 of the failovers"),
+        (0, 44, 95, Verdict.INCONCLUSIVE, "too few to estimate p95 of the failovers"),
         (10, 10, 95, Verdict.FAIL, "3.00 s or more, over the limit"),
-        (0, 50, 99, Verdict.INCONCLUSIVE, "that takes 230"),
+        (0, 50, 99, Verdict.INCONCLUSIVE, "230 are required"),
     ],
 )
 def test_a_limit_of_a_percentile(
@@ -81,7 +81,7 @@ def test_one_run_that_fails_fails_all(run: SeriesRun) -> None:
 def test_runs_that_were_not_made_leave_it_inconclusive(run: SeriesRun) -> None:
     judged = replace(series([run] * 3, wanted=5), stopped="interrupted").judgement()
     assert judged.verdict is Verdict.INCONCLUSIVE
-    assert judged.findings[0].message == "3 of 5 runs were made: interrupted"
+    assert judged.findings[0].message == "3 of 5 runs were completed: interrupted"
 
 
 def test_runs_of_a_cluster_that_was_changed_meanwhile_are_not_one_distribution(
@@ -92,7 +92,7 @@ def test_runs_of_a_cluster_that_was_changed_meanwhile_are_not_one_distribution(
     assert series(runs[:2]).judgement().verdict is Verdict.PASS
     judged = series(runs).judgement()
     assert judged.verdict is Verdict.INCONCLUSIVE
-    assert "another build or timing" in judged.findings[0].message
+    assert "changed between runs" in judged.findings[0].message
 
 
 # --- how long a run took, as limits count it -----------------------------------------------------

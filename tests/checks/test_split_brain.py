@@ -29,7 +29,7 @@ def test_a_replaced_leader_that_acknowledges_writes_splits_the_cluster(ask: Ask)
     (finding,) = ask("split-brain", journal)
     assert (finding.severity, finding.node) == (Severity.VIOLATION, "n1")
     assert finding.message == (
-        "data: n1 acknowledged 2 writes after n2 had taken over from it, the last one 2.1 s later"
+        "data: n1 acknowledged 2 writes after n2 had replaced it as leader, the last 2.1 s later"
     )
     assert judge(journal).verdict is Verdict.FAIL, "though the drill does not expect the check"
 

@@ -55,20 +55,20 @@ def test_a_node_that_dies_after_it_was_ready_is_found(ask: Ask) -> None:
     journal = restarted().gone("n3", status=1).end().journal()
     (finding,) = ask("starts", journal)
     assert finding.severity is Severity.VIOLATION
-    assert "died after it said it was ready (status 1)" in finding.message
+    assert "after it became ready (status 1)" in finding.message
 
 
 def test_a_node_that_vanishes_unseen_after_it_was_ready_is_found(ask: Ask) -> None:
     story = restarted()
     story.up.discard("n3")
     (finding,) = ask("starts", story.end().journal())
-    assert "was gone after it said" in finding.message
+    assert "disappeared after" in finding.message
 
 
 def test_a_node_that_dies_before_it_is_ready_is_found(ask: Ask) -> None:
     story = Story().running().drill("starts").stop("n3").spawn("n3").let(0.3).gone("n3", status=101)
     (finding,) = ask("starts", story.end().journal())
-    assert "ended before it was ready (status 101)" in finding.message
+    assert "before it was ready (status 101)" in finding.message
 
 
 def test_the_last_error_of_a_node_that_died_is_told_with_it(ask: Ask) -> None:
@@ -77,7 +77,7 @@ def test_the_last_error_of_a_node_that_died_is_told_with_it(ask: Ask) -> None:
     cluster.lines("n1", "nothing of mine", level="ERROR")
     cluster.let(0.5).gone("n3", status=1)
     (finding,) = ask("starts", cluster.end().journal())
-    assert finding.message.endswith("(status 1); it said: the port is taken")
+    assert finding.message.endswith("(status 1); last logged error: the port is taken")
 
 
 def test_a_port_that_is_not_held_is_named(ask: Ask) -> None:
@@ -103,7 +103,7 @@ def test_a_node_that_does_not_see_itself_as_a_voter_is_found(ask: Ask) -> None:
         return replace(event, seen_by=("n1", "n2")) if isinstance(event, ev.NodeReady) else event
 
     (finding,) = ask("starts", with_changes(restarted().end().journal(), unseen))
-    assert "does not see itself" in finding.message
+    assert "as a voter" in finding.message
 
 
 def test_an_intent_without_a_process_is_found(ask: Ask) -> None:

@@ -43,7 +43,7 @@ def test_a_store_that_holds_less_names_its_node(ask: Ask) -> None:
     cluster.stored["n2"].clear()
     (finding,) = ask("stores-equal", cluster.read().end().journal(), Severity.VIOLATION)
     assert finding.node == "n2"
-    assert "holds 0 keys, that of n1 and n3 holds 1 keys" in finding.message
+    assert "holds 0 keys, but that of n1 and n3 holds 1 keys" in finding.message
 
 
 def test_of_two_stores_the_smaller_is_to_blame_and_of_equal_sizes_nobody(ask: Ask) -> None:
@@ -79,7 +79,7 @@ def test_what_others_wrote_is_compared_by_digests_of_whole_stores(ask: Ask) -> N
     assert ask("stores-equal", digested(("n1", 0, "aa"), ("n2", 0, "aa"), ("n3", 0, "aa"))) == []
     (finding,) = ask("stores-equal", digested(("n1", 0, "aa"), ("n2", 0, "bb"), ("n3", 0, "aa")))
     assert (finding.severity, finding.node) == (Severity.VIOLATION, "n2")
-    assert finding.message.endswith("up to revision 57, by digest: n1 aa, n2 bb, n3 aa")
+    assert finding.message.endswith("up to revision 57. Their digests are n1 aa, n2 bb, n3 aa")
     (finding,) = ask("stores-equal", digested(("n1", 0, "aa"), ("n2", 0, "bb")))
     assert finding.node is None
 
@@ -102,7 +102,7 @@ def test_a_read_without_a_quorum_is_marked(ask: Ask) -> None:
 
     (finding,) = ask("stores-equal", with_changes(story().read().end().journal(), alone))
     assert finding.severity is Severity.NOTE
-    assert "possibly outdated" in finding.message
+    assert "may be stale" in finding.message
 
 
 def test_an_acknowledged_write_that_is_missing_is_lost(ask: Ask) -> None:
@@ -111,8 +111,8 @@ def test_an_acknowledged_write_that_is_missing_is_lost(ask: Ask) -> None:
     del cluster.stored["n3"]["key-n1"]
     found = ask("writes-survive", cluster.read().end().journal(), Severity.VIOLATION)
     assert [f.node for f in found] == ["n2", "n3"]
-    assert "nobody wrote" in found[0].message
-    assert "lacks acknowledged writes: key-n1" in found[1].message
+    assert "no client wrote" in found[0].message
+    assert "missing acknowledged writes: key-n1" in found[1].message
 
 
 def test_an_older_value_is_a_lost_write_and_a_newer_one_is_not(ask: Ask) -> None:
@@ -162,7 +162,7 @@ def test_a_value_once_read_and_later_gone_is_lost_whatever_was_said_of_its_write
         "writes-survive", with_changes(cluster.read().end().journal(), kept), Severity.VIOLATION
     )
     assert [f.node for f in found] == ["n2"]
-    assert "lacks what had been read before: k" in found[0].message
+    assert "read earlier: k" in found[0].message
 
 
 def test_a_refused_value_that_is_there_was_written_by_nobody(ask: Ask) -> None:
@@ -171,7 +171,7 @@ def test_a_refused_value_that_is_there_was_written_by_nobody(ask: Ask) -> None:
         store["k"] = "2"
     found = ask("writes-survive", cluster.read().end().journal(), Severity.VIOLATION)
     assert {f.node for f in found} == {"n1", "n2", "n3"}
-    assert all("nobody wrote" in f.message for f in found)
+    assert all("no client wrote" in f.message for f in found)
 
 
 def test_a_node_that_lags_and_lacks_nothing_was_read_all_the_same(ask: Ask) -> None:
@@ -197,7 +197,7 @@ def test_what_a_reader_counted_itself_is_enough(ask: Ask) -> None:
     (equal,) = ask("stores-equal", journal)
     (lost,) = ask("writes-survive", journal)
     assert (equal.node, lost.node) == ("n3", "n3")
-    assert "lacks 2 of 10 acknowledged writes: a, b" in lost.message
+    assert "missing 2 of 10 acknowledged writes: a, b" in lost.message
 
 
 @pytest.mark.parametrize("name", BOTH)
@@ -218,7 +218,7 @@ def test_a_node_that_was_not_read_is_a_gap(ask: Ask, name: str) -> None:
 def test_reads_before_the_last_node_was_back_prove_nothing_of_it(ask: Ask, name: str) -> None:
     found = ask(name, story().read().stop("n3").let(1).start("n3").let(1).end().journal())
     assert {f.severity for f in found} == {Severity.GAP}
-    assert all("after the last node was back" in f.message for f in found)
+    assert all("after the last node returned" in f.message for f in found)
 
 
 @pytest.mark.parametrize("name", BOTH)
@@ -282,7 +282,7 @@ def test_those_who_are_still_behind_do_not_outvote_the_leader(ask: Ask) -> None:
 def test_no_acknowledged_write_is_no_evidence(ask: Ask) -> None:
     cluster = Story().running().drill("writes-survive").writer("n1").write("k", "1", "unknown")
     found = ask("writes-survive", cluster.let(0.5).read().end().journal(), Severity.GAP)
-    assert ["no acknowledged write was looked for" in f.message for f in found] == [True]
+    assert ["no acknowledged write was verified" in f.message for f in found] == [True]
 
 
 def test_a_new_generation_forgets_what_was_written(ask: Ask) -> None:
@@ -318,9 +318,9 @@ def test_a_list_that_differs_from_the_nodes_own_store_is_a_warning(ask: Ask) -> 
     assert ask("cache-agrees", listed()) == []
     (lacking,) = ask("cache-agrees", listed(missing=["key-n1"]))
     assert (lacking.severity, lacking.node) == (Severity.WARNING, "n2")
-    assert "lacks 1 keys of its own store (key-n1)" in lacking.message
+    assert "missing 1 keys that are in its local data (key-n1)" in lacking.message
     (stale,) = ask("cache-agrees", listed(extra=["old"]))
-    assert "shows 1 keys that its own store does not have (old)" in stale.message
+    assert "shows 1 keys that are not in its local data (old)" in stale.message
 
 
 def test_a_wrong_list_is_no_wrong_store(ask: Ask) -> None:

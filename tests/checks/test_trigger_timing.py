@@ -50,7 +50,7 @@ def test_it_counts_only_if_the_snapshot_was_still_coming(over: str | None) -> No
     ((severity, text),) = found(cluster)
     assert severity is (Severity.GAP if over == "before" else Severity.NOTE)
     assert "of n3 took effect 0." in text
-    assert ("it lasted 0.10" in text) is (over == "before")
+    assert ("lasted only 0.10" in text) is (over == "before")
 
 
 def test_a_snapshot_that_came_in_one_breath_was_over() -> None:
@@ -61,7 +61,7 @@ def test_a_snapshot_that_came_in_one_breath_was_over() -> None:
     cluster.stop("n3", "KILL", took=0.01, status=-9, lines=())
     cluster.record(FaultStruck(wait=1, nodes=("n3",)))
     ((severity, text),) = found(cluster)
-    assert (severity, "it lasted 0.00-0.01 s" in text) == (Severity.GAP, True)
+    assert (severity, "lasted only 0.00-0.01 s" in text) == (Severity.GAP, True)
 
 
 def test_an_election_is_not_over_because_its_winner_was_killed() -> None:
@@ -79,7 +79,7 @@ def test_what_did_not_strike_is_a_gap_by_name(reason: str) -> None:
     cluster.record(FaultStruck(wait=1, reason=reason))
     ((severity, text),) = found(cluster)
     assert severity is Severity.GAP
-    assert text == f"raft_kill did nothing: {reason or 'no node was left'}"
+    assert text == f"raft_kill was not injected: {reason or 'no target node was left'}"
 
 
 @pytest.mark.parametrize("ignored", [True, False])
@@ -94,7 +94,7 @@ def test_a_refusal_is_a_gap_once_also_when_the_task_ignores_it(*, ignored: bool)
     (drill,) = judge(cluster.end().journal()).drills
     gaps = [one.message for one in drill.findings if reason in one.message]
     assert len(gaps) == 1
-    assert ("did nothing" in gaps[0]) is ignored
+    assert ("was not injected" in gaps[0]) is ignored
 
 
 def test_a_fault_that_found_its_node_gone_came_too_late() -> None:

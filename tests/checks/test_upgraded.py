@@ -61,7 +61,7 @@ def test_the_failed_step_is_named_with_what_the_node_said(ask: Ask) -> None:
     assert (found.severity, found.node) == (Severity.VIOLATION, "n3")
     assert found.message == (
         "n3 could not be upgraded in step 2, and runs 1.0 now: "
-        "n3 ended 0.1 s after its start; it said: no such flag"
+        "n3 ended 0.1 s after its start; last log line: no such flag"
     )
 
 
@@ -69,7 +69,7 @@ def test_a_node_that_was_replaced_by_its_old_version_later_is_found(ask: Ask) ->
     story = upgrade(told(), "n2", "1.1")
     story.record(ev.NodeVersion(node="n2", version="1.0"))
     (found,) = ask("upgraded", story.end().journal())
-    assert "says 1.0 at the end, and was upgraded to 1.1" in found.message
+    assert "version 1.0 at the end of the drill, but was upgraded to 1.1" in found.message
 
 
 def test_the_same_version_again_is_no_change() -> None:

@@ -92,7 +92,7 @@ def test_a_last_line_that_was_never_finished_is_told_unless_it_is_being_written(
     def cluster(journal: Journal) -> list[tuple[Severity, str]]:
         return [(one.severity, one.message) for one in judge(journal).findings]
 
-    text = "the last line of the journal was never finished (9 bytes)"
+    text = "the last line of the journal is incomplete (9 bytes)"
     torn = Journal(whole.events, torn=b'{"event":')
     assert cluster(torn) == [(Severity.NOTE, text)]
     assert verdict(torn) is Verdict.PASS
@@ -127,7 +127,7 @@ def test_nodes_that_nothing_happens_to_may_log_nothing_where_the_system_says_so(
 
 def test_evidence_nobody_can_count_is_a_gap() -> None:
     cluster = Story().running().drill("membership-agrees", evidence={"miracles": 1}).let(1)
-    assert gaps(cluster.end().journal()) == ["nothing counts miracles, of which the drill needs 1"]
+    assert ["cannot count miracles" in gap for gap in gaps(cluster.end().journal())] == [True]
 
 
 def test_evidence_is_counted() -> None:
@@ -300,7 +300,9 @@ def test_with_every_node_unreachable_nothing_passes() -> None:
     cluster.drill("membership-agrees", "one-leader-per-term").let(5)
     journal = cluster.end().journal()
     assert verdict(journal) is Verdict.INCONCLUSIVE
-    assert {"no node answered during the drill", "no Raft group was seen"} <= set(gaps(journal))
+    assert {"no node responded during the drill", "no Raft group was observed"} <= set(
+        gaps(journal)
+    )
 
 
 def hidden(journal: Journal, group: str, since: float = 0.0) -> Journal:
@@ -321,7 +323,7 @@ def test_a_group_that_no_node_shows_any_more_is_a_gap() -> None:
         cluster.stop(name).start(name)
     cluster.drill("terms-monotonic").let(2).say("n1")
     journal = hidden(cluster.end().journal(), "meta", lost)
-    assert gaps(journal) == ["meta: no node showed this group"]
+    assert gaps(journal) == ["meta: no node reported this Raft group"]
 
 
 def test_the_groups_are_those_that_nodes_show_not_those_that_a_system_has_as_shipped() -> None:
@@ -341,7 +343,9 @@ def test_without_a_description_of_the_cluster_nothing_passes() -> None:
 
 def test_watching_that_ended_too_early_is_a_gap() -> None:
     cluster = Story().running().drill("membership-agrees", watch=10).stop("n3").let(4).say("n1")
-    assert gaps(cluster.end().journal()) == ["watched for 4.0 s of 10 s after the last action"]
+    assert [
+        "4.0 s after the last action (10 s" in gap for gap in gaps(cluster.end().journal())
+    ] == [True]
 
 
 # --- coverage --------------------------------------------------------------------------------
@@ -368,7 +372,7 @@ def test_a_node_that_is_up_and_silent_is_a_gap() -> None:
     [
         ("T", 0.0, ": its process was stopped"),
         ("S", 0.0, ""),
-        ("S", 2.1, ": the threads of n2 waited 2.1 s in all for a processor of their busy host"),
+        ("S", 2.1, ": the threads of n2 waited a total of 2.1 s for a CPU on their busy host"),
     ],
 )
 def test_what_kept_a_silent_node_from_answering_is_told(
@@ -521,6 +525,6 @@ def test_a_check_for_which_the_system_has_nothing_is_left_out_and_named() -> Non
     )
     assert "cache-agrees" in {one.check for one in lacking.of(Severity.GAP)}
     assert "cache-agrees" not in {one.check for one in fine.findings}
-    assert "told has nothing for cache-agrees to judge" in {
+    assert "these checks do not apply to told: cache-agrees" in {
         one.message for one in fine.of(Severity.NOTE)
     }

@@ -36,7 +36,7 @@ def test_a_leader_that_still_reaches_the_store_rightly_goes_on(ask: Ask, *, heal
     journal = cluster.end().journal()
     (found,) = ask("leader-moves", journal)
     assert found.severity is Severity.NOTE
-    assert "n1 rightly went on leading" in found.message
+    assert "n1 correctly remained leader" in found.message
     (drill,) = judge(journal).drills
     assert drill.evidence["failovers"] == 1
 
@@ -46,7 +46,7 @@ def test_a_leader_that_gives_up_has_to_be_replaced(ask: Ask) -> None:
     cluster.say("n1", role=Role.FOLLOWER, leader="").let(LONG)
     (found,) = ask("leader-moves", cluster.end().journal())
     assert found.severity is Severity.VIOLATION
-    assert "nobody took it over from n1" in found.message
+    assert "no leader was elected to replace n1" in found.message
 
 
 def test_watchers_that_replace_nobody_are_found(ask: Ask) -> None:
@@ -71,7 +71,7 @@ def test_an_outage_says_that_the_store_had_no_leader(ask: Ask) -> None:
     cluster.record(StoreLed(since=cluster.now, leader="e1"))
     cluster.write("k", "3").let(0.5)
     (found,) = [one for one in ask("progress", cluster.end().journal()) if "n1" in one.message]
-    assert "the store that chooses the leader had none itself for 40.0 s of that" in found.message
+    assert "the DCS itself had no leader for 40.0 s of that" in found.message
 
 
 @pytest.mark.parametrize(
@@ -105,7 +105,7 @@ def test_one_of_two_nodes_can_take_over(ask: Ask) -> None:
 @pytest.mark.parametrize(
     ("votes", "severity", "text"),
     [
-        (STORE, Severity.NOTE, "no other node than the leader"),
+        (STORE, Severity.NOTE, "does not wait for any replica"),
         (Votes(Chooser.STORE, 1), Severity.VIOLATION, "while it could reach fewer than 1 others"),
         (Votes(), Severity.VIOLATION, "while it could reach no majority"),
     ],

@@ -75,7 +75,7 @@ def test_every_check_that_a_missing_part_would_feed_is_named_in_a_gap(control: C
     gaps = [one.message for one in judged.of(Severity.GAP)]
     for check, part in NEEDS.items():
         assert part not in PARTS or any(
-            f"has no part {part}" in gap and check in gap for gap in gaps
+            f"does not support {part}" in gap and check in gap for gap in gaps
         ), check
     assert judged.evidence["nodes_seen"] == 3, "what the core tells is judged"
     assert not judged.of(Severity.VIOLATION)

@@ -195,7 +195,7 @@ def test_a_leader_that_waits_for_a_replica_loses_nothing(synchronous: Fleet, dri
     output = synchronous.run("drill", drill, "-i", synchronous.inventory, *victim)
     assert output.code in ({0} if drill == "d-rolling" else {0, 3}), output.text
     found = [f for f in synchronous.summary()["findings"] if f["severity"] == "violation"]
-    took_back = any("took the lead back" in one["message"] for one in found)
+    took_back = any("became leader again" in one["message"] for one in found)
     if drill != "freeze-leader" or not took_back:  # which Patroni 3.0.2 does now and then
         assert not LOSSES & {one["check"] for one in found}, output.text
 

@@ -41,7 +41,7 @@ def ended_in_run(fleet: Fleet, number: int, how: signal.Signals) -> tuple[int, s
 def test_an_interrupted_series_goes_on(cluster: Fleet) -> None:
     code, said = ended_in_run(cluster, 2, signal.SIGINT)
     assert code == 130, said
-    assert "1 of 5 runs were made: interrupted" in said
+    assert "1 of 5 runs were completed: interrupted" in said
     output = cluster.run(*REPEAT, "-i", cluster.inventory, "--repeat", "2", "--continue")
     assert "2 of 2 runs: 2 passed" in output.text
     assert output.code == 6, "two runs do not tell a median"

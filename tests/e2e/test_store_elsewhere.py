@@ -81,7 +81,7 @@ def test_drills_pass(layout: Fleet, drill: str) -> None:
     assert output.code == 0, output.text
     if drill == "store-quorum-loss":  # the leader gives up
         assert longest_outage(layout) > DOWN / 2
-        assert "the store that chooses the leader had none itself for" in output.unwrapped
+        assert "the DCS itself had no leader for" in output.unwrapped
 
 
 @on_a_pair

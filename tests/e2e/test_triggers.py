@@ -69,7 +69,7 @@ def test_a_snapshot_that_was_there_before_the_kill_is_no_evidence(tmp_path: Path
         output = fleet.run("drill", "crash-in-snapshot", "-i", fleet.inventory)
         assert output.code == 6, output.text
         severity, text = told(fleet)
-        assert (severity, "may have been over" in text) == ("gap", True)
+        assert (severity, "may have ended" in text) == ("gap", True)
 
 
 @only_in_soak

@@ -86,7 +86,7 @@ def test_failovers_of_an_isolated_leader_are_measured(name: str, cause: str) -> 
 
 def test_unknown_writes_that_were_applied_count_as_recovered() -> None:
     notes = [f["message"] for f in judged(REAL / "quorum-loss")["findings"]]
-    assert "8 writes had an unknown outcome, which is followed up: 8 recovered" in notes
+    assert "8 writes had an unknown outcome. Reading them back showed: 8 recovered" in notes
 
 
 @pytest.mark.parametrize(
