@@ -87,5 +87,5 @@ def _followed_up(history: WriteHistory, read: list[ReadRound]) -> Iterator[Findi
 
 
 WRITES_SURVIVE = Check(
-    _NAME, _judge, hint="copy the nodes' data directories as evidence before you wipe anything"
+    _NAME, _judge, hint="copy the nodes' data directories before you wipe anything"
 )

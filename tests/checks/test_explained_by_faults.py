@@ -77,7 +77,7 @@ def test_a_fault_of_a_node_that_only_came_back_then_is_not_named() -> None:
     story.fault("clock-jump", "n1", clock_ahead=3600).peers("n2", "n1", "n2").let(60)
     findings = judge(story.everybody_listed().let(1).end().journal()).drills[0].findings
     lacked = next(one for one in findings if "was missing n3" in one.message)
-    assert "stop of n1 was over" in lacked.message
+    assert "stop of n1 ended" in lacked.message
     assert "clock" not in lacked.message
 
 

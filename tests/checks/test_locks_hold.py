@@ -56,7 +56,7 @@ def test_two_who_held_it_at_once_are_named(ask: Ask) -> None:
     (found,) = ask(NAME, told.journal(), Severity.VIOLATION)
     assert found.stated
     assert "two clients held k concurrently" in found.message
-    assert "through n1, the other 2.1 s later through n2" in found.message
+    assert "through n1, the second 2.1 s later through n2" in found.message
 
 
 def test_an_answer_that_came_late_proves_nothing(ask: Ask) -> None:

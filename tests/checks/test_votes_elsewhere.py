@@ -106,7 +106,11 @@ def test_one_of_two_nodes_can_take_over(ask: Ask) -> None:
     ("votes", "severity", "text"),
     [
         (STORE, Severity.NOTE, "does not wait for any replica"),
-        (Votes(Chooser.STORE, 1), Severity.VIOLATION, "while it could reach fewer than 1 others"),
+        (
+            Votes(Chooser.STORE, 1),
+            Severity.VIOLATION,
+            "while it could reach fewer than 1 other nodes",
+        ),
         (Votes(), Severity.VIOLATION, "while it could reach no majority"),
     ],
 )

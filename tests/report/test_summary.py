@@ -68,7 +68,7 @@ def test_a_missing_log_is_named_with_the_next_step(paper: io.StringIO, terminal:
     assert "INCONCLUSIVE" in text
     assert "missing evidence" in text
     assert "/srv/n3/server.log" in text
-    assert "next: see why the log is not where" in text
+    assert "next: check that the log is at" in text
 
 
 def test_words_stay_together_however_narrow_the_terminal(
@@ -76,15 +76,17 @@ def test_words_stay_together_however_narrow_the_terminal(
 ) -> None:
     cluster = Story().running().drill("leader-moves").stop("n1").let(1).start("n1").let(1)
     text = summary(cluster.end().journal(), paper, terminal)
-    assert "data: failover not exercised: n1 was back before anybody else led (term 1)" in text
-    assert "next: keep the node down until another leads" in text
+    assert (
+        "data: failover not exercised: n1 returned before another node was elected (term 1)" in text
+    )
+    assert "next: keep the node down until another node is elected" in text
 
 
 def test_a_run_that_was_cut_short_says_so(paper: io.StringIO, terminal: Terminal) -> None:
     journal = Story().running().drill("starts").let(1).journal(ended=False)
     text = summary(journal, paper, terminal)
     assert "run cut short" in text
-    assert "`raftfleet up` starts what stayed down" in text
+    assert "run `raftfleet up`" in text
 
 
 def test_a_censored_failover_has_an_open_end(paper: io.StringIO, terminal: Terminal) -> None:
@@ -122,7 +124,7 @@ def test_a_drill_on_a_cluster_that_is_down_names_the_command_that_helps_and_no_m
     assert drill.split("\n") == [
         "  missing evidence",
         f"    evidence: the drill did not start: {why}",
-        "      next: `raftfleet up -i INVENTORY` starts the cluster",
+        "      next: start the cluster with `raftfleet up -i INVENTORY`",
         "",
         "",
     ]

@@ -101,8 +101,8 @@ def test_ten_questions_about_a_drill_that_failed(show: Show) -> None:
     assert "your limit of 8 s is EXCEEDED" in answer(screen, "outage")
     assert answer(screen, "lost") == "YES: n3 is missing 1 of 32 acknowledged writes"
     assert answer(screen, "exits") == "n1 crashed: status 7"
-    assert answer(screen, "look at").startswith("writes-survive: the own store of n3 lacks")
-    assert "next: keep the data directories" in answer(screen, "look at")
+    assert answer(screen, "look at").startswith("writes-survive: the local data of n3 is missing")
+    assert "next: copy the nodes' data directories" in answer(screen, "look at")
 
 
 def test_what_is_not_known_is_said_to_be_so(show: Show) -> None:
@@ -134,7 +134,7 @@ def test_a_drill_that_never_began_names_only_why(show: Show) -> None:
     story = Story().drill("leader-moves", "writes-survive", evidence={"stops": 1})
     screen = show(story.end(aborted=why))
     assert answer(screen, "reason") == f"the drill did not start: {why}"
-    assert answer(screen, "next") == "`raftfleet up -i INVENTORY` starts the cluster"
+    assert answer(screen, "next") == "start the cluster with `raftfleet up -i INVENTORY`"
 
 
 def test_several_drills_have_a_row_each_and_the_worst_of_all_below(show: Show) -> None:
