@@ -44,7 +44,7 @@ def watched() -> tuple[Story, Live]:
 
 def test_before_a_cluster_is_known_only_we_are() -> None:
     story = Story()
-    story.recorder._picture = replace(story.recorder.cluster_state, cluster=None)
+    story.recorder._cluster_state = replace(story.recorder.cluster_state, cluster=None)
     figures = Live(story.recorder, story.clock).figures()
     assert figures.values.keys() == {"raftfleet_build"}
 
