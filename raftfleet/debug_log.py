@@ -29,6 +29,7 @@ __all__ = [
     "TRACEBACK_HINT",
     "debug_handler",
     "format_exception",
+    "internal_error_text",
     "run_log",
     "start_debug",
     "stop_debug",
@@ -274,3 +275,9 @@ def stop_debug() -> None:
 def debug_handler() -> logging.Handler | None:
     """Return the handler that writes to the terminal, or None without `--debug`."""
     return _capture.terminal
+
+
+def internal_error_text(message: str) -> str:
+    """Return the message of an internal error, masked, with a hint if `--debug` is not in effect."""
+    hint = "" if debug_handler() else f"\nhint: {TRACEBACK_HINT}"
+    return escape_controls(redact(message)) + hint

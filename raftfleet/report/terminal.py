@@ -9,6 +9,8 @@ from typing import IO, TYPE_CHECKING
 
 import click
 
+from raftfleet.debug_log import debug_handler
+
 from .text import cells, cut, plain
 
 if TYPE_CHECKING:
@@ -37,7 +39,7 @@ class Terminal:
     def _wants_colour(self) -> bool:
         if os.environ.get("NO_COLOR"):
             return False
-        return self.interactive or bool(os.environ.get("FORCE_COLOR"))
+        return self._is_terminal or bool(os.environ.get("FORCE_COLOR"))
 
     @property
     def _file(self) -> IO[str]:
@@ -45,7 +47,14 @@ class Terminal:
 
     @property
     def interactive(self) -> bool:
-        """Whether the output is a terminal on which a line can be overwritten."""
+        """Whether the output is a terminal on which a line can be overwritten.
+
+        With `--debug` it cannot, because log lines arrive at any time.
+        """
+        return self._is_terminal and debug_handler() is None
+
+    @property
+    def _is_terminal(self) -> bool:
         return self._file.isatty() and os.environ.get("TERM", "").lower() not in _DUMB
 
     @property

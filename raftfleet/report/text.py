@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import math
-import re
 import unicodedata
 from typing import TYPE_CHECKING
+
+from raftfleet.redaction import escape_controls as plain
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -24,23 +25,7 @@ __all__ = [
     "wrapped",
 ]
 
-# C0 and C1 control characters except tab and newline, and characters that reorder or hide text
-# (bidirectional controls, zero-width characters, line separators).
-_HARMFUL = re.compile(
-    "[\x00-\x08\x0b-\x1f\x7f-\x9f\u061c\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff\ud800-\udfff]"
-)
-
 _JOINED = {"Mn", "Me"}
-
-
-def plain(text: str) -> str:
-    r"""Return text that cannot act on a terminal: control characters are shown as ``\x1b``."""
-    return _HARMFUL.sub(_escaped, text.replace("\r\n", "\n"))
-
-
-def _escaped(match: re.Match[str]) -> str:
-    code = ord(match[0])
-    return f"\\x{code:02x}" if code < 0x100 else f"\\u{code:04x}"
 
 
 def cells(text: str) -> int:
