@@ -111,10 +111,10 @@ class Absence(Record, frozen=True):
 
 def fault_spans(events: Iterable[tuple[int, ev.Event]]) -> list[FaultSpan]:
     """Return the faults in a sequence of (journal index, event) pairs, in order."""
-    found: dict[str, dict[str, object]] = {}
+    faults: dict[str, dict[str, object]] = {}
     for index, event in events:
         if isinstance(event, ev.FaultIntent):
-            found[event.fault] = {
+            faults[event.fault] = {
                 "fault": event.fault,
                 "kind": event.kind,
                 "targets": event.targets,
@@ -124,23 +124,23 @@ def fault_spans(events: Iterable[tuple[int, ev.Event]]) -> list[FaultSpan]:
                 "clock_ahead": event.clock_ahead,
                 "settings": event.settings,
             }
-        elif isinstance(event, ev.FaultConfirmed) and event.fault in found:
-            found[event.fault]["confirmed"] = event.at
-        elif isinstance(event, ev.FaultUndone) and event.fault in found:
-            found[event.fault] |= {
+        elif isinstance(event, ev.FaultConfirmed) and event.fault in faults:
+            faults[event.fault]["confirmed"] = event.at
+        elif isinstance(event, ev.FaultUndone) and event.fault in faults:
+            faults[event.fault] |= {
                 "undone": event.at,
                 "undone_index": index,
                 "undone_by": event.by,
             }
-        elif isinstance(event, ev.FaultFailed) and event.fault in found:
-            found[event.fault]["failed"] = True
-    return [FaultSpan(**fields) for fields in found.values()]  # type: ignore[arg-type]  # built above
+        elif isinstance(event, ev.FaultFailed) and event.fault in faults:
+            faults[event.fault]["failed"] = True
+    return [FaultSpan(**fields) for fields in faults.values()]  # type: ignore[arg-type]  # built above
 
 
 def downtimes(processes: Mapping[str, list[NodeProcess]]) -> list[Absence]:
     """Return the periods in which a node's process was down, sorted by their start."""
-    found = [absence for node in processes for absence in _down(node, processes[node])]
-    return sorted(found, key=lambda absence: absence.lo)
+    periods = [absence for node in processes for absence in _down(node, processes[node])]
+    return sorted(periods, key=lambda absence: absence.lo)
 
 
 def absences(down: Sequence[Absence], faults: Iterable[FaultSpan]) -> Sequence[Absence]:

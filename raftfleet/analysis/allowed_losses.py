@@ -46,7 +46,7 @@ class AllowedLosses:
     ) -> None:
         seconds = may_lose.seconds if may_lose else None
         self.why = may_lose.why if may_lose else ""
-        self.promised = seconds is not None
+        self.configured = seconds is not None
         self.limit = SETTLES if seconds is None else seconds
         self.takeovers = takeovers if may_lose else ()
         self._after = math.inf if seconds is None else seconds
@@ -60,21 +60,21 @@ class AllowedLosses:
 
         A takeover is returned even if the loss exceeds the limit. A power failure is not.
         """
-        for one in self.power_cuts:
-            if one.lost.lo - self._forgets <= write.t <= one.lost.hi:
-                return one
-        for one in self.takeovers:
-            if self._earliest(one) <= write.t <= self.until(one):
-                return one
+        for takeover in self.power_cuts:
+            if takeover.lost.lo - self._forgets <= write.t <= takeover.lost.hi:
+                return takeover
+        for takeover in self.takeovers:
+            if self._earliest(takeover) <= write.t <= self.until(takeover):
+                return takeover
         return None
 
-    def until(self, one: Takeover) -> float:
+    def until(self, takeover: Takeover) -> float:
         """Return until when a replaced leader is allowed to acknowledge writes."""
-        return max(one.lost.hi, one.alone) + self._after
+        return max(takeover.lost.hi, takeover.alone) + self._after
 
-    def _earliest(self, one: Takeover) -> float:
+    def _earliest(self, takeover: Takeover) -> float:
         """Return the time of the oldest write that the new leader may be missing."""
-        allowed, seen = one.lost.lo - self.limit, one.level - _UNDER_WAY
-        if math.isinf(one.ahead):  # the new leader was never observed to lag
-            return allowed if self.promised else max(allowed, seen)
-        return min(allowed, seen) if self.promised else seen
+        allowed, seen = takeover.lost.lo - self.limit, takeover.level - _UNDER_WAY
+        if math.isinf(takeover.ahead):  # the new leader was never observed to lag
+            return allowed if self.configured else max(allowed, seen)
+        return min(allowed, seen) if self.configured else seen

@@ -16,7 +16,7 @@ _Position = tuple[int, int]
 _NOWHERE: _Position = (-1, -1)
 
 
-class _Course:
+class _TimeSeries:
     """A time series of (term, applied index) positions."""
 
     def __init__(self) -> None:
@@ -41,8 +41,8 @@ class AppliedEntries:
     """
 
     def __init__(self, window: Window) -> None:
-        self._own: defaultdict[tuple[str, str], _Course] = defaultdict(_Course)
-        self._most: defaultdict[str, _Course] = defaultdict(_Course)
+        self._own: defaultdict[tuple[str, str], _TimeSeries] = defaultdict(_TimeSeries)
+        self._most: defaultdict[str, _TimeSeries] = defaultdict(_TimeSeries)
         discards = window.cluster is not None and window.cluster.discards
         for view in (*window.opening, *window.views):
             term = (view.status.term or 0) if discards else 0

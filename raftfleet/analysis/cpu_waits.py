@@ -11,10 +11,10 @@ if TYPE_CHECKING:
 
     from .window import Window
 
-__all__ = ["waited_for_a_processor"]
+__all__ = ["describe_cpu_wait"]
 
 
-def waited_for_a_processor(
+def describe_cpu_wait(
     window: Window, nodes: Iterable[str], since: float, until: float, *, least: float
 ) -> str:
     """Describe the node that waited longest for a CPU in a period.

@@ -8,9 +8,10 @@ recovery.
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
+from raftfleet.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -28,7 +29,7 @@ __all__ = [
 ]
 
 
-class Emptied(NamedTuple):
+class Emptied(Record, frozen=True):
     """A node whose data was empty at time ``t``, and whether raftfleet had wiped it."""
 
     node: str
@@ -89,7 +90,7 @@ def was_member(window: Window, node: str, t: float) -> bool:
     return any(node in part for view in views for part in view.status.voters or ())
 
 
-class _Empty(NamedTuple):
+class _Empty(Record, frozen=True):
     """A period in which a node had no data, from ``lo`` until it started again at ``hi``."""
 
     node: str
@@ -104,17 +105,19 @@ def unrecorded_generations(
 
     A new generation of data begins when the first node starts after all nodes were wiped.
     """
-    empty = [_empty(window, one) for one in emptied]
+    empty = [_empty(window, wipe) for wipe in emptied]
     reported = [event.t for event in window.of(ev.ClusterGeneration)]
-    found: list[ev.ClusterGeneration] = []
-    for t in sorted({one.hi for one in empty if one.hi <= window.end}):
-        empty_then = [one for one in empty if one.lo <= t <= one.hi]
-        began = max(one.lo for one in empty_then)
-        everybody = {one.node for one in empty_then} >= window.after.nodes.keys()
+    generations: list[ev.ClusterGeneration] = []
+    for t in sorted({period.hi for period in empty if period.hi <= window.end}):
+        empty_then = [period for period in empty if period.lo <= t <= period.hi]
+        began = max(period.lo for period in empty_then)
+        everybody = {period.node for period in empty_then} >= window.after.nodes.keys()
         if everybody and not any(began <= other <= t for other in reported):
-            number = window.before.generation + len(reported) + len(found) + 1
-            found.append(ev.ClusterGeneration(seq=_seq_before(window, t), t=t, generation=number))
-    return found
+            number = window.before.generation + len(reported) + len(generations) + 1
+            generations.append(
+                ev.ClusterGeneration(seq=_seq_before(window, t), t=t, generation=number)
+            )
+    return generations
 
 
 def _seq_before(window: Window, t: float) -> int:
@@ -122,15 +125,17 @@ def _seq_before(window: Window, t: float) -> int:
     return before[-1] if before else window.drill.seq
 
 
-def _empty(window: Window, one: Emptied) -> _Empty:
-    processes = window.processes.get(one.node, ())
-    if one.by_raftfleet:
-        later = (process.began for process in processes if process.began > one.t)
-        return _Empty(one.node, one.t, min(later, default=math.inf))
-    ends = [process.ended.lo for process in processes if process.ended and process.ended.lo < one.t]
+def _empty(window: Window, wipe: Emptied) -> _Empty:
+    processes = window.processes.get(wipe.node, ())
+    if wipe.by_raftfleet:
+        later = (process.began for process in processes if process.began > wipe.t)
+        return _Empty(wipe.node, wipe.t, min(later, default=math.inf))
+    ends = [
+        process.ended.lo for process in processes if process.ended and process.ended.lo < wipe.t
+    ]
     shown = [
         view.t
         for view in (*window.opening, *window.views)
-        if view.node == one.node and view.t < one.t and holds_something(view.status)
+        if view.node == wipe.node and view.t < wipe.t and holds_something(view.status)
     ]
-    return _Empty(one.node, max([*ends, *shown], default=-math.inf), one.t)
+    return _Empty(wipe.node, max([*ends, *shown], default=-math.inf), wipe.t)

@@ -56,24 +56,24 @@ class Departure(Record):
 
 def departures(window: Window) -> Iterator[Departure]:
     """Yield every departure of a drill, sorted by its start."""
-    found = [
+    departed = [
         _ended(process, _following(window, process))
         for process in window.present
         if process.exited is not None and window.inside(process.exited_index)
     ]
-    found += [
+    departed += [
         _vanished(process, process.vanished, _following(window, process))
         for process in window.present
         if process.vanished is not None and window.inside(process.vanished_index)
     ]
-    found += [
+    departed += [
         _cut(fault, target) for fault in window.faults if fault.isolates for target in fault.targets
     ]
-    yield from sorted(found, key=lambda departure: departure.opens)
+    yield from sorted(departed, key=lambda departure: departure.opens)
 
 
 def _following(window: Window, process: NodeProcess) -> list[NodeProcess]:
-    return [one for one in window.processes[process.node] if one.index > process.index]
+    return [other for other in window.processes[process.node] if other.index > process.index]
 
 
 def _ended(process: NodeProcess, following: list[NodeProcess]) -> Departure:

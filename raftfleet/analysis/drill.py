@@ -40,19 +40,19 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
     """A drill's `Window`, extended by derived facts such as failovers and outages."""
 
     @cached_property
-    def blind_spots(self) -> ObservationGaps:
+    def observation_gaps(self) -> ObservationGaps:
         """The periods in which nodes did not respond although they were not known to be absent."""
         return ObservationGaps(self)
 
     @cached_property
     def outages(self) -> tuple[Outage, ...]:
         """The write outages through each node, and those of the whole cluster."""
-        return tuple(outages(self, self.blind_spots))
+        return tuple(outages(self, self.observation_gaps))
 
     @cached_property
     def failsafe_outages(self) -> tuple[FailsafeOutage, ...]:
         """The DCS outages during which the leader had to keep accepting writes."""
-        return tuple(failsafe_outages(self, self.blind_spots))
+        return tuple(failsafe_outages(self, self.observation_gaps))
 
     def excluded_from_limits(self, lo: float, hi: float) -> Interval:
         """Return how many seconds between two moments do not count against a time limit.
@@ -60,7 +60,7 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
         It is a range if a node may have returned earlier than could be observed.
         """
         tolerated = [outage.fault for outage in self.failsafe_outages]
-        late = [span for spans in self.blind_spots.late_returns.values() for span in spans]
+        late = [span for spans in self.observation_gaps.late_returns.values() for span in spans]
         at_most = self.without_quorum(lo, hi, tolerated=tolerated)
         doubtful = joined(within(late, lo, hi))
         in_doubt = sum(self.without_quorum(*span, tolerated=tolerated) for span in doubtful)
@@ -79,7 +79,7 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
     @cached_property
     def leadership_changes(self) -> LeadershipChanges:
         """The failovers and other leadership changes of the drill."""
-        return leadership_changes(self, self.blind_spots)
+        return leadership_changes(self, self.observation_gaps)
 
     @cached_property
     def caught_up(self) -> Mapping[int, Interval]:
@@ -108,9 +108,9 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
         changes = takeovers(self, self.leadership_changes) if may_lose else []
         may_forget = self.cluster.may_forget if self.cluster else None
         power_cuts = [
-            Takeover("", ", ".join(one.targets), "", one.confirmed, one.confirmed.hi)
-            for one in self.faults
-            if one.kind == "power-off" and one.confirmed
+            Takeover("", ", ".join(fault.targets), "", fault.confirmed, fault.confirmed.hi)
+            for fault in self.faults
+            if fault.kind == "power-off" and fault.confirmed
         ]
         return AllowedLosses(may_lose, changes, may_forget, power_cuts)
 

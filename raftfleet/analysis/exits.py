@@ -80,13 +80,13 @@ def exits_of(
     processes: Mapping[str, list[NodeProcess]],
 ) -> list[Exit]:
     """Return every exit of a run, in journal order."""
-    found = [
+    exits = [
         exit_
         for node_processes in processes.values()
         for position, process in enumerate(node_processes)
         for exit_ in _exits(logs, cluster, process, node_processes[position + 1 : position + 2])
     ]
-    return sorted(found, key=lambda one: one.index)
+    return sorted(exits, key=lambda exit_: exit_.index)
 
 
 def _exits(
@@ -95,10 +95,10 @@ def _exits(
     process: NodeProcess,
     following: list[NodeProcess],
 ) -> list[Exit]:
-    found = [_not_exited(process, one) for one in process.signals if one.not_exited is not None]
+    exits = [_not_exited(process, sent) for sent in process.signals if sent.not_exited is not None]
     if process.exited is not None:
-        found.append(_ended(logs, cluster, process, process.exited, following))
-    return found
+        exits.append(_ended(logs, cluster, process, process.exited, following))
+    return exits
 
 
 def _not_exited(process: NodeProcess, sent: Signal) -> Exit:
@@ -205,56 +205,60 @@ class _Case(Record, frozen=True):
             return _Class(ExitClass.CRASHED, f"it exited unexpectedly {shown}")
         if self.signal == "KILL" and status in (None, -_number("KILL")):
             return _Class(ExitClass.KILLED, "terminated by SIGKILL from raftfleet")
-        if status and status < 0 and not (self._by_our_signal or status == self._graceful_status):
+        if status and status < 0 and not (self._by_sent_signal or status == self._graceful_status):
             why = f"terminated by signal {-status}, which raftfleet did not send"
             return _Class(ExitClass.CRASHED, why)
         return self._asked_to_stop(status)
 
     def _asked_to_stop(self, status: int | None) -> _Class:
         markers = self._markers()
-        kept = "its exit status was not recorded" if status is None else f"status {status}"
+        status_text = "its exit status was not recorded" if status is None else f"status {status}"
         if "forced" in markers:
-            return _Class(ExitClass.FORCED, f"its log shows a forced exit ({kept})")
+            return _Class(ExitClass.FORCED, f"its log shows a forced exit ({status_text})")
         watchdog = self.cluster.watchdog if self.cluster else None
         if watchdog is not None and self.latency is not None and self.latency.hi >= watchdog:
             return _Class(
                 ExitClass.FORCED, f"the exit took as long as the watchdog timeout ({watchdog:g} s)"
             )
         if status and status > 0 and status != self._graceful_status:
-            return _Class(ExitClass.CRASHED, kept)
+            return _Class(ExitClass.CRASHED, status_text)
         gap = self._gap()
         if self._wanted and markers.issuperset(self._wanted) and not gap:
             return self._in_time()
-        return self._without_lines(status, kept, gap)
+        return self._without_lines(status, status_text, gap)
 
-    def _without_lines(self, status: int | None, kept: str, gap: LogGap | None) -> _Class:
+    def _without_lines(self, status: int | None, status_text: str, gap: LogGap | None) -> _Class:
         """Classify an exit for which the log does not show a complete shutdown."""
         silent = self.logs.silent(self.process.node)
         contradicts = bool(self._wanted) and not (gap or silent)
         if self._proves(status, contradicts=contradicts):
             return self._in_time()
-        if self._by_our_signal:
+        if self._by_sent_signal:
             # A program may shut down cleanly and then re-raise the signal for its parent to see.
-            kept = f"SIG{self.signal} terminated it, either before or after a graceful shutdown"
+            status_text = (
+                f"SIG{self.signal} terminated it, either before or after a graceful shutdown"
+            )
         elif status == 0:
-            kept = "status 0 alone does not prove a graceful shutdown"
+            status_text = "status 0 alone does not prove a graceful shutdown"
         if gap:
-            return _Class(ExitClass.UNKNOWN, f"{kept}, and {gap.text}", gap.hint)
+            return _Class(ExitClass.UNKNOWN, f"{status_text}, and {gap.text}", gap.hint)
         if self.cluster is None:
             return _Class(ExitClass.UNKNOWN, "the journal does not describe how this system exits")
-        if self._by_our_signal and not (self._wanted and silent):
+        if self._by_sent_signal and not (self._wanted and silent):
             return _Class(ExitClass.KILLED, f"it had no handler for SIG{self.signal}")
         if not self._wanted:
             return _Class(
                 ExitClass.UNKNOWN, "the adapter defines no log line that proves a graceful shutdown"
             )
         if status is None:
-            return _Class(ExitClass.UNKNOWN, f"{kept}, and its log shows no complete shutdown")
+            return _Class(
+                ExitClass.UNKNOWN, f"{status_text}, and its log shows no complete shutdown"
+            )
         if silent:
-            return _Class(ExitClass.UNKNOWN, f"{kept}, and {SILENT}", HINT_SILENT)
-        lacking = next(name for name in self._wanted if name not in self._markers())
+            return _Class(ExitClass.UNKNOWN, f"{status_text}, and {SILENT}", HINT_SILENT)
+        missing_marker = next(name for name in self._wanted if name not in self._markers())
         kind = ExitClass.FORCED if self._may_force else ExitClass.CRASHED
-        text = f"status {status}, but its log does not contain {self.cluster.markers[lacking]!r}"
+        text = f"status {status}, but its log does not contain {self.cluster.markers[missing_marker]!r}"
         return _Class(kind, text)
 
     def _proves(self, status: int | None, *, contradicts: bool) -> bool:
@@ -278,7 +282,7 @@ class _Case(Record, frozen=True):
         )
 
     @property
-    def _by_our_signal(self) -> bool:
+    def _by_sent_signal(self) -> bool:
         return self.event.status == -_number(self.signal)
 
     @property

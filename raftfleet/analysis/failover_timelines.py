@@ -76,13 +76,13 @@ class Timeline(Record, frozen=True):
 
 def timelines(window: DrillFacts) -> tuple[Timeline, ...]:
     """Return the timelines of a drill, one for each time that a leader departed."""
-    found: dict[tuple[str, Interval], list[Failover]] = {}
+    by_departure: dict[tuple[str, Interval], list[Failover]] = {}
     for failover in window.leadership_changes.failovers:
-        found.setdefault((failover.victim, failover.counted_from), []).append(failover)
-    if not found:
+        by_departure.setdefault((failover.victim, failover.counted_from), []).append(failover)
+    if not by_departure:
         return ()
     writes = _Acknowledged(window)
-    return tuple(_timeline(window, writes, *key, moves) for key, moves in found.items())
+    return tuple(_timeline(window, writes, *key, moves) for key, moves in by_departure.items())
 
 
 def _timeline(
@@ -104,7 +104,7 @@ def _timeline(
         cause=failovers[0].cause,
         signalled=ended.ending_signal.at if ended and ended.ending_signal else None,
         gone=gone,
-        groups=tuple(_moved(window, one) for one in failovers),
+        groups=tuple(_moved(window, failover) for failover in failovers),
         last_write=last,
         first_writes=firsts,
         started=back.started.at if back and back.started else None,
@@ -113,26 +113,26 @@ def _timeline(
     )
 
 
-def _moved(window: DrillFacts, one: Failover) -> GroupMoved:
+def _moved(window: DrillFacts, failover: Failover) -> GroupMoved:
     raised = next(
         (
             Interval(view.since, view.t)
-            for view in window.views_from(one.counted_from.lo)
-            if view.group == one.group
-            and view.node != one.victim
-            and view.t >= one.counted_from.lo
-            and (view.status.term or 0) > one.old_term
+            for view in window.views_from(failover.counted_from.lo)
+            if view.group == failover.group
+            and view.node != failover.victim
+            and view.t >= failover.counted_from.lo
+            and (view.status.term or 0) > failover.old_term
         ),
         None,
     )
     return GroupMoved(
-        one.group,
-        one.old_term,
-        one.new_term,
-        one.new_leader,
+        failover.group,
+        failover.old_term,
+        failover.new_term,
+        failover.new_leader,
         raised,
-        _after(one.counted_from, one.elected) if one.new_leader else None,
-        _after(one.counted_from, one.agreed) if one.new_leader else None,
+        _after(failover.counted_from, failover.elected) if failover.new_leader else None,
+        _after(failover.counted_from, failover.agreed) if failover.new_leader else None,
     )
 
 
@@ -155,8 +155,8 @@ class _Acknowledged:
         for write in taken:
             self._through[write.via].append(write)
         self._earliest = {
-            via: list(accumulate(reversed(own), _earlier))[::-1]
-            for via, own in self._through.items()
+            via: list(accumulate(reversed(node_writes), _earlier))[::-1]
+            for via, node_writes in self._through.items()
         }
 
     def around(self, gone: Interval) -> tuple[Interval | None, dict[str, Interval | None]]:
@@ -167,18 +167,20 @@ class _Acknowledged:
         before = bisect_left(self._sent, gone.hi)
         last = _interval(self._latest[before - 1]) if before else None
         firsts: dict[str, Interval | None] = {}
-        for via, own in self._through.items():
-            after = bisect_left(own, gone.hi, key=lambda write: write.sent)
-            firsts[via] = _interval(self._earliest[via][after]) if after < len(own) else None
+        for via, node_writes in self._through.items():
+            after = bisect_left(node_writes, gone.hi, key=lambda write: write.sent)
+            firsts[via] = (
+                _interval(self._earliest[via][after]) if after < len(node_writes) else None
+            )
         return last, firsts
 
 
-def _later(one: ev.WriteEnded, other: ev.WriteEnded) -> ev.WriteEnded:
-    return one if one.t > other.t else other
+def _later(write: ev.WriteEnded, other: ev.WriteEnded) -> ev.WriteEnded:
+    return write if write.t > other.t else other
 
 
-def _earlier(one: ev.WriteEnded, other: ev.WriteEnded) -> ev.WriteEnded:
-    return one if one.t < other.t else other
+def _earlier(write: ev.WriteEnded, other: ev.WriteEnded) -> ev.WriteEnded:
+    return write if write.t < other.t else other
 
 
 def _interval(write: ev.WriteEnded) -> Interval:

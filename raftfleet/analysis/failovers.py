@@ -8,7 +8,7 @@ in a higher term. Each Raft group is measured separately.
 from __future__ import annotations
 
 import enum
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from msgspec import field
 from msgspec.structs import replace
@@ -30,20 +30,20 @@ if TYPE_CHECKING:
 
 __all__ = [
     "CAUSES",
+    "DCS_LEADERLESS",
     "LOST",
-    "STORELESS",
     "Deposed",
     "Failover",
     "LeadershipChanges",
     "Move",
     "NodeLeft",
     "Outcome",
-    "WentOn",
+    "RetainedLeader",
     "leadership_changes",
 ]
 
 
-STORELESS = "the DCS itself had no leader shortly before"
+DCS_LEADERLESS = "the DCS itself had no leader shortly before"
 LOST = "loss of contact"
 """The cause of a failover in which the old leader was unresponsive for an unknown reason."""
 
@@ -51,7 +51,14 @@ PROCESS_KILL = "kill-process"
 """The fault, and cause of a failover, that kills only one of a node's processes."""
 
 CAUSES = (
-    *("stop", "kill", PROCESS_KILL, "removal", "crash", "gone", "host loss", LOST),
+    "stop",
+    "kill",
+    PROCESS_KILL,
+    "removal",
+    "crash",
+    "gone",
+    "host loss",
+    LOST,
     *sorted(ISOLATING),
 )
 """All possible values of `Failover.cause`."""
@@ -135,10 +142,10 @@ class Move(Record, frozen=True):
     returned: tuple[str, ...]
     cause: str = ""
     unseen: tuple[str, ...] = ()
-    storeless: bool = False
+    dcs_leaderless: bool = False
 
 
-class Deposed(NamedTuple):
+class Deposed(Record, frozen=True):
     """The replacement of a leader that had not departed. ``new`` was elected within ``at``."""
 
     group: str
@@ -147,7 +154,7 @@ class Deposed(NamedTuple):
     at: Interval
 
 
-class NodeLeft(NamedTuple):
+class NodeLeft(Record, frozen=True):
     """A departed node, the Raft groups of which it was leader, and whether it was only isolated.
 
     In a leaderless system, every node counts as leader of all groups.
@@ -158,7 +165,7 @@ class NodeLeft(NamedTuple):
     isolated: bool
 
 
-class WentOn(NamedTuple):
+class RetainedLeader(Record, frozen=True):
     """A leader that correctly kept its role while partitioned from its peers or from the DCS."""
 
     node: str
@@ -181,7 +188,7 @@ class LeadershipChanges(Record):
     """
 
     failovers: list[Failover] = field(default_factory=list)
-    went_on: list[WentOn] = field(default_factory=list)
+    retained: list[RetainedLeader] = field(default_factory=list)
     moves: list[Move] = field(default_factory=list)
     deposed: list[Deposed] = field(default_factory=list)
     unknown: list[tuple[str, str]] = field(default_factory=list)
@@ -208,7 +215,7 @@ class _PendingFailover(Record):
     logs: dict[str, int | None] = field(default_factory=dict)
 
     @property
-    def one_is_behind(self) -> bool:
+    def survivor_lags(self) -> bool:
         """Whether the survivors' logs differ in length. A node with a shorter log cannot win."""
         return len(set(self.logs.values()) - {None}) > 1
 
@@ -225,18 +232,18 @@ class _PendingFailover(Record):
             self.logs[node] = status.last_log
 
 
-def leadership_changes(window: Window, blind_spots: ObservationGaps) -> LeadershipChanges:
+def leadership_changes(window: Window, observation_gaps: ObservationGaps) -> LeadershipChanges:
     """Return the failovers and other leadership changes of a drill."""
-    return _Tracker(window, blind_spots).run()
+    return _Tracker(window, observation_gaps).run()
 
 
 class _Tracker:
     """Tracks the leader of every Raft group through the events of a drill."""
 
-    def __init__(self, window: Window, blind_spots: ObservationGaps) -> None:
+    def __init__(self, window: Window, observation_gaps: ObservationGaps) -> None:
         self._window = window
-        self._blind_spots = blind_spots
-        self._found = LeadershipChanges()
+        self._observation_gaps = observation_gaps
+        self._changes = LeadershipChanges()
         self._coming = list(departures(window))
         self._pending: list[_PendingFailover] = []
         self._agreeing: list[int] = []
@@ -258,17 +265,17 @@ class _Tracker:
                 self._agree(event, after)
             elif isinstance(event, ev.NodeExited | ev.NodeFound | ev.FaultIntent):
                 self._count_voters(after)
-        for one in self._pending:
-            end = self._last_seen_leaderless(one.departure)
-            if not self._went_on(one, end):
-                self._close(one, end)
-        self._found.failovers.sort(key=lambda f: (f.counted_from.lo, f.t or 0.0, f.group))
-        return self._found
+        for pending in self._pending:
+            end = self._last_seen_leaderless(pending.departure)
+            if not self._retained(pending, end):
+                self._close(pending, end)
+        self._changes.failovers.sort(key=lambda f: (f.counted_from.lo, f.t or 0.0, f.group))
+        return self._changes
 
     def _start_from(self, before: ClusterState) -> None:
         for group, claims in before.claims.items():
             term = max(claims)
-            node = max(reversed(claims[term]), key=lambda one: before.vote(one, term))
+            node = max(reversed(claims[term]), key=lambda claimant: before.vote(claimant, term))
             self._leaders[group] = (node, term)
             if before.process_state(node) is not ProcessState.ALIVE:
                 self._left.add((node, group))
@@ -279,25 +286,25 @@ class _Tracker:
         for group in cluster_state.groups:
             status = cluster_state.status(node, group)
             if status is None or status.role is None:
-                self._found.unknown.append((node, group))
+                self._changes.unknown.append((node, group))
         groups = cluster_state.groups if cluster_state.leaderless else departure.leads
         left = NodeLeft(node, tuple(sorted(groups)), departure.isolated)
-        self._found.departed.append(left)
+        self._changes.departed.append(left)
         for group, term in departure.leads.items():
-            if any((one.departure.node, one.group) == (node, group) for one in self._pending):
+            if any((other.departure.node, other.group) == (node, group) for other in self._pending):
                 continue  # an earlier pause or partition already started this failover
-            one = _PendingFailover(departure, group, term)
+            pending = _PendingFailover(departure, group, term)
             for name in cluster_state.nodes:
-                one.note(name, cluster_state.status(name, group))
-            self._pending.append(one)
+                pending.note(name, cluster_state.status(name, group))
+            self._pending.append(pending)
             self._leaders[group] = (node, term)
             self._left.add((node, group))
 
     def _seen(self, event: ev.StatusSeen, before: ClusterState) -> None:
         for group, status in event.groups.items():
-            for one in self._pending:
-                if one.group == group:
-                    one.note(event.node, status)
+            for pending in self._pending:
+                if pending.group == group:
+                    pending.note(event.node, status)
             if status.role is Role.LEADER and status.term is not None:
                 self._claim(event, group, status.term, before)
 
@@ -307,9 +314,9 @@ class _Tracker:
             self._left.discard((old, group))
             return  # the leader is unchanged
         vote, old_vote = before.vote(event.node, term), before.vote(old, old_term)
-        for one in [one for one in self._pending if one.group == group]:
-            if self._decided(one, event, term, before):
-                self._pending.remove(one)
+        for pending in [other for other in self._pending if other.group == group]:
+            if self._decided(pending, event, term, before):
+                self._pending.remove(pending)
         if vote < old_vote or (vote == old_vote and event.node != old):
             return
         untouched = (old, group) not in self._left and (
@@ -323,46 +330,51 @@ class _Tracker:
 
     def _is_departing(self, event: ev.StatusSeen, group: str) -> bool:
         """Return whether this status comes from a leader whose failover is still pending."""
-        return any(one.group == group and one.departure.node == event.node for one in self._pending)
+        return any(
+            pending.group == group and pending.departure.node == event.node
+            for pending in self._pending
+        )
 
     def _outvoted(self, event: ev.StatusSeen, group: str, term: int) -> bool:
         """Reassign a failover to a higher vote in the same term that came before nodes agreed."""
         for position in self._agreeing:
-            failover = self._found.failovers[position]
+            failover = self._changes.failovers[position]
             if (failover.group, failover.new_term) == (group, term):
-                self._found.failovers[position] = replace(failover, new_leader=event.node)
+                self._changes.failovers[position] = replace(failover, new_leader=event.node)
                 return True
         return False
 
     def _decided(
-        self, one: _PendingFailover, event: ev.StatusSeen, term: int, before: ClusterState
+        self, pending: _PendingFailover, event: ev.StatusSeen, term: int, before: ClusterState
     ) -> bool:
-        departure, gone = one.departure, one.departure.gone
+        departure, gone = pending.departure, pending.departure.gone
         if event.node == departure.node:
-            back = departure.is_back(event) or (departure.restart_unseen and term > one.term)
-            if back and departure.isolated and self._already_replaced(one, event):
+            back = departure.is_back(event) or (departure.restart_unseen and term > pending.term)
+            if back and departure.isolated and self._already_replaced(pending, event):
                 return False
-            if back and term >= one.term and not self._went_on(one, event.since):
-                self._found.failovers.append(self._returned(one, event, term))
-            return back and term >= one.term
-        if before.vote(event.node, term) <= before.vote(departure.node, one.term):
+            if back and term >= pending.term and not self._retained(pending, event.since):
+                self._changes.failovers.append(self._returned(pending, event, term))
+            return back and term >= pending.term
+        if before.vote(event.node, term) <= before.vote(departure.node, pending.term):
             return False
-        earliest = self._earliest_election(one, event, term)
+        earliest = self._earliest_election(pending, event, term)
         elected = Interval(earliest, event.t).minus(gone)
         if departure.cause == LOST:  # it may have remained leader until just before the election
             elected = Interval(0.0, elected.hi)
         timing = self._cluster_timing
-        self._agreeing.append(len(self._found.failovers))
-        self._found.failovers.append(
+        self._agreeing.append(len(self._changes.failovers))
+        self._changes.failovers.append(
             replace(
-                self._record(one, Outcome.ELECTED),
+                self._record(pending, Outcome.ELECTED),
                 elected=elected,
                 agreed=Interval(elected.lo, float("inf")),
                 new_leader=event.node,
                 new_term=term,
-                unseen=departure.unseen or self._may_have_moved_unseen(one, event, term),
-                predicted=self._predicted(term - one.term, one, event.t),
-                elections=timing.elections(term - one.term) if timing else max(1, term - one.term),
+                unseen=departure.unseen or self._may_have_moved_unseen(pending, event, term),
+                predicted=self._predicted(term - pending.term, pending, event.t),
+                elections=timing.elections(term - pending.term)
+                if timing
+                else max(1, term - pending.term),
                 t=event.t,
                 unobserved=earliest < event.since
                 or event.t - event.since > _POLL_GAP
@@ -371,82 +383,88 @@ class _Tracker:
         )
         return True
 
-    def _already_replaced(self, one: _PendingFailover, event: ev.StatusSeen) -> bool:
+    def _already_replaced(self, pending: _PendingFailover, event: ev.StatusSeen) -> bool:
         """Return whether a successor that is observed only later may have been elected by now."""
         return any(
-            view.group == one.group
+            view.group == pending.group
             and view.node != event.node
             and view.status.role is Role.LEADER
-            and (view.status.term or 0) > one.term
+            and (view.status.term or 0) > pending.term
             and view.since < event.t - _POLL_GAP
             for view in self._window.views_from(event.t)
         )
 
-    def _earliest_election(self, one: _PendingFailover, event: ev.StatusSeen, term: int) -> float:
+    def _earliest_election(
+        self, pending: _PendingFailover, event: ev.StatusSeen, term: int
+    ) -> float:
         """Return the earliest time at which a first, possibly unobserved, successor was elected."""
         gaps = self._holes
-        if term > one.term + 1:
-            nodes = self._blind_spots.nodes
-            others = nodes.keys() - {event.node, one.departure.node}
+        if term > pending.term + 1:
+            nodes = self._observation_gaps.nodes
+            others = nodes.keys() - {event.node, pending.departure.node}
             gaps = [
                 *gaps,
-                *self._blind_spots.stalls(_POLL_GAP),
+                *self._observation_gaps.stalls(_POLL_GAP),
                 *(span for name in others for span in nodes[name]),
             ]
-        return min([event.since, *(lo for lo, _ in within(gaps, one.departure.gone.lo, event.t))])
+        return min(
+            [event.since, *(lo for lo, _ in within(gaps, pending.departure.gone.lo, event.t))]
+        )
 
-    def _went_on(self, one: _PendingFailover, until: float) -> bool:
+    def _retained(self, pending: _PendingFailover, until: float) -> bool:
         """Return whether a partitioned leader was allowed to keep its role, and record it if so.
 
         A leader that cannot reach the DCS normally steps down, and is then not retained.
         """
-        departure, timing = one.departure, self._cluster_timing
-        cut = departure.isolated and departure.cause not in FREEZING and not one.gave_up
+        departure, timing = pending.departure, self._cluster_timing
+        cut = departure.isolated and departure.cause not in FREEZING and not pending.gave_up
         if not (cut and timing and self._window.after.votes.may_keep(departure.cause)):
             return False
         end = until if departure.back is None else departure.back
         if end - departure.gone.hi <= timing.reaction:
             return False
-        self._found.went_on.append(
-            WentOn(departure.node, one.group, departure.cause, departure.gone.hi)
+        self._changes.retained.append(
+            RetainedLeader(departure.node, pending.group, departure.cause, departure.gone.hi)
         )
         return True
 
-    def _returned(self, one: _PendingFailover, event: ev.StatusSeen, term: int) -> Failover:
+    def _returned(self, pending: _PendingFailover, event: ev.StatusSeen, term: int) -> Failover:
         """Return the failover of a departed leader that is leader again without a successor."""
-        departure, gone = one.departure, one.departure.gone
-        predicted = self._predicted(term - one.term, one, event.t)
+        departure, gone = pending.departure, pending.departure.gone
+        predicted = self._predicted(term - pending.term, pending, event.t)
         away = (event.since if departure.back is None else departure.back) - gone.hi
-        unseen = {*overlapping(self._blind_spots.nodes, gone.lo, event.t)} - {departure.node}
+        unseen = {*overlapping(self._observation_gaps.nodes, gone.lo, event.t)} - {departure.node}
         hidden = bool(unseen or within(self._holes, gone.lo, event.t))
-        if one.out_of_quorum:
-            unobserved = hidden and term > one.term + 1
-            return replace(self._record(one, Outcome.NO_QUORUM), unobserved=unobserved)
+        if pending.out_of_quorum:
+            unobserved = hidden and term > pending.term + 1
+            return replace(self._record(pending, Outcome.NO_QUORUM), unobserved=unobserved)
         longest = predicted.hi if predicted else reaction_of(None)
         if away <= longest or hidden:
             # An isolated leader learns of a successor only later, so its term proves nothing.
-            unobserved = hidden and (term > one.term or departure.isolated)
-            return replace(self._record(one, Outcome.NOT_EXERCISED), unobserved=unobserved)
+            unobserved = hidden and (term > pending.term or departure.isolated)
+            return replace(self._record(pending, Outcome.NOT_EXERCISED), unobserved=unobserved)
         elected = Interval(away, float("inf"))
-        return replace(self._record(one, Outcome.CENSORED), elected=elected, predicted=predicted)
+        return replace(
+            self._record(pending, Outcome.CENSORED), elected=elected, predicted=predicted
+        )
 
     def _may_have_moved_unseen(
-        self, one: _PendingFailover, event: ev.StatusSeen, term: int
+        self, pending: _PendingFailover, event: ev.StatusSeen, term: int
     ) -> bool:
         """Return whether an observation gap may hide an intermediate leader or earlier election."""
-        gone = one.departure.gone
-        unseen = overlapping(self._blind_spots.nodes, gone.lo, event.t)
-        if term > one.term + 1 and {*unseen} - {event.node, one.departure.node}:
+        gone = pending.departure.gone
+        unseen = overlapping(self._observation_gaps.nodes, gone.lo, event.t)
+        if term > pending.term + 1 and {*unseen} - {event.node, pending.departure.node}:
             return True
         return event.since < gone.lo and event.node in unseen
 
-    def _record(self, one: _PendingFailover, outcome: Outcome) -> Failover:
-        departure = one.departure
+    def _record(self, pending: _PendingFailover, outcome: Outcome) -> Failover:
+        departure = pending.departure
         return Failover(
             victim=departure.node,
-            group=one.group,
+            group=pending.group,
             cause=departure.cause,
-            old_term=one.term,
+            old_term=pending.term,
             outcome=outcome,
             counted_from=departure.gone,
             unseen=departure.unseen,
@@ -458,23 +476,23 @@ class _Tracker:
     ) -> None:
         term = event.groups[group].term or old[1]
         if event.node != old[0]:
-            if self._replaced_without_a_process(event, group, old, before):
+            if self._replaced_after_process_kill(event, group, old, before):
                 return
             at = Interval(event.since, event.t)
-            self._found.deposed.append(Deposed(group, old[0], event.node, at))
+            self._changes.deposed.append(Deposed(group, old[0], event.node, at))
         reaction = reaction_of(self._cluster_timing)
         if self._window.strained(event.since, old[0], event.node, after=reaction):
             return
         since = event.since - reaction
-        unseen = overlapping(self._blind_spots.nodes, since, event.t)
+        unseen = overlapping(self._observation_gaps.nodes, since, event.t)
         if old[0] in unseen and event.node != old[0]:
             self._taken_over_unseen(event, group, old, since, before)
             return
         returned = [a for a in self._window.returns if a.back <= event.t]
         names = tuple(sorted({absence.node for absence in returned}))
         cause = f"{returned[-1].kind} of {returned[-1].node}" if returned else ""
-        storeless = any(lo < event.t and hi > since for lo, hi in self._window.storeless)
-        self._found.moves.append(
+        dcs_leaderless = any(lo < event.t and hi > since for lo, hi in self._window.dcs_leaderless)
+        self._changes.moves.append(
             Move(
                 group=group,
                 old=old[0],
@@ -485,11 +503,11 @@ class _Tracker:
                 returned=names,
                 cause=cause,
                 unseen=tuple(unseen),
-                storeless=storeless,
+                dcs_leaderless=dcs_leaderless,
             )
         )
 
-    def _replaced_without_a_process(
+    def _replaced_after_process_kill(
         self, event: ev.StatusSeen, group: str, old: tuple[str, int], before: ClusterState
     ) -> bool:
         """Record a failover if one of the old leader's processes was killed. Return whether so."""
@@ -513,7 +531,9 @@ class _Tracker:
     ) -> None:
         """Record a failover for a leader that was replaced while it was not responding."""
         node, term = old
-        lo = next(lo for lo, hi in self._blind_spots.nodes[node] if lo < event.t and since < hi)
+        lo = next(
+            lo for lo, hi in self._observation_gaps.nodes[node] if lo < event.t and since < hi
+        )
         missed = [e.t for e in self._window.of(ev.StatusMissed) if e.node == node and e.t >= lo]
         gone = Interval(lo, min(missed[0] if missed else lo, event.t))
         departure = Departure(node, lo, gone, LOST, unseen=True)
@@ -526,57 +546,59 @@ class _Tracker:
 
     def _agree(self, event: ev.StatusSeen, after: ClusterState) -> None:
         for position in list(self._agreeing):
-            failover = self._found.failovers[position]
+            failover = self._changes.failovers[position]
             leader = after.leader(failover.group)
             if leader is None or leader.term < (failover.new_term or 0):
                 continue
             if leader.node == failover.new_leader and leader.term == failover.new_term:
                 agreed = Interval(event.since, event.t).minus(failover.counted_from)
-                self._found.failovers[position] = replace(failover, agreed=agreed)
+                self._changes.failovers[position] = replace(failover, agreed=agreed)
             self._agreeing.remove(position)
 
     def _count_voters(self, after: ClusterState) -> None:
-        for one in self._pending:
-            one.out_of_quorum = one.out_of_quorum or not _can_elect(after, one)
+        for pending in self._pending:
+            pending.out_of_quorum = pending.out_of_quorum or not _can_elect(after, pending)
 
     def _last_seen_leaderless(self, departure: Departure) -> float:
         """Return until when the Raft group was observed to have no leader.
 
         If the old leader was restarted unobserved, it may have been leader again since that start.
         """
-        node, unseen = departure.node, self._blind_spots
+        node, unseen = departure.node, self._observation_gaps
         started = [e.t for e in self._window.of(ev.NodeStartIntent) if e.node == node]
         back = [t for t in started if t >= departure.gone.lo and unseen.at_end(node)]
         holes = [lo for lo, _ in within(self._holes, departure.gone.lo, self._window.end)]
         return min([unseen.last_full_view(but=node), *back, *holes])
 
-    def _close(self, one: _PendingFailover, end: float) -> None:
+    def _close(self, pending: _PendingFailover, end: float) -> None:
         """Record a failover that was still incomplete when the survivors were last observed."""
-        gone = one.departure.gone
-        outcome = Outcome.NO_QUORUM if one.out_of_quorum else Outcome.CENSORED
+        gone = pending.departure.gone
+        outcome = Outcome.NO_QUORUM if pending.out_of_quorum else Outcome.CENSORED
         elections = (
             1 if end >= self._window.end else 2
         )  # an unobserved first election may have failed
-        self._found.failovers.append(
+        self._changes.failovers.append(
             replace(
-                self._record(one, outcome),
+                self._record(pending, outcome),
                 elected=Interval(max(0.0, end - gone.hi), float("inf")),
-                predicted=self._predicted(elections, one, end),
+                predicted=self._predicted(elections, pending, end),
                 unobserved=end < self._window.end,
             )
         )
 
-    def _predicted(self, elections: int, one: _PendingFailover, until: float) -> Interval | None:
+    def _predicted(
+        self, elections: int, pending: _PendingFailover, until: float
+    ) -> Interval | None:
         """Return the expected range, extended by any delay in the DCS's own election."""
-        timing, gone = self._cluster_timing, one.departure.gone.hi
+        timing, gone = self._cluster_timing, pending.departure.gone.hi
         if timing is None:
             return None
         predicted = timing.predict(
             timing.elections(elections),
-            survivors_behind=one.one_is_behind,
-            asked_to_stop=one.departure.cause in {"stop", PROCESS_KILL},
-            still_heard=one.departure.cause == "partition-in",
-            silent=one.departure.isolated,
+            survivors_behind=pending.survivor_lags,
+            asked_to_stop=pending.departure.cause in {"stop", PROCESS_KILL},
+            still_heard=pending.departure.cause == "partition-in",
+            silent=pending.departure.isolated,
         )
         if timing.store_within is None:
             return predicted
@@ -591,8 +613,8 @@ def _led_by(cluster_state: ClusterState, node: str) -> dict[str, int]:
     A group is omitted if another node has claimed leadership with a higher vote.
     """
     led = {}
-    for group, sight in cluster_state.node(node).groups.items():
-        term, role = sight.status.term, sight.status.role
+    for group, observation in cluster_state.node(node).groups.items():
+        term, role = observation.status.term, observation.status.role
         claims = cluster_state.claims.get(group, {}).items()
         votes = [cluster_state.vote(name, claimed) for claimed, names in claims for name in names]
         if role is not Role.LEADER or term is None:
@@ -602,21 +624,21 @@ def _led_by(cluster_state: ClusterState, node: str) -> dict[str, int]:
     return led
 
 
-def _can_elect(cluster_state: ClusterState, one: _PendingFailover) -> bool:
+def _can_elect(cluster_state: ClusterState, pending: _PendingFailover) -> bool:
     """Return whether every voter set has a quorum of nodes that are not known to be absent."""
-    sets = _voter_sets(cluster_state, one.group)
+    sets = _voter_sets(cluster_state, pending.group)
     up = {
         name for name, node in cluster_state.nodes.items() if node.process is not ProcessState.DOWN
     }
-    up -= {*cluster_state.isolated, one.departure.node}
+    up -= {*cluster_state.isolated, pending.departure.node}
     to_lead = cluster_state.votes.to_lead
     return all(len(up & set(voters)) >= to_lead(len(voters)) for voters in sets if voters)
 
 
 def _voter_sets(cluster_state: ClusterState, group: str) -> tuple[tuple[str, ...], ...]:
     shown = [
-        sight.status.voters
+        observation.status.voters
         for node in cluster_state.nodes.values()
-        if (sight := node.groups.get(group)) is not None and sight.status.voters
+        if (observation := node.groups.get(group)) is not None and observation.status.voters
     ]
     return shown[0] if shown else (tuple(sorted(cluster_state.nodes)),)

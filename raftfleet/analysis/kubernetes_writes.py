@@ -45,16 +45,18 @@ def applied_changes(window: Window) -> Iterator[AppliedChanges]:
     for event in window.of(ev.ChangeApplied):
         servers.setdefault(event.server, []).append(event)
     nodes = window.after.nodes
-    for server in sorted(servers, key=lambda one: (one in nodes, one)):
+    for server in sorted(servers, key=lambda name: (name in nodes, name)):
         sent = sorted(servers[server], key=lambda event: event.sent)
-        spells = list(_spells(sent, window.end))
+        spells = list(_failure_periods(sent, window.end))
         failed, recovered, reason = max(spells, default=(None, True, ""), key=_length)
         took = [event.t - event.sent for event in sent if not event.reason]
         of_all, slowest = server not in nodes, max(took, default=None)
         yield AppliedChanges(server, of_all, failed, recovered, reason, slowest)
 
 
-def _spells(sent: Sequence[ev.ChangeApplied], end: float) -> Iterator[tuple[Interval, bool, str]]:
+def _failure_periods(
+    sent: Sequence[ev.ChangeApplied], end: float
+) -> Iterator[tuple[Interval, bool, str]]:
     """Yield the duration of each period of failures, whether it ended, and its first error."""
     good, failures = sent[0].sent, []
     for event in sent:

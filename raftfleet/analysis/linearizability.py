@@ -93,8 +93,15 @@ def first_unexplained(
         UndecidedError: The search needs more than ``most`` states.
     """
     most = most or MOST_STATES
-    answered = sorted((one for one in operations if one.ended < math.inf), key=attrgetter("began"))
-    lost = [one for one in operations if one.ended == math.inf and one.kind is not Kind.READ]
+    answered = sorted(
+        (operation for operation in operations if operation.ended < math.inf),
+        key=attrgetter("began"),
+    )
+    lost = [
+        operation
+        for operation in operations
+        if operation.ended == math.inf and operation.kind is not Kind.READ
+    ]
     start = _State(0, 0, 0, None)
     stack, seen, best = [start], {start}, (-1, start)
     while stack:
@@ -102,7 +109,9 @@ def first_unexplained(
         possible = _possible(answered, state)
         if not possible:
             return None
-        best = max(best, (state.first + state.later.bit_count(), state), key=lambda one: one[0])
+        best = max(
+            best, (state.first + state.later.bit_count(), state), key=lambda candidate: candidate[0]
+        )
         for following in _next(answered, lost, state, possible):
             if following not in seen:
                 if len(seen) == most:
@@ -116,15 +125,15 @@ def first_unexplained(
 
 def _possible(answered: Sequence[Operation], state: _State) -> list[int]:
     """Return the indices of the remaining operations that no other remaining one precedes."""
-    found, until = [], math.inf
+    candidates, until = [], math.inf
     for place in range(state.first, len(answered)):
-        one = answered[place]
-        if one.began > until:
+        operation = answered[place]
+        if operation.began > until:
             break
         if not state.later >> (place - state.first) & 1:
-            found.append(place)
-            until = min(until, one.ended)
-    return found
+            candidates.append(place)
+            until = min(until, operation.ended)
+    return candidates
 
 
 def _next(
@@ -142,9 +151,9 @@ def _next(
         if fits:
             fitting.append((place, value))
     until = min(answered[place].ended for place in possible)
-    for number, one in enumerate(lost):
-        if one.began <= until and not state.used >> number & 1:
-            fits, value = one.after(state.value)
+    for number, operation in enumerate(lost):
+        if operation.began <= until and not state.used >> number & 1:
+            fits, value = operation.after(state.value)
             if fits and value != state.value:
                 yield state._replace(used=state.used | 1 << number, value=value)
     for place, value in reversed(fitting):

@@ -5,9 +5,10 @@ from __future__ import annotations
 import math
 from bisect import bisect_left, bisect_right
 from itertools import islice
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
+from raftfleet.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -42,7 +43,7 @@ SILENT = "its log contains only warnings and errors"
 HINT_SILENT = "set the log level of the nodes to info"
 
 
-class LogGap(NamedTuple):
+class LogGap(Record, frozen=True):
     """The reason why a log cannot serve as evidence, and the next action."""
 
     text: str
@@ -83,8 +84,8 @@ class LogEvidence:
         Return false if no node has any line, because the logs may then simply be elsewhere.
         """
         tallies, lines = self._journal.of(ev.LogTally), self._journal.of(ev.LogLine)
-        written = {(one.node, one.level) for one in tallies}
-        written |= {(one.node, one.level) for one in lines}
+        written = {(tally.node, tally.level) for tally in tallies}
+        written |= {(line.node, line.level) for line in lines}
         return bool(written) and (node, "INFO") not in written
 
     def recovered(self, node: str, last: float, t: float) -> bool:

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from .spans import TimeSpan
     from .window import Window
 
-__all__ = ["LogLines", "log_lines", "troubles"]
+__all__ = ["LogLines", "fault_periods", "log_lines"]
 
 _SEVERE = {"ERROR", "WARN"}
 _DISK_FULL = "no space left on device"
@@ -55,9 +55,9 @@ class LogLines(Record, frozen=True):
         return not self.is_defect and (noted or bool(self.unexpected))
 
     @property
-    def tell_of_full_disk(self) -> bool:
+    def report_full_disk(self) -> bool:
         """Whether the lines report a full disk."""
-        return _tells_of_full_disk(self.tally)
+        return _reports_full_disk(self.tally)
 
     def __str__(self) -> str:
         """Return the node, the number of lines, an example and its explanation."""
@@ -76,7 +76,7 @@ def log_lines(window: Window) -> Iterator[LogLines]:
     rules = {rule.name: rule for rule in window.cluster.log_rules} if window.cluster else {}
     filled = any(fault.kind == "fill-disk" for fault in window.faults)
     for tally in window.logs:
-        if not isinstance(tally, ev.LogTally) or (filled and _tells_of_full_disk(tally)):
+        if not isinstance(tally, ev.LogTally) or (filled and _reports_full_disk(tally)):
             continue
         rule = rules.get(tally.rule)
         bursts = _within(window, tally.spells)
@@ -87,7 +87,7 @@ def log_lines(window: Window) -> Iterator[LogLines]:
             unexpected = "no log rule matches it"
         elif rule is not None and rule.during and rule.judge is not LogVerdict.PROBLEM:
             about = _concerned(rule, tally)
-            if left := _outside(bursts, troubles(window, about)):
+            if left := _outside(bursts, fault_periods(window, about)):
                 bursts = left
                 whom = tally.peer or tally.node
                 unexpected = (
@@ -98,34 +98,34 @@ def log_lines(window: Window) -> Iterator[LogLines]:
         yield LogLines(tally, rule, tuple(bursts), unexpected)
 
 
-def _tells_of_full_disk(tally: ev.LogTally) -> bool:
-    return any(_DISK_FULL in one.lower() for one in (tally.template, *tally.examples))
+def _reports_full_disk(tally: ev.LogTally) -> bool:
+    return any(_DISK_FULL in text.lower() for text in (tally.template, *tally.examples))
 
 
 def _within(window: Window, bursts: Iterable[LineBurst]) -> list[LineBurst]:
     """Clip bursts of lines to the drill. Bursts without usable timestamps are kept."""
-    found = []
+    clipped = []
     for burst in bursts:
         first, last = max(burst.first, window.start), min(burst.last, window.end)
         if burst.first < 0:
-            found.append(burst)
+            clipped.append(burst)
         elif first <= last:
-            found.append(LineBurst(first, last, burst.count))
-    return found
+            clipped.append(LineBurst(first, last, burst.count))
+    return clipped
 
 
 def _outside(bursts: Iterable[LineBurst], spans: Sequence[TimeSpan]) -> list[LineBurst]:
     """Return the parts of bursts outside the spans. Undated bursts count as inside any span."""
     if not spans:
         return list(bursts)
-    found = []
+    uncovered = []
     for burst in bursts:
         covered = next((hi for lo, hi in spans if lo <= burst.first <= hi), None)
         if burst.first >= 0 and covered is None:
-            found.append(burst)
+            uncovered.append(burst)
         elif covered is not None and covered < burst.last:
-            found.append(LineBurst(covered, burst.last, burst.count))
-    return found
+            uncovered.append(LineBurst(covered, burst.last, burst.count))
+    return uncovered
 
 
 def _concerned(rule: LogRule, tally: ev.LogTally) -> set[str]:
@@ -136,8 +136,14 @@ def _concerned(rule: LogRule, tally: ev.LogTally) -> set[str]:
     return {tally.node, tally.peer}
 
 
-def troubles(window: Window, nodes: Collection[str] = ()) -> list[TimeSpan]:
+def fault_periods(window: Window, nodes: Collection[str] = ()) -> list[TimeSpan]:
     """Return the padded periods in which these nodes, or any nodes, were absent or degraded."""
-    spans = [(one.lo, one.hi) for one in window.absences if not nodes or one.node in nodes]
-    spans += [(one.lo, one.hi) for one in window.strains if not nodes or {*nodes} & {*one.targets}]
+    spans = [
+        (absence.lo, absence.hi)
+        for absence in window.absences
+        if not nodes or absence.node in nodes
+    ]
+    spans += [
+        (fault.lo, fault.hi) for fault in window.strains if not nodes or {*nodes} & {*fault.targets}
+    ]
     return joined((lo - _BEFORE, hi + _AFTER) for lo, hi in spans)

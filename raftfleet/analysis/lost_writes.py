@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from msgspec import field
 
@@ -30,7 +30,7 @@ _SHOWN = 3
 _UNKNOWN_VALUES = "holds values that no client wrote"
 
 
-class StoreDefect(NamedTuple):
+class StoreDefect(Record, frozen=True):
     """A defect in one node's local data. ``lost`` counts the missing write operations."""
 
     node: str
@@ -64,17 +64,17 @@ class StoresChecked(Record):
     @property
     def allowed(self) -> list[FailoverLoss]:
         """The failover losses that are within the configuration's limit."""
-        return [one for one in self.failovers if one.allowed]
+        return [loss for loss in self.failovers if loss.allowed]
 
     @property
     def lost_as_configured(self) -> int:
         """The number of lost writes that the configuration allows."""
-        return sum(one.count for one in self.allowed)
+        return sum(loss.count for loss in self.allowed)
 
     @property
     def beyond_limit(self) -> list[FailoverLoss]:
         """The failover losses that exceed the configuration's limit."""
-        return [one for one in self.failovers if not one.allowed]
+        return [loss for loss in self.failovers if not loss.allowed]
 
 
 def check_stores(
@@ -87,12 +87,12 @@ def check_stores(
     """Compare each node's data, as read while writes were stopped, with the earlier writes."""
     checked = StoresChecked()
     excused: set[tuple[int, str]] = set()
-    once: dict[str, int] = {}
+    last_read: dict[str, int] = {}
     gone: dict[tuple[str, str], ev.WriteEnded] = {}
     lost: dict[str, set[tuple[str, str]]] = {}
     for read_round in read:
         stores = read_round.usable_with_partial
-        missing = {name: _missing(store, history, once) for name, store in stores.items()}
+        missing = {name: _missing(store, history, last_read) for name, store in stores.items()}
         everywhere = _missing_everywhere(read_round, missing)
         gone |= {
             (write.key, write.value): write for writes in everywhere.values() for write in writes
@@ -106,7 +106,9 @@ def check_stores(
         }
         for name, store in sorted(stores.items()):
             unexplained = {k: writes for k, writes in missing[name].items() if k not in explained}
-            wrong = list(_wrong(store, history, once, read_round.ended, explained, unexplained))
+            wrong = list(
+                _wrong(store, history, last_read, read_round.ended, explained, unexplained)
+            )
             if wrong and name in read_round.catching_up:
                 excused.add((read_round.number, name))
                 continue
@@ -119,7 +121,7 @@ def check_stores(
                 checked.lost[name] = max(checked.lost.get(name, 0), count)
             known = {(defect.node, defect.kind) for defect in checked.defects}
             checked.defects += [defect for defect in wrong if (name, defect.kind) not in known]
-        _remember(once, read_round, history)
+        _remember(last_read, read_round, history)
     recovered = history.recovered(last_values(read)) if gone or losses.takeovers else []
     counted = {identity for identities in lost.values() for identity in identities}
     allowed = [write for identity, write in gone.items() if identity not in counted]
@@ -134,7 +136,9 @@ def check_stores(
                 checked.defects.append(_overwritten_defect(takeover, len(more)))
     if hidden:
         checked.lost = {name: checked.lost.get(name, 0) + hidden for name in lost}
-    checked.not_read = nodes_not_read(window, read, lambda one, name: (one.number, name) in excused)
+    checked.not_read = nodes_not_read(
+        window, read, lambda read_round, name: (read_round.number, name) in excused
+    )
     checked.digests_skipped = _digests_skipped(read)
     return checked
 
@@ -179,42 +183,44 @@ def _missing_everywhere(
 
 
 def _missing(
-    store: ev.StoreRead, history: WriteHistory, once: dict[str, int]
+    store: ev.StoreRead, history: WriteHistory, last_read: dict[str, int]
 ) -> dict[str, list[ev.WriteEnded]]:
     """Return the writes that are missing from one node's data, by key."""
-    found = {key: list(history.acknowledged(key, -1, store.sent)) for key in store.lacks.examples}
+    missing = {key: list(history.acknowledged(key, -1, store.sent)) for key in store.lacks.examples}
     for key, value in store.values.items():
         position = history.position(key, value)
         if value is None or position is not None:
-            have, read = -1 if position is None else position, once.get(key, -1)
-            found[key] = list(history.acknowledged(key, have, store.sent, read=read))
-    return {key: writes for key, writes in found.items() if writes}
+            have, read = -1 if position is None else position, last_read.get(key, -1)
+            missing[key] = list(history.acknowledged(key, have, store.sent, read=read))
+    return {key: writes for key, writes in missing.items() if writes}
 
 
 def _wrong(
     store: ev.StoreRead,
     history: WriteHistory,
-    once: dict[str, int],
+    last_read: dict[str, int],
     t: float,
     lost_everywhere: Collection[str],
     missing: Mapping[str, list[ev.WriteEnded]],
 ) -> Iterator[StoreDefect]:
     """Yield each kind of defect in one node's data, excluding losses that failovers explain."""
     name = store.node
-    lacks = [key for key in store.lacks.examples if key not in lost_everywhere]
-    if count := store.lacks.count - len(store.lacks.examples) + len(lacks):
-        some = _name_a_few(lacks, count)
+    missing_keys = [key for key in store.lacks.examples if key not in lost_everywhere]
+    if count := store.lacks.count - len(store.lacks.examples) + len(missing_keys):
+        some = _examples(missing_keys, count)
         text = f"the local data of {name} is missing {count} of {store.asked} acknowledged writes: {some}"
         yield StoreDefect(name, "lacks", text, t, count)
-    found: dict[str, list[str]] = {}
+    keys_by_kind: dict[str, list[str]] = {}
     for key, value in sorted(store.values.items()):
         if key in lost_everywhere:
             continue
-        kind = _what_is_wrong(key, value, history, history.last_acknowledged(key, store.sent), once)
+        kind = _what_is_wrong(
+            key, value, history, history.last_acknowledged(key, store.sent), last_read
+        )
         if kind:
-            found.setdefault(kind, []).append(key)
-    for kind, keys in found.items():
-        text = f"the local data of {name} {kind}: {_name_a_few(keys, len(keys))}"
+            keys_by_kind.setdefault(kind, []).append(key)
+    for kind, keys in keys_by_kind.items():
+        text = f"the local data of {name} {kind}: {_examples(keys, len(keys))}"
         count = sum(len(missing.get(key, ())) for key in keys)
         if count > len(keys):
             text += f" ({count} writes)"
@@ -226,7 +232,7 @@ def _what_is_wrong(
     value: str | None,
     history: WriteHistory,
     last_acknowledged: int | None,
-    once: dict[str, int],
+    last_read: dict[str, int],
 ) -> str:
     position = history.position(key, value)
     if value is not None and position is None and history.knows(key):
@@ -234,20 +240,20 @@ def _what_is_wrong(
     have = -1 if position is None else position
     if last_acknowledged is not None and have < last_acknowledged:
         return "is missing acknowledged writes"
-    if have < once.get(key, -1):
+    if have < last_read.get(key, -1):
         return "is missing values that were read earlier"
     return ""
 
 
-def _remember(once: dict[str, int], one: ReadRound, history: WriteHistory) -> None:
-    for store in (*one.stores.values(), *one.partial.values()):
+def _remember(last_read: dict[str, int], read_round: ReadRound, history: WriteHistory) -> None:
+    for store in (*read_round.stores.values(), *read_round.partial.values()):
         for key, value in store.values.items():
             position = history.position(key, value)
             if position is not None:
-                once[key] = max(position, once.get(key, -1))
+                last_read[key] = max(position, last_read.get(key, -1))
 
 
-def _name_a_few(names: tuple[str, ...] | list[str], count: int) -> str:
+def _examples(names: tuple[str, ...] | list[str], count: int) -> str:
     shown = ", ".join(names[:_SHOWN])
     more = count - min(len(names), _SHOWN)
     return f"{shown} and {more} more" if shown and more else shown or f"{more} keys"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.agreement import behind, watermarks
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 __all__ = ["MemberChange", "Replacement", "member_changes", "replacements"]
 
 
-class MemberChange(NamedTuple):
+class MemberChange(Record, frozen=True):
     """The period from the drill's first request to change a member until it was a voter."""
 
     node: str
@@ -55,24 +55,30 @@ def member_changes(window: Window) -> Iterator[MemberChange]:
 
 def replacements(window: Window) -> list[Replacement]:
     """Return a `Replacement` for each member that the drill removed, in order."""
-    found: list[Replacement] = []
+    replaced: list[Replacement] = []
     latest: dict[str, Replacement] = {}
     marks: dict[str, dict[str, int]] = {}
     for event, _, after, _ in window.steps if window.of(ev.MemberChanged) else ():
         match event:
             case ev.MemberChanged(to=MemberState.ABSENT):
-                latest[event.node] = one = Replacement(event.node, event.at)
-                found.append(one)
+                latest[event.node] = replacement = Replacement(event.node, event.at)
+                replaced.append(replacement)
                 marks.pop(event.node, None)
             case ev.MemberChanged() if event.node in latest:
                 setattr(latest[event.node], event.to.value, event.at)
             case ev.StatusSeen() if event.node in latest:
-                one = latest[event.node]
-                if one.learner and not one.caught_up and _has_caught_up(after, event.node, marks):
-                    one.caught_up = Interval(max(event.since, one.learner.lo), event.t)
+                replacement = latest[event.node]
+                if (
+                    replacement.learner
+                    and not replacement.caught_up
+                    and _has_caught_up(after, event.node, marks)
+                ):
+                    replacement.caught_up = Interval(
+                        max(event.since, replacement.learner.lo), event.t
+                    )
             case _:
                 pass
-    return found
+    return replaced
 
 
 def _has_caught_up(

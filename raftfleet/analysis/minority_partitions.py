@@ -41,11 +41,11 @@ def times_without_majority(window: Window) -> Mapping[str, list[TimeSpan]]:
                 cut.setdefault((other, target), []).append(span)
     needed = _smallest_majority(window)
     other_drills = [(-math.inf, window.start), (window.end, math.inf)]
-    found = {}
+    periods = {}
     for node in nodes:
         others = [[*absent[o], *cut.get((node, o), ())] for o in nodes if o != node]
-        found[node] = without(_fewer_than(needed - 1, others), [*absent[node], *other_drills])
-    return found
+        periods[node] = without(_fewer_than(needed - 1, others), [*absent[node], *other_drills])
+    return periods
 
 
 def _down(window: Window, node: str) -> list[TimeSpan]:

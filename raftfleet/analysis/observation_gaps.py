@@ -53,9 +53,9 @@ class ObservationGaps:
         self._silent = _silences(window)
         self._away: _Spans = {name: [] for name in window.after.nodes}
         first = min([window.start, *(lo for spans in self._silent.values() for lo, _ in spans)])
-        for one in window.absences:
-            if one.hi > first and one.lo <= window.end:
-                self._away.setdefault(one.node, []).append((one.lo, one.hi))
+        for absence in window.absences:
+            if absence.hi > first and absence.lo <= window.end:
+                self._away.setdefault(absence.node, []).append((absence.lo, absence.hi))
 
     @cached_property
     def nodes(self) -> Mapping[str, list[TimeSpan]]:
@@ -143,16 +143,16 @@ class ObservationGaps:
         return stalls
 
     def _unexplained(self, spans: _Spans, least: float) -> _Spans:
-        return {n: longer(least, without(own, self._away[n])) for n, own in spans.items()}
+        return {n: longer(least, without(silences, self._away[n])) for n, silences in spans.items()}
 
     @cached_property
     def _silent_hosts(self) -> _Spans:
-        heard: _Spans = {}
+        sampled: _Spans = {}
         for sample in self._window.of(ev.NodeBusy):
             if sample.t - sample.since <= _SAMPLES_LATE:
-                heard.setdefault(sample.node, []).append((sample.since, sample.t))
+                sampled.setdefault(sample.node, []).append((sample.since, sample.t))
         return {
-            name: without(spans, heard[name]) if name in heard else self._unrefused(name, spans)
+            name: without(spans, sampled[name]) if name in sampled else self._unrefused(name, spans)
             for name, spans in self._silent.items()
         }
 
@@ -224,35 +224,35 @@ class ObservationGaps:
 
     def _unsent(self, via: str) -> list[TimeSpan]:
         """Return when the host of ``via``, or of a leader that it redirected to, was unreachable."""
-        found = []
+        periods = []
         for name, spans in self.hosts.items():
             for lo, hi in spans:
                 ends = [t for sent, t in self._failed.get((via, name), ()) if sent < hi and t > lo]
                 if ends or name == via:
-                    found.append((lo, max(hi, *ends, hi)))
-        return found
+                    periods.append((lo, max(hi, *ends, hi)))
+        return periods
 
     @cached_property
     def _failed(self) -> Mapping[tuple[str, str], list[TimeSpan]]:
         """The periods of the requests of failed writes, by first node and requested node."""
-        found: dict[tuple[str, str], list[TimeSpan]] = {}
+        requests: dict[tuple[str, str], list[TimeSpan]] = {}
         for write in self._window.of(ev.WriteEnded):
             if write.outcome == "ok":
                 continue
             for leg in write.legs or (WriteRequest(write.via, write.sent, write.t, write.outcome),):
-                found.setdefault((write.via, leg.via), []).append((leg.sent, leg.answered))
-        return found
+                requests.setdefault((write.via, leg.via), []).append((leg.sent, leg.answered))
+        return requests
 
 
 def _silences(window: Window) -> _Spans:
     """Return the periods in which each node was silent without being known to be down."""
-    found: _Spans = {name: [] for name in window.after.nodes}
+    silences: _Spans = {name: [] for name in window.after.nodes}
     since: dict[str, float] = {}
     ticked = window.start
     for event, before, after, _ in window.notable_steps:
         if isinstance(event, ev.CoverageSampled):
             if event.t - ticked > TICKS_LATE:  # the controller was stalled
-                for spans in found.values():
+                for spans in silences.values():
                     spans.append((ticked, event.t))
             ticked = event.t
         for name, node in after.nodes.items() if after.nodes is not before.nodes else ():
@@ -260,10 +260,10 @@ def _silences(window: Window) -> _Spans:
             if began is not None:
                 since.setdefault(name, began)
             elif name in since:
-                found.setdefault(name, []).append((since.pop(name), event.t))
+                silences.setdefault(name, []).append((since.pop(name), event.t))
     for name, began in since.items():
-        found[name].append((began, window.end))
-    return {name: longer(window.after.silence, spans) for name, spans in found.items()}
+        silences[name].append((began, window.end))
+    return {name: longer(window.after.silence, spans) for name, spans in silences.items()}
 
 
 def _silent_since(node: NodeState) -> float | None:

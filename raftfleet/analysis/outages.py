@@ -17,7 +17,7 @@ from bisect import bisect_left, bisect_right
 from functools import cached_property
 from itertools import accumulate, chain
 from operator import attrgetter, sub
-from typing import TYPE_CHECKING, NamedTuple, Self
+from typing import TYPE_CHECKING, Self
 
 from msgspec.structs import replace
 
@@ -54,7 +54,7 @@ One period is not enough: with one node left, writes are one period apart, and s
 SHORTEST_SEEN = 0.25
 """The shortest detectable outage in seconds. Any write may be this late on a busy machine."""
 
-_STORELESS = 0.5
+_DCS_LEADERLESS_MINIMUM = 0.5
 _LONG = 1.0
 """Without a failed write, a node's outage must last longer than this many seconds to count."""
 _SHORTEST = 0.1
@@ -83,7 +83,7 @@ class Outage(Record, frozen=True):
     lasted: Interval
     cause: str = ""
     ended: bool = True
-    storeless: float = 0.0
+    dcs_leaderless: float = 0.0
     gaps: tuple[TimeSpan, ...] = ()
     """The observation gaps in it, during which the cluster may or may not have accepted writes."""
     fragments: tuple[TimeSpan, ...] = ()
@@ -120,9 +120,9 @@ class Outage(Record, frozen=True):
     @property
     def store_in_words(self) -> str:
         """A phrase on how long the DCS had no leader, or "" if that was insignificant."""
-        if self.storeless < _STORELESS:
+        if self.dcs_leaderless < _DCS_LEADERLESS_MINIMUM:
             return ""
-        return f"the DCS itself had no leader for {self.storeless:.1f} s of that time"
+        return f"the DCS itself had no leader for {self.dcs_leaderless:.1f} s of that time"
 
     def overlaps(self, other: Outage) -> bool:
         """Return whether this outage and ``other`` overlap in time."""
@@ -140,29 +140,36 @@ class Writing(Record, frozen=True):
     period: float
 
 
-def outages(window: Window, blind_spots: ObservationGaps) -> list[Outage]:
+def outages(window: Window, observation_gaps: ObservationGaps) -> list[Outage]:
     """Return the outages of a drill: first those through each node, then the cluster-wide ones."""
     vias = {event.via for event in window.of(ev.WriteSkipped)}
     writers = {event.via for event in window.run.journal.of(ev.WriterStarted)}
     writes = window.writes_via
     blind = [
-        *blind_spots.stalls(shortest_seen(window) or math.inf),
-        *blind_spots.suspensions,
+        *observation_gaps.stalls(shortest_seen(window) or math.inf),
+        *observation_gaps.suspensions,
         *((hole.lo, hole.hi) for hole in window.holes),
     ]
-    unsent = {name: blind_spots.unsent(name) + blind for name in {"", *vias, *writes, *writers}}
-    nodes = {via: _ThroughNode.of(_arrived(own, unsent[via])) for via, own in writes.items()}
-    found: list[Outage] = []
+    unsent = {
+        name: observation_gaps.unsent(name) + blind for name in {"", *vias, *writes, *writers}
+    }
+    nodes = {
+        via: _ThroughNode.of(_arrived(node_writes, unsent[via]))
+        for via, node_writes in writes.items()
+    }
+    detected: list[Outage] = []
     for via in [*sorted({*vias, *writes}), ""]:
-        tried = _Tried({name: node for name, node in nodes.items() if via in {"", name}})
+        tried = _Attempts({name: node for name, node in nodes.items() if via in {"", name}})
         seen = _seen_writing(window, via, unsent)
         observed = list(_through(window, via, tried, seen))
         gaps = without(
             [(span.lo, span.hi) for span in writing(window, via)],
             [(span.lo, span.hi) for span in seen],
         )
-        found += _widened(window, via, tried, observed, gaps, blind_spots) if gaps else observed
-    return found
+        detected += (
+            _widened(window, via, tried, observed, gaps, observation_gaps) if gaps else observed
+        )
+    return detected
 
 
 def longest_bounds(outages: Iterable[Outage]) -> Interval | None:
@@ -172,7 +179,7 @@ def longest_bounds(outages: Iterable[Outage]) -> Interval | None:
 
 def shortest_seen(window: Window) -> float:
     """Return the shortest detectable cluster-wide outage in seconds, or 0 if no writer ran."""
-    periods = [one.period for one in writing(window) if one.period]
+    periods = [span.period for span in writing(window) if span.period]
     return max(SHORTEST_SEEN, PERIODS_SEEN * min(periods)) if periods else 0.0
 
 
@@ -182,7 +189,7 @@ def seen_throughout(window: Window) -> float:
     Writers slow down, for example, after a long absence of a node.
     """
     each = _written(window)
-    periods = [_period(each, (one.lo + one.hi) / 2) for one in each if one.period]
+    periods = [_period(each, (span.lo + span.hi) / 2) for span in each if span.period]
     return PERIODS_SEEN * max(periods, default=0.0)
 
 
@@ -197,7 +204,7 @@ def _written(window: Window, via: str = "") -> list[Writing]:
     The time in which a stopped writer only waits for outstanding responses does not count.
     """
     began: dict[str, ev.WriterStarted] = {}
-    found: list[Writing] = []
+    spans: list[Writing] = []
     for index, event in window.run.writer_events:
         if index > window.last:
             break
@@ -206,11 +213,11 @@ def _written(window: Window, via: str = "") -> list[Writing]:
         elif isinstance(event, ev.WriterStopped) and event.writer in began:
             first = began.pop(event.writer)
             end = min(event.t, window.last_written.get(event.writer, event.t) + first.period)
-            found.append(Writing(first.t, end, first.period))
-    found += [Writing(first.t, window.end, first.period) for first in began.values()]
+            spans.append(Writing(first.t, end, first.period))
+    spans += [Writing(first.t, window.end, first.period) for first in began.values()]
     if window.holes:
-        found += _without_recorded_start(window, via)
-    return [span for span in found if span.hi >= window.start]
+        spans += _without_recorded_start(window, via)
+    return [span for span in spans if span.hi >= window.start]
 
 
 def _without_recorded_start(window: Window, via: str) -> list[Writing]:
@@ -235,7 +242,9 @@ def _joined(spans: list[Writing]) -> list[Writing]:
     return joined
 
 
-def _through(window: Window, via: str, tried: _Tried, seen: Sequence[Writing]) -> Iterator[Outage]:
+def _through(
+    window: Window, via: str, tried: _Attempts, seen: Sequence[Writing]
+) -> Iterator[Outage]:
     """Yield the outages within the times at which writes were observed."""
     skipped = [e for e in window.of(ev.WriteSkipped) if via in {"", e.via}]
     each = [] if via else _written(window)
@@ -263,21 +272,23 @@ def _through(window: Window, via: str, tried: _Tried, seen: Sequence[Writing]) -
                 ended = position < len(points) - 2
                 cause = _cause(window, start, end)
                 lasted = tried.lasted(start, end if ended else math.inf)
-                storeless = total(within(window.storeless, start, end))
-                yield Outage(via, start, end, failed, lasted, cause, ended, storeless)
+                dcs_leaderless = total(within(window.dcs_leaderless, start, end))
+                yield Outage(via, start, end, failed, lasted, cause, ended, dcs_leaderless)
 
 
 def _widened(
     window: Window,
     via: str,
-    tried: _Tried,
+    tried: _Attempts,
     observed: Sequence[Outage],
     gaps: Sequence[TimeSpan],
-    blind_spots: ObservationGaps,
+    observation_gaps: ObservationGaps,
 ) -> list[Outage]:
     """Extend outages over observation gaps, and add the outages that the gaps could hide."""
     each, widened = _written(window, via), list[Outage]()
-    for earliest, start, end, ended in _between_acks(window, via, gaps, blind_spots.suspensions):
+    for earliest, start, end, ended in _between_acks(
+        window, via, gaps, observation_gaps.suspensions
+    ):
         overlaps = tuple(within(gaps, earliest, end))
         if not overlaps:
             continue
@@ -286,7 +297,9 @@ def _widened(
             _period(each, start), _period(each, end)
         )
         shortest = max(_LONG if via else SHORTEST_SEEN, periods)
-        slept = sum(s for (lo, hi), s in blind_spots.suspensions.items() if lo < end and hi > start)
+        slept = sum(
+            s for (lo, hi), s in observation_gaps.suspensions.items() if lo < end and hi > start
+        )
         longest = end - earliest + slept
         if not parts and longest <= shortest:
             continue
@@ -314,7 +327,7 @@ def _widened(
             ),
             cause=_cause(window, start, end) if parts or during_fault else "",
             ended=ended,
-            storeless=total(within(window.storeless, start, end)),
+            dcs_leaderless=total(within(window.dcs_leaderless, start, end)),
             gaps=overlaps,
             fragments=tuple((part.start, part.end) for part in parts),
             hidden=longest - (end - start),
@@ -350,7 +363,9 @@ def _between_acks(
 
 def _period(spans: Sequence[Writing], t: float) -> float:
     """Return the write interval of the fastest writer that was running at time ``t``."""
-    return min((one.period for one in spans if one.lo <= t <= one.hi and one.period), default=0.0)
+    return min(
+        (span.period for span in spans if span.lo <= t <= span.hi and span.period), default=0.0
+    )
 
 
 def _seen_writing(
@@ -379,7 +394,7 @@ def _arrived(
     return writes
 
 
-class _ThroughNode(NamedTuple):
+class _ThroughNode(Record, frozen=True):
     """The writes that were sent to one node.
 
     ``taken`` holds the sorted acknowledgement times, and ``slow`` the periods of the slow writes.
@@ -397,7 +412,7 @@ class _ThroughNode(NamedTuple):
         return cls(writes, taken, slow)
 
 
-class _Tried:
+class _Attempts:
     """The writes to one node or to all nodes, indexed for measuring outages."""
 
     def __init__(self, nodes: Mapping[str, _ThroughNode]) -> None:
@@ -408,7 +423,7 @@ class _Tried:
     @cached_property
     def _failed(self) -> list[ev.WriteEnded]:
         writes = chain.from_iterable(self._writes.values())
-        return sorted((one for one in writes if one.outcome != "ok"), key=attrgetter("sent"))
+        return sorted((write for write in writes if write.outcome != "ok"), key=attrgetter("sent"))
 
     @cached_property
     def _last_sent(self) -> tuple[list[float], list[float]]:
@@ -430,7 +445,7 @@ class _Tried:
         before = bisect_right(taken, start)
         longest = end - min(last_sent[before - 1] if before else start, start)
         first: dict[str, float] = {}
-        last = {via: start for via, own in self._writes.items() if own}
+        last = {via: start for via, node_writes in self._writes.items() if node_writes}
         for write in self._failed:
             if write.t > start and write.sent < end:
                 first[write.via] = min(write.t, first.get(write.via, math.inf))
@@ -454,7 +469,7 @@ def _cause(window: Window, start: float, end: float) -> str:
     before = [absence for absence in begun if absence.lo <= start + _LONG] or begun[:1]
     if before and before[-1].hi > start:
         return f"{before[-1].kind} of {before[-1].node}"
-    strains = [one for one in window.strains if one.lo <= start + _LONG and one.hi > start]
+    strains = [fault for fault in window.strains if fault.lo <= start + _LONG and fault.hi > start]
     if strains:
         return f"{strains[-1].kind} of {', '.join(strains[-1].targets)}"
     if not before:

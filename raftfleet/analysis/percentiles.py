@@ -44,8 +44,8 @@ class Percentile(Record, frozen=True):
 
 def percentile(durations: Sequence[Interval], percent: float) -> Percentile:
     """Return a percentile, between 0 and 100, of one or more durations."""
-    shortest = sorted(one.lo for one in durations)
-    longest = sorted(one.hi for one in durations)
+    shortest = sorted(duration.lo for duration in durations)
+    longest = sorted(duration.hi for duration in durations)
     count = len(durations)
     rank = math.ceil(count * percent / 100) - 1
     known = count >= values_needed(percent)

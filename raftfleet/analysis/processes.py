@@ -6,7 +6,7 @@ events, because a crash may be recorded long after it happened.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from msgspec import field
 
@@ -37,7 +37,7 @@ class Signal(Record):
     not_exited_index: int = -1
 
 
-class SeenAlive(NamedTuple):
+class SeenAlive(Record, frozen=True):
     """A check on the host that found a process alive. ``position`` is its journal index."""
 
     position: int
@@ -111,7 +111,7 @@ class NodeProcess(Record):
         if self.exited is None:
             return None
         sent = [s.sent for s in self.signals if s.sent.at.lo <= self.exited.at.hi]
-        return max(sent, key=lambda one: one.at.lo, default=None)
+        return max(sent, key=lambda signal: signal.at.lo, default=None)
 
     @property
     def asked_to_stop(self) -> bool:
@@ -150,15 +150,15 @@ def _supervisor_kill(kills: SupervisorKills, process: NodeProcess) -> str:
 
 def _reboots(events: Sequence[tuple[int, ev.Event]]) -> dict[str, list[float]]:
     """Return when each host rebooted, detected by a restart of its monotonic clock."""
-    found: dict[str, list[float]] = {}
+    reboots: dict[str, list[float]] = {}
     before: dict[str, float] = {}
     for _, event in events:
         if isinstance(event, ev.HostClockRead):
             booted = event.received - event.monotonic
             if booted > before.get(event.host, booted) + _CLOCKS_AGREE:
-                found.setdefault(event.host, []).append(booted)
+                reboots.setdefault(event.host, []).append(booted)
             before[event.host] = booted
-    return found
+    return reboots
 
 
 class _Collector:

@@ -101,31 +101,33 @@ def catch_ups(window: Window) -> dict[int, Interval]:
         for ready in [ready_at(process)]
         if ready is not None and ready.hi <= window.end
     ]
-    waiting.sort(key=lambda one: one.ready.hi, reverse=True)
+    waiting.sort(key=lambda pending: pending.ready.hi, reverse=True)
     newest: dict[str, _Pending] = {}
-    found: dict[int, Interval] = {}
+    caught_up: dict[int, Interval] = {}
     for event, _, after, _ in window.steps:
         while waiting and waiting[-1].ready.hi <= event.t:
-            one = waiting.pop()
-            newest[one.process.node] = one  # replaces any earlier process of the node
-        running = [one for one in newest.values() if _runs(one.process, after)]
+            pending = waiting.pop()
+            newest[pending.process.node] = pending  # replaces any earlier process of the node
+        running = [pending for pending in newest.values() if _runs(pending.process, after)]
         leaders = watermarks(after) if running else {}
-        for one in running:
-            if one.reached(after, leaders):
-                found[one.process.index] = _moment(window, one, event.t)
-                del newest[one.process.node]
+        for pending in running:
+            if pending.reached(after, leaders):
+                caught_up[pending.process.index] = _moment(window, pending, event.t)
+                del newest[pending.process.node]
         if not waiting and not newest:
             break
-    return found
+    return caught_up
 
 
 def _runs(process: NodeProcess, cluster_state: ClusterState) -> bool:
     return same_process(cluster_state.node(process.node).incarnation, process.incarnation)
 
 
-def _moment(window: Window, one: _Pending, seen: float) -> Interval:
-    reached = [_applied(window, one.process, group, mark) for group, mark in one.marks.items()]
-    return Interval(min(max(one.ready.lo, *reached), seen), seen)
+def _moment(window: Window, pending: _Pending, seen: float) -> Interval:
+    reached = [
+        _applied(window, pending.process, group, mark) for group, mark in pending.marks.items()
+    ]
+    return Interval(min(max(pending.ready.lo, *reached), seen), seen)
 
 
 def _applied(window: Window, process: NodeProcess, group: str, mark: int) -> float:

@@ -68,34 +68,41 @@ class ReadRound(Record):
 
 def rounds(window: Window) -> list[ReadRound]:
     """Return the read-back rounds of a drill, in order."""
-    found: dict[int, ReadRound] = {}
+    by_number: dict[int, ReadRound] = {}
     steps = window.steps
     for index, (event, _, _, _) in enumerate(steps):
         if isinstance(event, ev.StatusSeen):
             continue
-        if isinstance(event, ev.StoreDigested) and event.round in found:
-            found[event.round].digests[event.node] = event
+        if isinstance(event, ev.StoreDigested) and event.round in by_number:
+            by_number[event.round].digests[event.node] = event
         if not isinstance(event, ev.StoreRead | ev.ListingRead | ev.ReadMissed) or not event.round:
             continue
-        if event.round not in found:
-            found[event.round] = _opened(event, steps, index)
-        one = found[event.round]
+        if event.round not in by_number:
+            by_number[event.round] = _opened(event, steps, index)
+        read_round = by_number[event.round]
         if isinstance(event, ev.ReadMissed):
-            one.missed[event.node, event.what] = event.reason
+            read_round.missed[event.node, event.what] = event.reason
         else:
-            one.begun, one.ended = min(one.begun, event.sent), max(one.ended, event.t)
+            read_round.begun, read_round.ended = (
+                min(read_round.begun, event.sent),
+                max(read_round.ended, event.t),
+            )
             if isinstance(event, ev.StoreRead):
-                (one.partial if event.unread else one.stores)[event.node] = event
+                (read_round.partial if event.unread else read_round.stores)[event.node] = event
             else:
-                one.listings[event.node] = event
+                read_round.listings[event.node] = event
     writes = [
-        event for event in (window.recorded if found else ()) if isinstance(event, ev.WriteEnded)
+        event
+        for event in (window.recorded if by_number else ())
+        if isinstance(event, ev.WriteEnded)
     ]
-    for one in found.values():
-        under_way = sum(write.sent < one.ended and write.t > one.begun for write in writes)
-        if under_way and not one.writes_under_way:
-            one.writes_under_way = f"{under_way} writes were in flight"
-    return list(found.values())
+    for read_round in by_number.values():
+        under_way = sum(
+            write.sent < read_round.ended and write.t > read_round.begun for write in writes
+        )
+        if under_way and not read_round.writes_under_way:
+            read_round.writes_under_way = f"{under_way} writes were in flight"
+    return list(by_number.values())
 
 
 def _opened(
@@ -103,7 +110,7 @@ def _opened(
 ) -> ReadRound:
     """Create the round that begins with ``event``, which is at ``steps[index]``."""
     begun = event.t if isinstance(event, ev.ReadMissed) else event.sent
-    one = ReadRound(event.round, begun, event.t)
+    read_round = ReadRound(event.round, begun, event.t)
     cluster_state = steps[index].before
     # Indices may grow without client writes, so use the leaders' indices as of the request.
     earlier = (steps[at] for at in range(index - 1, -1, -1))
@@ -116,11 +123,11 @@ def _opened(
     leaderless = [group for group in cluster_state.groups if group not in marks]
     if leaderless:
         reason = f"{', '.join(leaderless)} had no leader"
-        one.catching_up = dict.fromkeys(cluster_state.nodes, reason)
+        read_round.catching_up = dict.fromkeys(cluster_state.nodes, reason)
     else:
-        lacking = behind(cluster_state, marks, cluster_state.nodes)
-        one.catching_up = {n: f"it had not caught up: {what}" for n, what in lacking.items()}
-    return one
+        lagging = behind(cluster_state, marks, cluster_state.nodes)
+        read_round.catching_up = {n: f"it had not caught up: {what}" for n, what in lagging.items()}
+    return read_round
 
 
 def nodes_not_read(
@@ -131,10 +138,12 @@ def nodes_not_read(
     ``excused`` returns whether a read is inconclusive because its node was still catching up.
     """
     last = max([window.start, *(absence.hi for absence in window.returns)])
-    late = [one for one in read if one.ended >= last]
+    late = [read_round for read_round in read if read_round.ended >= last]
     reasons = {}
     for name, node in sorted(window.after.nodes.items()):
-        known = any(name in one.usable and not excused(one, name) for one in late)
+        known = any(
+            name in read_round.usable and not excused(read_round, name) for read_round in late
+        )
         if node.process is not ProcessState.DOWN and not known:
             reasons[name] = _reason(name, read, late)
     return reasons
@@ -145,21 +154,21 @@ def _reason(name: str, read: list[ReadRound], late: list[ReadRound]) -> str:
         return "no node's data was read"
     if not late:
         return "it was not read after the last node returned"
-    one = late[-1]
-    if (name, "store") in one.missed:
-        return one.missed[name, "store"]
-    if name not in one.stores:
+    read_round = late[-1]
+    if (name, "store") in read_round.missed:
+        return read_round.missed[name, "store"]
+    if name not in read_round.stores:
         return "it was not read"
-    return one.writes_under_way or one.catching_up.get(name, "")
+    return read_round.writes_under_way or read_round.catching_up.get(name, "")
 
 
 def last_values(read: Sequence[ReadRound]) -> dict[str, tuple[str | None, float]]:
     """Return the last value read for each key while writes were stopped, and the read's time."""
     last: dict[str, tuple[str | None, float]] = {}
-    for one in read:
-        for store in one.usable_with_partial.values():
+    for read_round in read:
+        for store in read_round.usable_with_partial.values():
             for key, value in store.values.items():
-                if value is not None or last.get(key, (None, 0.0))[1] < one.begun:
+                if value is not None or last.get(key, (None, 0.0))[1] < read_round.begun:
                     last[key] = (value, store.sent)
     return last
 
@@ -167,5 +176,8 @@ def last_values(read: Sequence[ReadRound]) -> dict[str, tuple[str | None, float]
 def keys_by_name(read: Sequence[ReadRound]) -> frozenset[str]:
     """Return the keys that are known to exist because they were reported missing from a listing."""
     return frozenset(
-        name for one in read for listing in one.listings.values() for name in listing.lacks.examples
+        name
+        for read_round in read
+        for listing in read_round.listings.values()
+        for name in listing.lacks.examples
     )

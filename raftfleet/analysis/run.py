@@ -41,8 +41,8 @@ class Run:
             node: sorted(process.began for process in processes)
             for node, processes in self.processes.items()
         }
-        self.fault_events = [one for one in journal.notable if isinstance(one[1], _FAULTS)]
-        self.writer_events = [one for one in journal.notable if isinstance(one[1], _WRITERS)]
+        self.fault_events = [entry for entry in journal.notable if isinstance(entry[1], _FAULTS)]
+        self.writer_events = [entry for entry in journal.notable if isinstance(entry[1], _WRITERS)]
         self.writes = WriteHistory(
             key for read in journal.of(ev.StoreRead) for key in (*read.values, *read.lacks.examples)
         )

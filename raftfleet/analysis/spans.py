@@ -26,13 +26,13 @@ TimeSpan: TypeAlias = tuple[float, float]
 
 def joined(spans: Iterable[TimeSpan]) -> list[TimeSpan]:
     """Return the spans sorted, with overlapping spans merged."""
-    found: list[TimeSpan] = []
+    merged: list[TimeSpan] = []
     for lo, hi in sorted(spans):
-        if found and lo <= found[-1][1]:
-            found[-1] = (found[-1][0], max(found[-1][1], hi))
+        if merged and lo <= merged[-1][1]:
+            merged[-1] = (merged[-1][0], max(merged[-1][1], hi))
         else:
-            found.append((lo, hi))
-    return found
+            merged.append((lo, hi))
+    return merged
 
 
 def without(spans: Iterable[TimeSpan], others: Iterable[TimeSpan]) -> list[TimeSpan]:
@@ -67,4 +67,8 @@ def longest_of(durations: Iterable[Interval | None]) -> Interval | None:
 
 def overlapping(spans: Mapping[str, Iterable[TimeSpan]], lo: float, hi: float) -> list[str]:
     """Return the sorted names of the nodes that have a span overlapping ``lo`` to ``hi``."""
-    return [n for n, own in sorted(spans.items()) if any(lo < b and a < hi for a, b in own)]
+    return [
+        n
+        for n, node_spans in sorted(spans.items())
+        if any(lo < b and a < hi for a, b in node_spans)
+    ]

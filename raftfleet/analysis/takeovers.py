@@ -7,7 +7,7 @@ leader first reported an index above the follower's last index before the electi
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -56,57 +56,76 @@ class Takeover(Record, frozen=True):
 
 def takeovers(window: Window, changes: LeadershipChanges) -> list[Takeover]:
     """Return every takeover of a drill, in order."""
-    found = [
-        Takeover(one.group, one.victim, one.new_leader or "", one.counted_from, one.t or window.end)
-        for one in changes.of(Outcome.ELECTED)
+    all_takeovers = [
+        Takeover(
+            failover.group,
+            failover.victim,
+            failover.new_leader or "",
+            failover.counted_from,
+            failover.t or window.end,
+        )
+        for failover in changes.of(Outcome.ELECTED)
     ]
-    found += [Takeover(one.group, one.old, one.new, one.at, one.at.hi) for one in changes.deposed]
+    all_takeovers += [
+        Takeover(deposed.group, deposed.old, deposed.new, deposed.at, deposed.at.hi)
+        for deposed in changes.deposed
+    ]
     views: dict[tuple[str, str], list[View]] = {}
-    for view in (*window.opening, *window.views) if found else ():
+    for view in (*window.opening, *window.views) if all_takeovers else ():
         views.setdefault((view.node, view.group), []).append(view)
-    found = [replace(one, alone=_alone(window, one)) for one in found]
-    compared = [
-        _compared(one, views.get((one.old, one.group), []), views.get((one.new, one.group), []))
-        for one in found
+    all_takeovers = [
+        replace(takeover, alone=_alone(window, takeover)) for takeover in all_takeovers
     ]
-    return sorted(compared, key=lambda one: one.t)
+    compared = [
+        _compared(
+            takeover,
+            views.get((takeover.old, takeover.group), []),
+            views.get((takeover.new, takeover.group), []),
+        )
+        for takeover in all_takeovers
+    ]
+    return sorted(compared, key=lambda takeover: takeover.t)
 
 
-def _alone(window: Window, one: Takeover) -> float:
+def _alone(window: Window, takeover: Takeover) -> float:
     """Return by when the old leader could have noticed that it had lost its followers.
 
     A paused leader notices when it resumes. A leader with an outbound partition still receives from
     its followers, and notices only when they follow another node, unless it depends on a DCS.
     """
-    noticed = one.lost.hi
-    hears = window.after.votes.chosen_by is not Chooser.STORE
+    noticed = takeover.lost.hi
+    still_receives = window.after.votes.chosen_by is not Chooser.STORE
     for fault in window.faults:
-        if one.old in fault.targets and fault.lo <= one.t and fault.hi >= one.lost.lo:
+        if (
+            takeover.old in fault.targets
+            and fault.lo <= takeover.t
+            and fault.hi >= takeover.lost.lo
+        ):
             if fault.kind in FREEZING and fault.undone is not None:
                 noticed = max(noticed, fault.undone.hi)
-            elif fault.kind == "partition-out" and hears:
-                noticed = max(noticed, one.t)
+            elif fault.kind == "partition-out" and still_receives:
+                noticed = max(noticed, takeover.t)
     return noticed
 
 
-def _compared(one: Takeover, old: Sequence[View], new: Sequence[View]) -> Takeover:
+def _compared(takeover: Takeover, old: Sequence[View], new: Sequence[View]) -> Takeover:
     """Return the takeover with ``rejoined``, ``level`` and ``ahead`` filled in.
 
     The last two are set only if the indices of both nodes belong to the same replication history.
     """
-    term = max((view.status.term or 0 for view in old if view.t <= one.t), default=0)
-    back = (view.since for view in old if view.t > one.t and _takes_part(view, term))
-    one = replace(one, rejoined=next(back, math.inf))
-    had = _received(one, new)
+    term = max((view.status.term or 0 for view in old if view.t <= takeover.t), default=0)
+    back = (view.since for view in old if view.t > takeover.t and _takes_part(view, term))
+    takeover = replace(takeover, rejoined=next(back, math.inf))
+    had = _received(takeover, new)
     shown = [view for view in old if view.status.last_applied is not None]
-    last = next((view for view in reversed(shown) if view.t <= one.lost.hi), None)
+    last = next((view for view in reversed(shown) if view.t <= takeover.lost.hi), None)
     if had is None or last is None or had.history != last.status.history:
-        return one
+        return takeover
     led = (last.status.term, last.status.history)
-    own = [view for view in shown if (view.status.term, view.status.history) == led]
-    level = next((view.since for view in own if _index(view) > had.least), last.t)
-    ahead = next((view.t for view in own if _index(view) > had.most), math.inf)
-    return replace(one, level=level, ahead=ahead)
+    same_term = [view for view in shown if (view.status.term, view.status.history) == led]
+    level = next((view.since for view in same_term if _index(view) > had.least), last.t)
+    ahead = next((view.t for view in same_term if _index(view) > had.most), math.inf)
+    return replace(takeover, level=level, ahead=ahead)
 
 
 def _takes_part(view: View, term: int) -> bool:
@@ -120,7 +139,7 @@ def _index(view: View) -> int:
     return view.status.last_applied or 0
 
 
-class _Received(NamedTuple):
+class _Received(Record, frozen=True):
     """The bounds on the last index that a node had received, and its replication history."""
 
     least: int
@@ -128,15 +147,15 @@ class _Received(NamedTuple):
     history: str | None
 
 
-def _received(one: Takeover, new: Sequence[View]) -> _Received | None:
+def _received(takeover: Takeover, new: Sequence[View]) -> _Received | None:
     """Return the last index that the new leader had received before its election."""
-    before = [view for view in new if view.t <= one.t]
+    before = [view for view in new if view.t <= takeover.t]
     for place in range(len(before) - 1, -1, -1):
         status = before[place].status
         if status.role is Role.LEADER or status.last_applied is None:
             continue
         least = most = status.last_applied
-        if place + 1 == len(before) or before[place + 1].since < one.lost.hi:
+        if place + 1 == len(before) or before[place + 1].since < takeover.lost.hi:
             # It was not polled again as a follower after the old leader failed, so it may have
             # received more.
             most = max(most, before[-1].status.last_applied or most)

@@ -16,32 +16,32 @@ if TYPE_CHECKING:
 
     from .window import Window
 
-__all__ = ["Strike", "strikes"]
+__all__ = ["TriggeredFault", "triggered_faults"]
 
 _ABSENCES = (ev.NodeExited, ev.NodeFound, ev.StatusMissed, ev.CoverageSampled, ev.HostLost)
 """Events that show a node as absent, and so may be effects of the injected fault itself."""
 
 
-class Strike(Record):
+class TriggeredFault(Record):
     """A fault that waited for a condition before it was injected.
 
     Attributes:
         due: The event that shows the condition, or None if the condition never occurred.
-        struck: The event with the result of the injection.
+        injected: The event with the result of the injection.
         effect: When the fault took effect.
         ended_by: The event that shows that the condition no longer held.
     """
 
     awaits: ev.FaultAwaits
     due: ev.FaultDue | None = None
-    struck: ev.FaultStruck | None = None
+    injected: ev.FaultStruck | None = None
     effect: Interval | None = None
     ended_by: ev.Event | None = None
 
     @property
     def nodes(self) -> tuple[str, ...]:
         """The nodes into which the fault was injected."""
-        return self.struck.nodes if self.struck else ()
+        return self.injected.nodes if self.injected else ()
 
     @property
     def over(self) -> Interval | None:
@@ -60,25 +60,25 @@ class Strike(Record):
         return by_itself and self.effect.lo <= over.hi
 
 
-def strikes(window: Window) -> list[Strike]:
+def triggered_faults(window: Window) -> list[TriggeredFault]:
     """Return the triggered faults of a drill, in order."""
-    found = {one.wait: Strike(one) for one in window.of(ev.FaultAwaits)}
-    if not found:
+    by_wait = {awaits.wait: TriggeredFault(awaits) for awaits in window.of(ev.FaultAwaits)}
+    if not by_wait:
         return []
     for due in window.of(ev.FaultDue):
-        if due.wait in found:
-            found[due.wait].due = due
+        if due.wait in by_wait:
+            by_wait[due.wait].due = due
     effects = list(_effects(window))
-    for struck in window.of(ev.FaultStruck):
-        if strike := found.get(struck.wait):
-            strike.struck, strike.effect = struck, _effect(strike, struck, effects)
-    _find_ends(window, found)
-    return list(found.values())
+    for injected in window.of(ev.FaultStruck):
+        if triggered := by_wait.get(injected.wait):
+            triggered.injected, triggered.effect = injected, _effect(triggered, injected, effects)
+    _find_ends(window, by_wait)
+    return list(by_wait.values())
 
 
 def _effects(window: Window) -> Iterator[tuple[ev.Event, frozenset[str], Interval]]:
     """Yield each confirmed fault or signal as its event, its nodes and when it took effect."""
-    targets = {one.fault: frozenset(one.targets) for one in window.of(ev.FaultIntent)}
+    targets = {intent.fault: frozenset(intent.targets) for intent in window.of(ev.FaultIntent)}
     for confirmed in window.of(ev.FaultConfirmed):
         yield confirmed, targets.get(confirmed.fault, frozenset()), confirmed.at
     for signalled in window.of(ev.NodeSignalled):
@@ -86,35 +86,35 @@ def _effects(window: Window) -> Iterator[tuple[ev.Event, frozenset[str], Interva
 
 
 def _effect(
-    strike: Strike,
-    struck: ev.FaultStruck,
+    triggered: TriggeredFault,
+    injected: ev.FaultStruck,
     effects: Iterable[tuple[ev.Event, frozenset[str], Interval]],
 ) -> Interval | None:
     """Return when the last action on a triggered fault's nodes took effect."""
-    due = strike.due
+    due = triggered.due
     done = [
         at
         for event, nodes, at in effects
-        if due and due.seq < event.seq < struck.seq and at.hi >= due.t
-        if nodes and nodes <= set(struck.nodes)
+        if due and due.seq < event.seq < injected.seq and at.hi >= due.t
+        if nodes and nodes <= set(injected.nodes)
     ]
     return max(done, key=lambda at: at.lo, default=None)
 
 
-def _find_ends(window: Window, found: Mapping[int, Strike]) -> None:
+def _find_ends(window: Window, by_wait: Mapping[int, TriggeredFault]) -> None:
     """Set ``ended_by`` to the event at which each condition ended on the triggering node."""
-    watched: dict[int, _Watched] = {}
+    watched: dict[int, _TrackedCondition] = {}
     for event, _, after, _ in window.steps:
         if isinstance(event, ev.FaultAwaits):
-            watched[event.wait] = _Watched(Condition(event.condition, after))
+            watched[event.wait] = _TrackedCondition(Condition(event.condition, after))
         for wait, condition in watched.items():
             condition.look(event, after)
-            due = found[wait].due
-            if due and due.seq <= event.seq and found[wait].ended_by is None:
-                found[wait].ended_by = condition.ended.get(due.node)
+            due = by_wait[wait].due
+            if due and due.seq <= event.seq and by_wait[wait].ended_by is None:
+                by_wait[wait].ended_by = condition.ended.get(due.node)
 
 
-class _Watched:
+class _TrackedCondition:
     """Tracks a condition, and the event at which it last stopped holding on each node."""
 
     def __init__(self, condition: Condition) -> None:

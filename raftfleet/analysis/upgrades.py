@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Upgrade", "Upgrades", "upgrades"]
 
-_OURS: Final = "raft_upgrade"
+_UPGRADE_MODULE: Final = "raft_upgrade"
 _LOG: Final = "\nits last lines:\n"
 
 
@@ -58,10 +58,10 @@ class Upgrades(Record, frozen=True):
 def upgrades(window: Window, outages: Sequence[Outage]) -> Upgrades:
     """Return the upgrade steps of a drill, each with the longest outage that it caused."""
     begun = window.of(ev.UpgradeBegan)
-    ends = [*(one.t for one in begun[1:]), window.end][: len(begun)]
+    ends = [*(began.t for began in begun[1:]), window.end][: len(begun)]
     steps = tuple(
-        _upgrade(window, one, until, [o for o in outages if _began_during(o, one.t, until)])
-        for one, until in zip(begun, ends, strict=True)
+        _upgrade(window, began, until, [o for o in outages if _began_during(o, began.t, until)])
+        for began, until in zip(begun, ends, strict=True)
     )
     return Upgrades(steps, *_mixed_versions(window))
 
@@ -80,9 +80,9 @@ def _upgrade(
         (e.t for e in window.of(ev.UpgradeEnded) if e.node == node and began.t <= e.t <= until),
         None,
     )
-    said = [one for one in window.run.journal.of(ev.NodeVersion) if one.node == node]
-    old = next((one.version for one in reversed(said) if one.t <= began.t), "")
-    new = next((one.version for one in said if ended and began.t < one.t <= ended), "")
+    versions = [event for event in window.run.journal.of(ev.NodeVersion) if event.node == node]
+    old = next((event.version for event in reversed(versions) if event.t <= began.t), "")
+    new = next((event.version for event in versions if ended and began.t < event.t <= ended), "")
     return Upgrade(
         node=node,
         back=began.back,
@@ -90,17 +90,19 @@ def _upgrade(
         ended=ended,
         old=old,
         new=new,
-        changed=old != new if old and new else _another_program(window, node, began.t, ended),
+        changed=old != new if old and new else _executable_changed(window, node, began.t, ended),
         failed="" if ended else _failure(window, began.t, until),
-        outage=max(outages, key=lambda one: one.seconds, default=None),
+        outage=max(outages, key=lambda outage: outage.seconds, default=None),
     )
 
 
-def _another_program(window: Window, node: str, began: float, ended: float | None) -> bool | None:
+def _executable_changed(
+    window: Window, node: str, began: float, ended: float | None
+) -> bool | None:
     """Return whether a different executable ran after the upgrade, or None if unknown."""
-    started = [one.started for one in window.run.processes.get(node, ()) if one.started]
-    before = [one.executable for one in started if one.at.lo <= began]
-    after = [one.executable for one in started if ended and began < one.at.lo <= ended]
+    started = [process.started for process in window.run.processes.get(node, ()) if process.started]
+    before = [start.executable for start in started if start.at.lo <= began]
+    after = [start.executable for start in started if ended and began < start.at.lo <= ended]
     known = before and after and before[-1] and after[-1]
     return before[-1] != after[-1] if known else None
 
@@ -111,13 +113,19 @@ def _failure(window: Window, since: float, until: float) -> str:
     for result in window.of(ev.TaskResult):
         wrong = result.status in {"failed", "unreachable"} and not result.ignored
         if since <= result.t <= until and wrong:
-            why, _, said = str(result.result.get("msg", "")).partition(_LOG)
+            why, _, log_tail = str(result.result.get("msg", "")).partition(_LOG)
             why = why.partition("\n")[0]
             why += (
-                f"; last log line: {said.strip().splitlines()[-1].strip()}" if said.strip() else ""
+                f"; last log line: {log_tail.strip().splitlines()[-1].strip()}"
+                if log_tail.strip()
+                else ""
             )
             task = tasks.get(result.task)
-            return why if task is None or task.module == _OURS else f"{task.name!r} failed: {why}"
+            return (
+                why
+                if task is None or task.module == _UPGRADE_MODULE
+                else f"{task.name!r} failed: {why}"
+            )
     return ""
 
 
@@ -140,13 +148,15 @@ def _mixed_versions(window: Window) -> tuple[tuple[str, ...], float]:
 
 def _versions(window: Window, processes: Sequence[NodeProcess]) -> list[tuple[float, float, str]]:
     """Return the start, end and version of each process of one node during the drill."""
-    said = [one for one in window.run.journal.of(ev.NodeVersion) if one.node == processes[0].node]
-    found = []
+    versions = [
+        event for event in window.run.journal.of(ev.NodeVersion) if event.node == processes[0].node
+    ]
+    periods = []
     for process in processes:
         end = process.exited.at.hi if process.exited else process.vanished or math.inf
         if end < window.start or process.began > window.end:
             continue
-        version = next((one.version for one in said if process.began <= one.t <= end), "")
+        version = next((event.version for event in versions if process.began <= event.t <= end), "")
         if version:
-            found.append((process.began, end, version))
-    return found
+            periods.append((process.began, end, version))
+    return periods

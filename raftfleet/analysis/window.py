@@ -114,9 +114,11 @@ class Window(Record, frozen=True, eq=False, dict=True):
     def events(self) -> Sequence[ev.Event]:
         """The drill's events, from `drill.started` to `drill.ended`."""
         events = list(self.recorded[: self.last - self.span.start + 1])
-        for one in self.generations:
-            position = next((i for i, event in enumerate(events) if event.t >= one.t), len(events))
-            events.insert(max(1, position), one)
+        for generation in self.generations:
+            position = next(
+                (i for i, event in enumerate(events) if event.t >= generation.t), len(events)
+            )
+            events.insert(max(1, position), generation)
         return events
 
     @cached_property
@@ -233,11 +235,16 @@ class Window(Record, frozen=True, eq=False, dict=True):
         """The last status that each running node reported before the drill began."""
         return tuple(
             View(
-                name, group, sight.since, sight.t, sight.status, self._process_at(name, sight.seen)
+                name,
+                group,
+                observation.since,
+                observation.t,
+                observation.status,
+                self._process_at(name, observation.seen),
             )
             for name, node in sorted(self.before.nodes.items())
             if node.process is not ProcessState.DOWN
-            for group, sight in sorted(node.groups.items())
+            for group, observation in sorted(node.groups.items())
         )
 
     @cached_property
@@ -258,10 +265,12 @@ class Window(Record, frozen=True, eq=False, dict=True):
         and
         every decrease of an index.
         """
-        said = [(one.event, one.news) for one in self.steps if isinstance(one.event, ev.StatusSeen)]
+        responses = [
+            (step.event, step.news) for step in self.steps if isinstance(step.event, ev.StatusSeen)
+        ]
         kept: set[tuple[int, str]] = set()
         rows: dict[tuple[str, int], dict[str, int]] = defaultdict(dict)
-        for place, (event, news) in enumerate(said):
+        for place, (event, news) in enumerate(responses):
             last = rows[event.node, self._process_at(event.node, event.t)]
             for group in event.groups:
                 if group not in last:
@@ -270,7 +279,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
                     kept |= {(last[group], group), (place, group)}
                 last[group] = place
         kept |= {(place, group) for last in rows.values() for group, place in last.items()}
-        return [self._view(said[place][0], group) for place, group in sorted(kept)]
+        return [self._view(responses[place][0], group) for place, group in sorted(kept)]
 
     def _view(self, event: ev.StatusSeen, group: str) -> View:
         process = self._process_at(event.node, event.t)
@@ -321,16 +330,16 @@ class Window(Record, frozen=True, eq=False, dict=True):
     @cached_property
     def exits(self) -> tuple[Exit, ...]:
         """Every exit of the drill, and every signal that was not followed by one."""
-        return tuple(one for one in self.run.exits if self.inside(one.index))
+        return tuple(exit_ for exit_ in self.run.exits if self.inside(exit_.index))
 
     @cached_property
     def faults(self) -> tuple[FaultSpan, ...]:
         """The faults that were injected during the drill."""
-        return tuple(one for one in self._all_faults if self.inside(one.index))
+        return tuple(fault for fault in self._all_faults if self.inside(fault.index))
 
     @cached_property
     def _all_faults(self) -> list[FaultSpan]:
-        return fault_spans(one for one in self.run.fault_events if one[0] < self.span.until)
+        return fault_spans(entry for entry in self.run.fault_events if entry[0] < self.span.until)
 
     @cached_property
     def absences(self) -> Sequence[Absence]:
@@ -340,7 +349,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
     @cached_property
     def strains(self) -> tuple[FaultSpan, ...]:
         """The faults, in this drill or earlier, that degraded nodes without isolating them."""
-        return tuple(one for one in self._all_faults if one.strains)
+        return tuple(fault for fault in self._all_faults if fault.strains)
 
     def strained(self, t: float, *nodes: str, after: float = 0.0) -> bool:
         """Return whether a degrading fault affected any of the nodes at time ``t``.
@@ -348,8 +357,8 @@ class Window(Record, frozen=True, eq=False, dict=True):
         A fault still counts for ``after`` seconds after it has ended.
         """
         return any(
-            one.lo <= t <= one.hi + after and {*one.targets, *one.peers}.intersection(nodes)
-            for one in self.strains
+            fault.lo <= t <= fault.hi + after and {*fault.targets, *fault.peers}.intersection(nodes)
+            for fault in self.strains
         )
 
     def without_power(self, node: str, t: float) -> bool:
@@ -358,8 +367,8 @@ class Window(Record, frozen=True, eq=False, dict=True):
         A process may notice a simulated power cut, and exit, before it is killed.
         """
         return any(
-            one.kind == "power-off" and node in one.targets and one.intended <= t <= one.hi
-            for one in self.faults
+            fault.kind == "power-off" and node in fault.targets and fault.intended <= t <= fault.hi
+            for fault in self.faults
         )
 
     @cached_property
@@ -369,11 +378,11 @@ class Window(Record, frozen=True, eq=False, dict=True):
         return tuple(sorted(ended, key=lambda absence: absence.hi))
 
     @cached_property
-    def storeless(self) -> Sequence[TimeSpan]:
+    def dcs_leaderless(self) -> Sequence[TimeSpan]:
         """The periods in which the DCS had no leader."""
         seen = self.of(ev.StoreLed)
-        ends = [*(one.since for one in seen[1:]), self.end]
-        return [(one.t, end) for one, end in zip(seen, ends, strict=False) if not one.leader]
+        ends = [*(event.since for event in seen[1:]), self.end]
+        return [(event.t, end) for event, end in zip(seen, ends, strict=False) if not event.leader]
 
     def without_quorum(self, lo: float, hi: float, *, tolerated: Iterable[FaultSpan] = ()) -> float:
         """Return for how many seconds between two moments the drill's faults left no quorum.
@@ -389,30 +398,39 @@ class Window(Record, frozen=True, eq=False, dict=True):
         ends = {
             lo,
             hi,
-            *(end for one in caused_by_drill for end in (one.lo, one.hi) if lo < end < hi),
+            *(
+                end
+                for absence in caused_by_drill
+                for end in (absence.lo, absence.hi)
+                if lo < end < hi
+            ),
         }
         size, seconds = len(self.after.nodes), 0.0
         enough = self.after.votes.to_go_on(size)
         for begin, end in pairwise(sorted(ends)):
-            down = {one.node for one in caused_by_drill if one.lo <= begin and one.hi >= end}
+            down = {
+                absence.node
+                for absence in caused_by_drill
+                if absence.lo <= begin and absence.hi >= end
+            }
             if size - len(down) < enough:
                 seconds += end - begin
         return seconds
 
     def away(self, node: str, t: float, *, seen_from: str = "") -> bool:
         """Return whether a node was absent at time ``t``, optionally as seen from another node."""
-        for one in self._absences_of.get(node, ()):
-            if one.lo <= t < one.hi and (not seen_from or one.concerns(seen_from)):
+        for absence in self._absences_of.get(node, ()):
+            if absence.lo <= t < absence.hi and (not seen_from or absence.concerns(seen_from)):
                 return True
         return False
 
     @cached_property
     def _absences_of(self) -> Mapping[str, list[Absence]]:
-        found: dict[str, list[Absence]] = {}
-        for one in self.absences:
-            if one.hi > self.start - _JUST_BEFORE:
-                found.setdefault(one.node, []).append(one)
-        return found
+        by_node: dict[str, list[Absence]] = {}
+        for absence in self.absences:
+            if absence.hi > self.start - _JUST_BEFORE:
+                by_node.setdefault(absence.node, []).append(absence)
+        return by_node
 
 
 def _news(event: ev.StatusSeen, before: ClusterState, after: ClusterState) -> list[str]:

@@ -60,7 +60,7 @@ class WriteHistory:
         """Drop the writes to all keys with this prefix."""
         for key in [key for key in self._writes if key.startswith(prefix)]:
             del self._writes[key], self._places[key]
-        self._unknown = [one for one in self._unknown if not one.key.startswith(prefix)]
+        self._unknown = [write for write in self._unknown if not write.key.startswith(prefix)]
 
     def knows(self, key: str) -> bool:
         """Return whether the history contains a write to this key."""
@@ -85,10 +85,10 @@ class WriteHistory:
 
         Unacknowledged writes up to position ``read`` are included, because a read has shown them.
         """
-        for place, one in enumerate(self._writes.get(key, [])[after + 1 :], after + 1):
-            seen = place <= read and one.outcome != "refused"
-            if seen or (one.outcome == "ok" and one.t <= by):
-                yield one
+        for place, write in enumerate(self._writes.get(key, [])[after + 1 :], after + 1):
+            seen = place <= read and write.outcome != "refused"
+            if seen or (write.outcome == "ok" and write.t <= by):
+                yield write
 
     def registers(self) -> Iterator[Sequence[ev.WriteEnded]]:
         """Yield the writes to each key that was written more than once, in order."""

@@ -22,35 +22,35 @@ _NAME = "api-servers"
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
-    for one in window.applied_changes:
-        node = None if one.of_all else one.server
-        through = f"through {one.server}"
-        if one.slowest is None:
-            text = f"no change could be applied {through}: {one.reason}"
+    for changes in window.applied_changes:
+        node = None if changes.of_all else changes.server
+        through = f"through {changes.server}"
+        if changes.slowest is None:
+            text = f"no change could be applied {through}: {changes.reason}"
             hint = "to skip the API servers, set kubernetes_config: '' in the inventory"
             yield Finding(_NAME, Severity.GAP, text, node, stated=True, hint=hint)
-        elif one.failed is not None:
-            yield from _failed(window, one, f"`kubectl apply` {through} failed for", node)
+        elif changes.failed is not None:
+            yield from _failed(window, changes, f"`kubectl apply` {through} failed for", node)
 
 
 def _failed(
-    window: DrillFacts, one: AppliedChanges, text: str, node: str | None
+    window: DrillFacts, changes: AppliedChanges, text: str, node: str | None
 ) -> Iterator[Finding]:
-    assert one.failed is not None  # noqa: S101 - checked by the caller
-    text += f" {one.failed.lo:.1f}-{one.failed.hi:.1f} s"
-    stated = one.of_all and "outage" in window.drill.stated
-    if not one.recovered:
+    assert changes.failed is not None  # noqa: S101 - checked by the caller
+    text += f" {changes.failed.lo:.1f}-{changes.failed.hi:.1f} s"
+    stated = changes.of_all and "outage" in window.drill.stated
+    if not changes.recovered:
         yield Finding(
             _NAME,
             Severity.WARNING,
-            f"{text}, and still failed when the drill ended: {one.reason}",
+            f"{text}, and still failed when the drill ended: {changes.reason}",
             node,
         )
-    elif stated and one.failed.lo > window.drill.budget["outage"]:
-        text = f"{text} ({window.drill.stated['outage']}): {one.reason}"
+    elif stated and changes.failed.lo > window.drill.budget["outage"]:
+        text = f"{text} ({window.drill.stated['outage']}): {changes.reason}"
         yield Finding(_NAME, Severity.VIOLATION, text, node, stated=True)
     else:
-        yield Finding(_NAME, Severity.NOTE, f"{text}: {one.reason}", node, stated=True)
+        yield Finding(_NAME, Severity.NOTE, f"{text}: {changes.reason}", node, stated=True)
 
 
 API_SERVERS = Check(_NAME, _judge, hint="check the API server: kubectl get --raw '/readyz?verbose'")

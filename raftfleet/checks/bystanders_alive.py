@@ -110,7 +110,7 @@ def _is_bystander(window: DrillFacts, process: NodeProcess) -> bool:
     if _ended_in_upgrade(window, process):
         return False
     return process.stop_intent is None and not any(
-        one.index <= window.last for one in process.signals
+        signal.index <= window.last for signal in process.signals
     )
 
 
@@ -125,7 +125,9 @@ def _ended_under_strain(window: DrillFacts, process: NodeProcess) -> bool:
 def _ended_in_upgrade(window: DrillFacts, process: NodeProcess) -> bool:
     """Return whether a process exited during its node's upgrade, as in a restart loop."""
     at = process.last_seen if process.exited is None else process.exited.at.hi
-    steps = [one for one in window.upgrades.steps if one.node == process.node and one.began <= at]
+    steps = [
+        step for step in window.upgrades.steps if step.node == process.node and step.began <= at
+    ]
     return bool(steps) and (steps[-1].ended is None or at <= steps[-1].ended)
 
 
@@ -177,7 +179,7 @@ def _is_explained(window: DrillFacts, line: ev.LogLine) -> bool:
     meant = (
         event.t
         for event in window.of(ev.NodeStartIntent)
-        if event.node == line.node and window.blind_spots.lost(line.node, event.t)
+        if event.node == line.node and window.observation_gaps.lost(line.node, event.t)
     )
     reboots = (
         process.vanished for process in window.processes.get(line.node, ()) if process.rebooted

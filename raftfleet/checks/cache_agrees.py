@@ -24,10 +24,12 @@ _NAME = "cache-agrees"
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     worst: dict[str, ListingRead] = {}
     compared = False
-    for one in window.read_rounds:
-        compared = compared or bool(one.listings and not one.writes_under_way)
-        for name, listing in one.listings.items():
-            if not one.writes_under_way and _differing(listing) >= _differing(worst.get(name)):
+    for read_round in window.read_rounds:
+        compared = compared or bool(read_round.listings and not read_round.writes_under_way)
+        for name, listing in read_round.listings.items():
+            if not read_round.writes_under_way and _differing(listing) >= _differing(
+                worst.get(name)
+            ):
                 worst[name] = listing
     for name, listing in sorted(worst.items()):
         if _differing(listing):

@@ -38,13 +38,17 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         return
     settles = min(SETTLES, window.end - window.start)
     # A missing log may share its cause, such as a full disk, with a node that applies no entries.
-    logs = {one.node: missing(one) for one in window.logs if isinstance(one, ev.LogMissing)}
+    logs = {event.node: missing(event) for event in window.logs if isinstance(event, ev.LogMissing)}
     for group in cluster_state.groups:
-        found = group_disagreements(cluster_state, group, nodes, now=window.end, settles=settles)
-        for one in found:
-            node = one.nodes[0] if len(one.nodes) == 1 else None
-            severity = Severity.VIOLATION if _proven(window, one, settles) else Severity.GAP
-            text = f"{one.text}; {logs[node]}" if node in logs else one.text
+        disagreements = group_disagreements(
+            cluster_state, group, nodes, now=window.end, settles=settles
+        )
+        for disagreement in disagreements:
+            node = disagreement.nodes[0] if len(disagreement.nodes) == 1 else None
+            severity = (
+                Severity.VIOLATION if _proven(window, disagreement, settles) else Severity.GAP
+            )
+            text = f"{disagreement.text}; {logs[node]}" if node in logs else disagreement.text
             yield Finding(_NAME, severity, text, node, group, window.end)
     if not cluster_state.groups:
         yield Finding(
@@ -58,20 +62,22 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         )
 
 
-def _proven(window: DrillFacts, one: Disagreement, settles: float) -> bool:
+def _proven(window: DrillFacts, disagreement: Disagreement, settles: float) -> bool:
     """Return whether a disagreement persisted between responsive, connected nodes."""
     cluster_state = window.after
     known = {
-        name for name in one.nodes if cluster_state.process_state(name) is not ProcessState.UNKNOWN
+        name
+        for name in disagreement.nodes
+        if cluster_state.process_state(name) is not ProcessState.UNKNOWN
     }
-    known -= {name for name in one.nodes if window.blind_spots.at_end(name)}
-    for gaps in (window.blind_spots.nodes, window.blind_spots.hosts):
+    known -= {name for name in disagreement.nodes if window.observation_gaps.at_end(name)}
+    for gaps in (window.observation_gaps.nodes, window.observation_gaps.hosts):
         known -= set(overlapping(gaps, window.end - settles, window.end))
     return (
         not window.cut
-        and cluster_state.leader(one.group or "") is not None
-        and window.end - one.since > settles
-        and known - cluster_state.isolated.keys() == set(one.nodes)
+        and cluster_state.leader(disagreement.group or "") is not None
+        and window.end - disagreement.since > settles
+        and known - cluster_state.isolated.keys() == set(disagreement.nodes)
     )
 
 

@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.cpu_waits import waited_for_a_processor
+from raftfleet.analysis.cpu_waits import describe_cpu_wait
 from raftfleet.analysis.data_resets import was_member
 from raftfleet.analysis.departures import departures
 from raftfleet.analysis.exits import ExitClass
@@ -58,21 +58,23 @@ _MOVED = frozenset(Outcome) - {Outcome.NOT_EXERCISED}
 
 
 def _stops(window: DrillFacts) -> int:
-    return sum(bool(one.signal) and one.kind is not ExitClass.NONE for one in window.exits)
+    return sum(bool(exit_.signal) and exit_.kind is not ExitClass.NONE for exit_ in window.exits)
 
 
 def _kills(window: DrillFacts) -> int:
-    return sum(one.signal == "KILL" and one.kind is not ExitClass.NONE for one in window.exits)
+    return sum(
+        exit_.signal == "KILL" and exit_.kind is not ExitClass.NONE for exit_ in window.exits
+    )
 
 
 def _leader_stops(window: DrillFacts) -> int:
     left = window.leadership_changes.departed
-    return sum(bool(one.groups) and not one.isolated for one in left)
+    return sum(bool(departure.groups) and not departure.isolated for departure in left)
 
 
 def _follower_stops(window: DrillFacts) -> int:
     left = window.leadership_changes.departed
-    return sum(not one.groups and not one.isolated for one in left)
+    return sum(not departure.groups and not departure.isolated for departure in left)
 
 
 def _failovers(window: DrillFacts) -> int:
@@ -81,9 +83,9 @@ def _failovers(window: DrillFacts) -> int:
     In a leaderless system, count the nodes during whose absence other nodes accepted writes.
     """
     if window.after.leaderless:
-        return sum(_done_without(window, one) for one in departures(window))
+        return sum(_done_without(window, departure) for departure in departures(window))
     changes = window.leadership_changes
-    return len(changes.of(Outcome.ELECTED)) + len(changes.went_on)
+    return len(changes.of(Outcome.ELECTED)) + len(changes.retained)
 
 
 def _done_without(window: DrillFacts, left: Departure) -> bool:
@@ -99,13 +101,14 @@ def _done_without(window: DrillFacts, left: Departure) -> bool:
 
 def _leader_returns(window: DrillFacts) -> int:
     """Count the restarted leaders that kept all their Raft groups without an election."""
-    found = window.leadership_changes
-    returned = {(one.victim, one.group) for one in found.of(Outcome.NOT_EXERCISED)}
-    returned -= {(f.victim, f.group) for f in found.failovers if f.outcome in _MOVED}
+    changes = window.leadership_changes
+    returned = {(failover.victim, failover.group) for failover in changes.of(Outcome.NOT_EXERCISED)}
+    returned -= {(f.victim, f.group) for f in changes.failovers if f.outcome in _MOVED}
     return sum(
-        bool(one.groups) and all((one.node, group) in returned for group in one.groups)
-        for one in found.departed
-        if not one.isolated
+        bool(departure.groups)
+        and all((departure.node, group) in returned for group in departure.groups)
+        for departure in changes.departed
+        if not departure.isolated
     )
 
 
@@ -185,7 +188,9 @@ EVIDENCE: Mapping[str, Callable[[DrillFacts], int]] = {
     "log_lines": _log_lines,
     "nodes_read": _nodes_read,
     "nodes_seen": _nodes_seen,
-    "members_replaced": lambda window: sum(one.voter is not None for one in replacements(window)),
+    "members_replaced": lambda window: sum(
+        member.voter is not None for member in replacements(window)
+    ),
     "partitions": lambda window: _faults(window, "partition"),
     "pauses": lambda window: _faults(window, "pause"),
     "process_kills": lambda window: _faults(window, "kill-process"),
@@ -193,8 +198,8 @@ EVIDENCE: Mapping[str, Callable[[DrillFacts], int]] = {
     "starts": _starts,
     "stops": _stops,
     "strikes": lambda window: _faults(window) + _stops(window),
-    "upgrades": lambda window: sum(one.ended is not None for one in window.upgrades.steps),
-    "version_changes": lambda window: sum(bool(one.changed) for one in window.upgrades.steps),
+    "upgrades": lambda window: sum(step.ended is not None for step in window.upgrades.steps),
+    "version_changes": lambda window: sum(bool(step.changed) for step in window.upgrades.steps),
     "watched_percent": _watched_percent,
 }
 """The keys that a drill's `evidence:` accepts, each with the function that counts it."""
@@ -228,7 +233,7 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
             yield _gap(
                 f"the drill requires {name}: {wanted}, but this version of raftfleet cannot count {name}"
             )
-        elif have < wanted and name == "leader_returns" and (why := _none_leads_on(window)):
+        elif have < wanted and name == "leader_returns" and (why := _why_no_leader_returns(window)):
             text = f"no leader could keep its leadership across a restart, because {why}"
             yield Finding(_NAME, Severity.NOTE, text)
         elif have < wanted and name == "log_lines" and _may_log_nothing(window, counts):
@@ -244,7 +249,7 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
     if window.cluster is None:
         yield _gap("the journal does not contain a description of the cluster")
     yield from _missing_parts(window)
-    yield from _nothing_promised(window)
+    yield from _no_expected_range(window)
     if not counts["nodes_seen"]:
         yield _gap(
             "no node responded during the drill",
@@ -254,7 +259,7 @@ def evidence_gaps(window: DrillFacts, counts: Mapping[str, int]) -> Iterator[Fin
     yield from _watch(window)
 
 
-def _none_leads_on(window: DrillFacts) -> str:
+def _why_no_leader_returns(window: DrillFacts) -> str:
     """Return why no leader of this system can survive a fast restart, or an empty string."""
     timing = window.cluster.timing if window.cluster else None
     if window.after.leaderless:
@@ -319,7 +324,7 @@ def _missing_parts(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(_NAME, Severity.NOTE, text)
 
 
-def _nothing_promised(window: DrillFacts) -> Iterator[Finding]:
+def _no_expected_range(window: DrillFacts) -> Iterator[Finding]:
     """Add a note if failovers and outages have neither an expected range nor a limit."""
     cluster, drill = window.cluster, window.drill
     compared = {"failover-in-interval", "progress"}.intersection((*drill.expects, *drill.forbids))
@@ -401,7 +406,7 @@ def _undone_early(window: DrillFacts) -> Iterator[Finding]:
                 "had received no lock renewal for too long"
             )
             lo, hi = max(fault.lo, fault.hi - _LOCK_SILENCE), fault.hi
-            stalled = within(window.blind_spots.late_ticks, lo, hi)
+            stalled = within(window.observation_gaps.late_ticks, lo, hi)
             hint = f"check the SSH connection from this machine to {', '.join(fault.targets)}"
             yield _gap(text, HINT_CONTROLLER if stalled else hint)
 
@@ -419,8 +424,12 @@ def _unseen_groups(window: DrillFacts) -> Iterator[Finding]:
 def _watch(window: DrillFacts) -> Iterator[Finding]:
     """Report an observation period that was shorter than the drill's `watch:` setting."""
     acted = (
-        *(ev.NodeSignalled, ev.NodeStarted, ev.NodeExited),
-        *(ev.FaultUndone, ev.FaultIntent, ev.MemberChanged),
+        ev.NodeSignalled,
+        ev.NodeStarted,
+        ev.NodeExited,
+        ev.FaultUndone,
+        ev.FaultIntent,
+        ev.MemberChanged,
     )
     actions = [event for _, event in window.notable if isinstance(event, acted)]
     if window.cut or not actions:
@@ -455,7 +464,7 @@ def coverage_gaps(window: DrillFacts) -> Iterator[Finding]:
         name: [process for process in processes if process.index <= window.last]
         for name, processes in window.processes.items()
     }
-    standstills = [one for one in window.absences if one.kind in FREEZING]
+    pauses = [absence for absence in window.absences if absence.kind in FREEZING]
     for event, _, after, _ in window.notable_steps:
         if not isinstance(event, ev.CoverageSampled):
             continue
@@ -466,7 +475,7 @@ def coverage_gaps(window: DrillFacts) -> Iterator[Finding]:
             if name not in event.polls:
                 silent = event.t - (window.start if node.heard is None else node.heard)
             accountable = _accountable(processes.get(name, []), event.t - silent, event.t)
-            accountable -= _paused(standstills, name, event.t - silent, event.t)
+            accountable -= _paused(pauses, name, event.t - silent, event.t)
             if accountable > max(limit, worst.get(name, (0.0, 0.0))[0]):
                 worst[name] = (accountable, event.t)
     for name, (seconds, t) in sorted(worst.items()):
@@ -480,7 +489,7 @@ def _state(window: DrillFacts, node: str, since: float, until: float) -> str:
     for sample in window.of(ev.NodeBusy):
         if sample.node == node and since < sample.t <= until and sample.state in _STATES:
             return f": its process was {_STATES[sample.state]}"
-    waited = waited_for_a_processor(window, [node], since, until, least=(until - since) / 2)
+    waited = describe_cpu_wait(window, [node], since, until, least=(until - since) / 2)
     return f": {waited}" if waited else ""
 
 
@@ -501,9 +510,9 @@ def _accountable(processes: list[NodeProcess], since: float, until: float) -> fl
     return longest
 
 
-def _paused(standstills: list[Absence], node: str, since: float, until: float) -> float:
+def _paused(pauses: list[Absence], node: str, since: float, until: float) -> float:
     """Return for how many seconds of a period the node was paused or waking from a pause."""
-    paused = [absence for absence in standstills if absence.node == node]
+    paused = [absence for absence in pauses if absence.node == node]
     return sum(
         max(0.0, min(until, absence.hi + _WAKES) - max(since, absence.lo)) for absence in paused
     )
@@ -584,14 +593,14 @@ def _what_is_missing(journal: Journal) -> str:
 
 def emptied_notes(window: DrillFacts) -> Iterator[Finding]:
     """Report each node whose data was wiped, so that individual checks do not have to."""
-    for one in window.emptied:
-        if was_member(window, one.node, one.t):
-            who = "" if one.by_raftfleet else " outside raftfleet"
+    for wipe in window.emptied:
+        if was_member(window, wipe.node, wipe.t):
+            who = "" if wipe.by_raftfleet else " outside raftfleet"
             text = (
-                f"the data of {one.node} was wiped{who}, so its terms and indices start from zero"
+                f"the data of {wipe.node} was wiped{who}, so its terms and indices start from zero"
             )
-            yield Finding(_NAME, Severity.NOTE, text, one.node, t=one.t)
+            yield Finding(_NAME, Severity.NOTE, text, wipe.node, t=wipe.t)
     begun = {event.t for event in window.of(ev.ClusterGeneration)}
-    for t in sorted({one.t for one in window.emptied if not one.by_raftfleet} & begun):
+    for t in sorted({wipe.t for wipe in window.emptied if not wipe.by_raftfleet} & begun):
         text = "all nodes started with empty data, and raftfleet did not wipe them. It is unknown whether they lost the data or it was deleted"
         yield Finding(_NAME, Severity.GAP, text, t=t)

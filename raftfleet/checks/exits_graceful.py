@@ -37,29 +37,36 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         yield Finding(
             "exits-graceful", Severity.GAP, "no node was stopped, so there is no exit to check"
         )
-    for one in window.exits:
-        yield from _exit(one)
+    for exit_ in window.exits:
+        yield from _exit(exit_)
 
 
-def _exit(one: Exit) -> Iterator[Finding]:
-    t = one.at.hi if one.at else None
-    if one.kind is ExitClass.UNKNOWN:
-        text = f"it is unknown whether {one.node} exited gracefully: {one.why}"
-        yield Finding("exits-graceful", Severity.GAP, text, one.node, t=t, hint=one.hint)
-    elif one.kind is ExitClass.GRACEFUL or (one.kind, one.signal) == (ExitClass.KILLED, "KILL"):
+def _exit(exit_: Exit) -> Iterator[Finding]:
+    t = exit_.at.hi if exit_.at else None
+    if exit_.kind is ExitClass.UNKNOWN:
+        text = f"it is unknown whether {exit_.node} exited gracefully: {exit_.why}"
+        yield Finding("exits-graceful", Severity.GAP, text, exit_.node, t=t, hint=exit_.hint)
+    elif exit_.kind is ExitClass.GRACEFUL or (exit_.kind, exit_.signal) == (
+        ExitClass.KILLED,
+        "KILL",
+    ):
         return
-    elif one.process.supervisor_kill and one.kind is ExitClass.KILLED:
+    elif exit_.process.supervisor_kill and exit_.kind is ExitClass.KILLED:
         # Without a stop request, `bystanders-alive` reports the kill.
-        if one.signal:
-            text = f"{one.node} did not exit after SIG{one.signal}, and was {one.why}"
-            yield Finding("exits-graceful", Severity.VIOLATION, text, one.node, t=t)
+        if exit_.signal:
+            text = f"{exit_.node} did not exit after SIG{exit_.signal}, and was {exit_.why}"
+            yield Finding("exits-graceful", Severity.VIOLATION, text, exit_.node, t=t)
     else:
-        after = "" if one.latency is None else f" {one.latency.middle:.2f} s after SIG{one.signal}"
-        text = f"{one.node} {_TEXTS[one.kind]}{after}: {one.why}"
+        after = (
+            ""
+            if exit_.latency is None
+            else f" {exit_.latency.middle:.2f} s after SIG{exit_.signal}"
+        )
+        text = f"{exit_.node} {_TEXTS[exit_.kind]}{after}: {exit_.why}"
         # The crash of a node that has just been removed does not affect the cluster.
-        removed = one.process.ended_by_removal
+        removed = exit_.process.ended_by_removal
         severity = Severity.WARNING if removed else Severity.VIOLATION
-        yield Finding("exits-graceful", severity, text, one.node, t=t)
+        yield Finding("exits-graceful", severity, text, exit_.node, t=t)
 
 
 EXITS_GRACEFUL = Check(

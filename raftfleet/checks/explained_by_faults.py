@@ -68,7 +68,7 @@ _PLAIN: Final = {
 
 def explained_by_faults(window: Window, findings: Iterable[Finding]) -> Iterator[Finding]:
     """Yield a drill's findings, each extended by the fault that explains it, if any."""
-    faults = [one for one in window.faults if not one.failed]
+    faults = [fault for fault in window.faults if not fault.failed]
     nodes = [node.name for node in window.cluster.nodes] if window.cluster else []
     for finding in findings:
         explaining = _explaining(finding, faults, nodes)
@@ -96,25 +96,25 @@ def _explaining(
     if t is None or finding.cause or finding.severity is Severity.NOTE:
         return None
     message = _ASIDE.sub("", finding.message)
-    about = {node for node in nodes if node == finding.node or _speaks_of(message, node)}
-    held = [one for one in faults if _began(one) <= t <= one.hi + _JUST_AFTER]
-    if any(_mentioned(one.kind, finding.message) for one in held):
+    about = {node for node in nodes if node == finding.node or _names_node(message, node)}
+    held = [fault for fault in faults if _began(fault) <= t <= fault.hi + _JUST_AFTER]
+    if any(_mentioned(fault.kind, finding.message) for fault in held):
         return None
-    concerned = [one for one in held if _concerns(one, about)]
-    return max(concerned, key=lambda one: (one.hi >= t, _began(one)), default=None)
+    concerned = [fault for fault in held if _concerns(fault, about)]
+    return max(concerned, key=lambda fault: (fault.hi >= t, _began(fault)), default=None)
 
 
 def _began(fault: FaultSpan) -> float:
     return fault.confirmed.lo if fault.confirmed else fault.intended
 
 
-def _speaks_of(message: str, node: str) -> bool:
+def _names_node(message: str, node: str) -> bool:
     return re.search(rf"(?<![\w.-]){re.escape(node)}(?![\w-]|\.\w)", message) is not None
 
 
 def _mentioned(kind: str, message: str) -> bool:
     return kind in message or any(
-        kind.startswith(one) and word in message for one, word in _MENTIONS.items()
+        kind.startswith(prefix) and word in message for prefix, word in _MENTIONS.items()
     )
 
 
@@ -161,6 +161,8 @@ def _wrong_by(seconds: int) -> str:
     """Describe a clock offset, such as "an hour ahead" or "90 seconds behind"."""
     if not seconds:
         return "wrong"
-    size, one, several = next(unit for unit in _UNITS if seconds % unit[0] == 0)
+    size, singular, plural = next(unit for unit in _UNITS if seconds % unit[0] == 0)
     count = abs(seconds) // size
-    return f"{one if count == 1 else f'{count} {several}'} {'ahead' if seconds > 0 else 'behind'}"
+    return (
+        f"{singular if count == 1 else f'{count} {plural}'} {'ahead' if seconds > 0 else 'behind'}"
+    )

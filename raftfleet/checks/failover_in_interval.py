@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.cpu_waits import waited_for_a_processor
+from raftfleet.analysis.cpu_waits import describe_cpu_wait
 from raftfleet.analysis.failovers import Failover, Outcome
 from raftfleet.analysis.spans import longest_of
 from raftfleet.journal.values import Interval
@@ -35,7 +35,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     for failover in failovers:
         yield from _failover(window, failover)
         if "failover" in window.drill.stated:
-            yield from _held_to_limit(window, failover)
+            yield from _check_limit(window, failover)
     if not failovers:
         yield Finding(
             _NAME,
@@ -53,20 +53,20 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
         return
     if failover.predicted is None or failover.elected is None:
         return
-    promised = f"{failover.predicted.lo:.2f}-{failover.predicted.hi:.2f} s"
+    expected = f"{failover.predicted.lo:.2f}-{failover.predicted.hi:.2f} s"
     took = f"{failover.elected.lo:.2f}-{failover.elected.hi:.2f} s"
     if not failover.versus_promise:
         if failover.elected.hi > failover.predicted.hi:
             text = (
                 f"{failover.group}: {failover.new_leader} was elected {took} after the "
                 f"{failover.counts_from} of {failover.victim}. An observation gap hides whether "
-                f"that was within the expected {promised}"
+                f"that was within the expected {expected}"
             )
             yield replace(_finding(failover, Severity.GAP, text), hint=HINT_GAP)
     elif failover.versus_promise != "inside":
         text = (
             f"{failover.group}: {failover.new_leader} was elected {took} after the {failover.counts_from} of {failover.victim}, "
-            f"{failover.versus_promise} the expected range of {promised}"
+            f"{failover.versus_promise} the expected range of {expected}"
         )
         severity = Severity.GAP if failover.unseen else Severity.VIOLATION
         if failover.versus_promise == "below":
@@ -81,34 +81,34 @@ def _waited(window: DrillFacts, failover: Failover, late: float) -> str:
     """Describe a survivor that waited for a CPU for at least ``late`` seconds, if any did."""
     until = window.end if failover.t is None else failover.t
     others = [name for name in window.after.nodes if name != failover.victim]
-    return waited_for_a_processor(window, others, failover.counted_from.lo, until, least=late)
+    return describe_cpu_wait(window, others, failover.counted_from.lo, until, least=late)
 
 
-def _held_to_limit(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
+def _check_limit(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
     """Report a failover that exceeded the user's limit, or may have exceeded it."""
-    limit, said = window.drill.budget["failover"], window.drill.stated["failover"]
+    limit, source = window.drill.budget["failover"], window.drill.stated["failover"]
     took, group = failover.elected, failover.group
     if took is None or failover.outcome not in {Outcome.ELECTED, Outcome.CENSORED}:
         return
     severity, hint = Severity.GAP if failover.unseen else Severity.VIOLATION, ""
-    share = _own_share(window, failover)
+    share = _excluded_time(window, failover)
     if took.lo - share.hi > limit:
         who = f"{failover.new_leader} was elected {took.lo:.2f}-{took.hi:.2f} s"
         if failover.outcome is Outcome.CENSORED:
             who = f"no leader was elected within {took.lo:.2f} s"
         after = f"after the {failover.counts_from} of {failover.victim}"
         hint = "compare the limit with the expected range: a faster failover may need a shorter election timeout"
-        text = f"{who} {after}, over the limit ({said})"
+        text = f"{who} {after}, over the limit ({source})"
         if share.hi:
             text += f". Excluding the time in which the drill left no quorum, it took {took.lo - share.hi:.1f} s"
     elif failover.outcome is Outcome.CENSORED:
-        text = f"no leader was elected in the {took.lo:.2f} s that were observed, which is less than the limit ({said})"
+        text = f"no leader was elected in the {took.lo:.2f} s that were observed, which is less than the limit ({source})"
         severity = Severity.GAP
     elif took.hi - share.lo > limit:
         text = (
             f"{failover.new_leader} was elected {took.lo:.2f}-{took.hi:.2f} s after the "
             f"{failover.counts_from} of {failover.victim}, which may or may not be within the "
-            f"limit ({said})"
+            f"limit ({source})"
         )
         severity, hint = Severity.GAP, HINT_GAP if failover.unobserved else "run the drill again"
     else:
@@ -116,7 +116,7 @@ def _held_to_limit(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
     yield replace(_finding(failover, severity, f"{group}: {text}"), stated=True, hint=hint)
 
 
-def _own_share(window: DrillFacts, failover: Failover) -> Interval:
+def _excluded_time(window: DrillFacts, failover: Failover) -> Interval:
     """Return for how many seconds of a failover the drill itself left no quorum."""
     end = window.end if failover.t is None else failover.t
     return window.excluded_from_limits(failover.counted_from.hi, end)
@@ -129,16 +129,16 @@ def slowest_failover(window: DrillFacts) -> Interval | None:
     """
     took = [
         Interval(
-            0.0 if one.unseen or window.holes else max(0.0, one.elected.lo - share.hi),
-            max(0.0, one.elected.hi - share.lo),
+            0.0 if failover.unseen or window.holes else max(0.0, failover.elected.lo - share.hi),
+            max(0.0, failover.elected.hi - share.lo),
         )
-        for one in window.leadership_changes.failovers
-        if one.elected is not None and one.outcome in {Outcome.ELECTED, Outcome.CENSORED}
-        for share in [_own_share(window, one)]
+        for failover in window.leadership_changes.failovers
+        if failover.elected is not None and failover.outcome in {Outcome.ELECTED, Outcome.CENSORED}
+        for share in [_excluded_time(window, failover)]
     ]
     failovers = window.leadership_changes.failovers
     hidden = any(failover.unobserved and failover.elected is None for failover in failovers)
-    if hidden or window.holes or (window.blind_spots.lost_contact and not took):
+    if hidden or window.holes or (window.observation_gaps.lost_contact and not took):
         took.append(Interval(0.0, math.inf))
     return longest_of(took)
 
@@ -149,11 +149,11 @@ def _censored(failover: Failover) -> Finding:
     if failover.predicted is None:
         text = f"{failover.group}: no leader was elected within {waited}, and the expected range is unknown"
         return _finding(failover, Severity.GAP, text)
-    promised = f"{failover.predicted.lo:.2f}-{failover.predicted.hi:.2f} s"
+    expected = f"{failover.predicted.lo:.2f}-{failover.predicted.hi:.2f} s"
     if failover.elected.lo > failover.predicted.hi:
-        text = f"{failover.group}: no leader was elected within {waited} (expected {promised})"
+        text = f"{failover.group}: no leader was elected within {waited} (expected {expected})"
         return _finding(failover, Severity.VIOLATION, text)
-    text = f"{failover.group}: no leader was elected in the {waited} that were observed, but a failover is expected to take {promised}"
+    text = f"{failover.group}: no leader was elected in the {waited} that were observed, but a failover is expected to take {expected}"
     return _finding(failover, Severity.GAP, text)
 
 

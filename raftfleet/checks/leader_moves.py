@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from raftfleet.analysis.failovers import LOST, STORELESS, Failover, Move, Outcome
+from raftfleet.analysis.failovers import DCS_LEADERLESS, LOST, Failover, Move, Outcome
 from raftfleet.journal.values import reaction_of
 
 from .finding import Check, Finding, Severity
@@ -23,21 +23,21 @@ _NAME = "leader-moves"
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
-    found = window.leadership_changes
-    if not found.departed:
+    changes = window.leadership_changes
+    if not changes.departed:
         yield Finding(_NAME, Severity.GAP, "no node was stopped, paused or partitioned")
-    for node, group in found.unknown:
+    for node, group in changes.unknown:
         text = f"{group}: it is unknown whether {node} was leader when it was stopped"
         yield Finding(_NAME, Severity.GAP, text, node, group)
-    for failover in found.failovers:
+    for failover in changes.failovers:
         yield from _failover(window, failover)
-    for node, group, cause, t in found.went_on:
+    for leader in changes.retained:
         why = "the coordinator could still reach it"
-        if cause == "lose-store":
+        if leader.cause == "lose-store":
             why = "it could not reach the DCS, and no other node was elected"
-        text = f"{group}: {node} correctly remained leader: {why}"
-        yield Finding(_NAME, Severity.NOTE, text, node, group, t)
-    for move in found.moves:
+        text = f"{leader.group}: {leader.node} correctly remained leader: {why}"
+        yield Finding(_NAME, Severity.NOTE, text, leader.node, leader.group, leader.t)
+    for move in changes.moves:
         if not move.returned:
             yield _move(move)
 
@@ -69,8 +69,8 @@ def _cut_short(window: DrillFacts, failover: Failover) -> bool:
         failover.outcome is Outcome.NO_QUORUM
         and window.drill.allow_quorum_loss
         and any(
-            one.victim == failover.victim and one.outcome is Outcome.ELECTED
-            for one in window.leadership_changes.failovers
+            other.victim == failover.victim and other.outcome is Outcome.ELECTED
+            for other in window.leadership_changes.failovers
         )
     )
 
@@ -108,9 +108,9 @@ def _move(move: Move) -> Finding:
     if move.unseen:
         text += f"; {' and '.join(move.unseen)} did not respond shortly before"
     severity = Severity.GAP if move.unseen else Severity.VIOLATION
-    if move.storeless:
+    if move.dcs_leaderless:
         severity = Severity.WARNING
-        text += f"; {STORELESS}"
+        text += f"; {DCS_LEADERLESS}"
     return Finding(_NAME, severity, text, move.old, move.group, move.t)
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.failovers import STORELESS
+from raftfleet.analysis.failovers import DCS_LEADERLESS
 
 from .finding import Check, Finding, Severity
 
@@ -39,9 +39,9 @@ def _disturbed(window: DrillFacts, move: Move) -> Finding:
         f"{move.group}: {move.old}, the leader in term {move.old_term}, {what} "
         f"(term {move.new_term}) {move.t - last.back:.1f} s after the {move.cause} ended"
     )
-    if move.storeless:
-        text += f"; {STORELESS}"
-    is_explained = move.storeless or last.node == move.old  # the leader itself had been absent
+    if move.dcs_leaderless:
+        text += f"; {DCS_LEADERLESS}"
+    is_explained = move.dcs_leaderless or last.node == move.old  # the leader itself had been absent
     severity = Severity.GAP if move.unseen and not is_explained else Severity.WARNING
     return Finding(_NAME, severity, text, move.old, move.group, move.t, move.cause)
 

@@ -32,7 +32,9 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     for event in window.of(ev.SharedKeyUsed):
         if event.outcome != "refused":
             used[event.key].append(_operation(event))
-    answered = sum(one.ended < math.inf for operations in used.values() for one in operations)
+    answered = sum(
+        operation.ended < math.inf for operations in used.values() for operation in operations
+    )
     if not answered:
         yield Finding(
             _NAME,
@@ -60,9 +62,11 @@ def _of_key(key: str, operations: Sequence[Operation]) -> Iterator[Finding]:
         yield Finding(_NAME, Severity.GAP, text, stated=True)
         return
     if wrong:
-        one = wrong.operation
+        operation = wrong.operation
         text = _why(key, operations, wrong)
-        yield Finding(_NAME, Severity.VIOLATION, text, one.via, t=one.ended, stated=True)
+        yield Finding(
+            _NAME, Severity.VIOLATION, text, operation.via, t=operation.ended, stated=True
+        )
 
 
 def _operation(event: ev.SharedKeyUsed) -> Operation:
@@ -80,47 +84,49 @@ def _operation(event: ev.SharedKeyUsed) -> Operation:
 
 def _why(key: str, operations: Sequence[Operation], wrong: Unexplained) -> str:
     """Describe a violation as a double compare-and-swap, as a stale read, or generically."""
-    one = wrong.operation
-    if one.kind is Kind.SWAP and one.swapped:
+    operation = wrong.operation
+    if operation.kind is Kind.SWAP and operation.swapped:
         for other in operations:
-            same = other.kind is Kind.SWAP and other.swapped and other.expected == one.expected
-            if same and other is not one and other.ended < math.inf:
+            same = (
+                other.kind is Kind.SWAP and other.swapped and other.expected == operation.expected
+            )
+            if same and other is not operation and other.ended < math.inf:
                 did = (
                     f"created {key}"
-                    if one.expected is None
-                    else f"replaced {one.expected} in {key}"
+                    if operation.expected is None
+                    else f"replaced {operation.expected} in {key}"
                 )
                 return (
                     f"two clients {did}, but only one compare-and-swap may succeed: with {other.value} through {other.via},"
-                    f" and with {one.value} through {one.via}"
+                    f" and with {operation.value} through {operation.via}"
                 )
-    if one.kind is Kind.READ and (newer := _replaced(operations, one)):
+    if operation.kind is Kind.READ and (newer := _replaced(operations, operation)):
         return (
-            f"stale read: {one.via} returned {_shown(one.value)} for {key}, although {newer.value} had been"
-            f" acknowledged through {newer.via} {one.began - newer.ended:.2f} s before the read was sent"
+            f"stale read: {operation.via} returned {_shown(operation.value)} for {key}, although {newer.value} had been"
+            f" acknowledged through {newer.via} {operation.began - newer.ended:.2f} s before the read was sent"
         )
     return (
-        f"the {len(operations)} operations on {key} are not linearizable: {one.via} reported"
-        f" {_answer(one)}, but the key was {_shown(wrong.value)} at that point"
+        f"the {len(operations)} operations on {key} are not linearizable: {operation.via} reported"
+        f" {_answer(operation)}, but the key was {_shown(wrong.value)} at that point"
     )
 
 
 def _replaced(operations: Sequence[Operation], read: Operation) -> Operation | None:
     """Return the latest acknowledged write that replaced the value before the read began."""
-    changes = [one for one in operations if not one.changes_nothing]
-    written = [one for one in changes if one.value == read.value]
-    since = max((one.ended for one in written), default=-math.inf)
-    later = (one for one in changes if since < one.began and one.ended < read.began)
-    return max(later, key=lambda one: one.ended, default=None)
+    changes = [change for change in operations if not change.changes_nothing]
+    written = [change for change in changes if change.value == read.value]
+    since = max((change.ended for change in written), default=-math.inf)
+    later = (change for change in changes if since < change.began and change.ended < read.began)
+    return max(later, key=lambda change: change.ended, default=None)
 
 
-def _answer(one: Operation) -> str:
-    if one.kind is Kind.READ:
-        return f"that the key was {_shown(one.value)}"
-    if one.kind is Kind.WRITE:
-        return f"that {one.value} was written"
-    found = "was" if one.swapped else "was not"
-    return f"that the key {found} {_shown(one.expected)} in a compare-and-swap to {one.value}"
+def _answer(operation: Operation) -> str:
+    if operation.kind is Kind.READ:
+        return f"that the key was {_shown(operation.value)}"
+    if operation.kind is Kind.WRITE:
+        return f"that {operation.value} was written"
+    verb = "was" if operation.swapped else "was not"
+    return f"that the key {verb} {_shown(operation.expected)} in a compare-and-swap to {operation.value}"
 
 
 def _shown(value: str | None) -> str:

@@ -37,8 +37,8 @@ class _Holding(Record, frozen=True):
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     by_lock: dict[str, dict[int, list[ev.SharedLockUsed]]] = defaultdict(lambda: defaultdict(list))
-    for one in window.of(ev.SharedLockUsed):
-        by_lock[one.lock][one.holder].append(one)
+    for event in window.of(ev.SharedLockUsed):
+        by_lock[event.lock][event.holder].append(event)
     held = 0
     for clients in by_lock.values():
         holdings = []
@@ -47,47 +47,57 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
                 holdings.append(holding)
                 yield from _lost(holding, answers)
         held += len(holdings)
-        yield from _at_once(sorted(holdings, key=lambda one: one.taken.t))
+        yield from _concurrent_holders(sorted(holdings, key=lambda held_lock: held_lock.taken.t))
     if not held:
         yield Finding(_NAME, Severity.GAP, "no client acquired a lock")
 
 
-def _holding(answers: Iterable[ev.SharedLockUsed]) -> _Holding | None:
+def _holding(responses: Iterable[ev.SharedLockUsed]) -> _Holding | None:
     """Return when a client certainly held the lock, given all responses to that client."""
-    acknowledged = [one for one in answers if one.outcome == "ok" and one.kind != "release"]
+    acknowledged = [
+        response
+        for response in responses
+        if response.outcome == "ok" and response.kind != "release"
+    ]
     if not acknowledged or acknowledged[0].kind != "take":
         return None
-    last = max(acknowledged, key=lambda one: one.sent)
-    given_back = min((one.sent for one in answers if one.kind == "release"), default=None)
+    last = max(acknowledged, key=lambda response: response.sent)
+    given_back = min(
+        (response.sent for response in responses if response.kind == "release"), default=None
+    )
     ends = last.sent + last.seconds
     return _Holding(acknowledged[0], last, ends if given_back is None else min(ends, given_back))
 
 
-def _lost(holding: _Holding, answers: Iterable[ev.SharedLockUsed]) -> Iterator[Finding]:
-    for one in answers:
-        if one.kind == "renew" and one.outcome == "differs" and one.t < holding.until:
+def _lost(holding: _Holding, responses: Iterable[ev.SharedLockUsed]) -> Iterator[Finding]:
+    for response in responses:
+        if (
+            response.kind == "renew"
+            and response.outcome == "differs"
+            and response.t < holding.until
+        ):
             last = holding.renewed
             text = (
-                f"{one.via} reported the lease of {one.lock} as expired {one.t - last.sent:.1f} s after"
+                f"{response.via} reported the lease of {response.lock} as expired {response.t - last.sent:.1f} s after"
                 f" {last.via} had renewed it for {last.seconds:g} s"
             )
-            yield Finding(_NAME, Severity.VIOLATION, text, one.via, t=one.t, stated=True)
+            yield Finding(_NAME, Severity.VIOLATION, text, response.via, t=response.t, stated=True)
             return
 
 
-def _at_once(holdings: Iterable[_Holding]) -> Iterator[Finding]:
+def _concurrent_holders(holdings: Iterable[_Holding]) -> Iterator[Finding]:
     longest: _Holding | None = None
-    for one in holdings:
-        if longest and (both := min(longest.until, one.until) - one.taken.t) > 0:
+    for holding in holdings:
+        if longest and (both := min(longest.until, holding.until) - holding.taken.t) > 0:
             text = (
-                f"two clients held {one.taken.lock} concurrently for {both:.1f} s: the first acquired it through"
-                f" {longest.taken.via}, the second {one.taken.t - longest.taken.t:.1f} s later through {one.taken.via}"
+                f"two clients held {holding.taken.lock} concurrently for {both:.1f} s: the first acquired it through"
+                f" {longest.taken.via}, the second {holding.taken.t - longest.taken.t:.1f} s later through {holding.taken.via}"
             )
             yield Finding(
-                _NAME, Severity.VIOLATION, text, one.taken.via, t=one.taken.t, stated=True
+                _NAME, Severity.VIOLATION, text, holding.taken.via, t=holding.taken.t, stated=True
             )
-        if longest is None or one.until > longest.until:
-            longest = one
+        if longest is None or holding.until > longest.until:
+            longest = holding
 
 
 LOCKS_HOLD = Check(

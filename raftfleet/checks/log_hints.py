@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.log_lines import troubles
+from raftfleet.analysis.log_lines import fault_periods
 
 from .finding import Finding, Severity
 from .logs_clean import LOGS_CLEAN, about_lines
@@ -31,12 +31,14 @@ def log_hints(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[Findi
     if LOGS_CLEAN.name in window.drill.forbids:
         return  # `logs-clean` has already reported every line
     violations = [
-        one
-        for one in findings
-        if one.severity is Severity.VIOLATION and one.check != LOGS_CLEAN.name
+        finding
+        for finding in findings
+        if finding.severity is Severity.VIOLATION and finding.check != LOGS_CLEAN.name
     ]
     hints = [lines for lines in _unusual(window, violations) if _closeness(lines, violations)]
-    hints.sort(key=lambda one: (-_closeness(one, violations), one.tally.level != "ERROR"))
+    hints.sort(
+        key=lambda candidate: (-_closeness(candidate, violations), candidate.tally.level != "ERROR")
+    )
     kinds: dict[tuple[str, ...], LogLines] = {}
     for lines in hints:
         kinds.setdefault(lines.kind, lines)
@@ -46,12 +48,14 @@ def log_hints(window: DrillFacts, findings: Sequence[Finding]) -> Iterator[Findi
 
 def _unusual(window: DrillFacts, violations: Sequence[Finding]) -> list[LogLines]:
     """Return the candidate lines, except kinds that also appeared while all nodes were healthy."""
-    began = [lo for lo, hi in troubles(window) if hi >= window.start]
-    began += [one.t - _NEAR for one in violations if one.t is not None]
+    began = [lo for lo, hi in fault_periods(window) if hi >= window.start]
+    began += [violation.t - _NEAR for violation in violations if violation.t is not None]
     first = min(began, default=window.end)
     hints = [lines for lines in window.log_lines if lines.is_hint]
-    usual = {one.kind for one in hints if one.unexpected and 0 <= one.bursts[0].first < first}
-    return [one for one in hints if one.kind not in usual or one.tell_of_full_disk]
+    usual = {
+        lines.kind for lines in hints if lines.unexpected and 0 <= lines.bursts[0].first < first
+    }
+    return [lines for lines in hints if lines.kind not in usual or lines.report_full_disk]
 
 
 def _closeness(lines: LogLines, violations: Sequence[Finding]) -> int:
@@ -59,12 +63,14 @@ def _closeness(lines: LogLines, violations: Sequence[Finding]) -> int:
 
     Being close in time and concerning the same node each add 1. A full disk always scores 3.
     """
-    if lines.tell_of_full_disk:
+    if lines.report_full_disk:
         return 3
     nodes = {lines.tally.node, lines.tally.peer}
 
     def near(t: float | None) -> bool:
-        spans = ((one.first - _NEAR, one.last + _NEAR) for one in lines.bursts)
+        spans = ((burst.first - _NEAR, burst.last + _NEAR) for burst in lines.bursts)
         return t is not None and any(lo <= t <= hi for lo, hi in spans)
 
-    return max((near(one.t) + (one.node in nodes) for one in violations), default=0)
+    return max(
+        (near(violation.t) + (violation.node in nodes) for violation in violations), default=0
+    )

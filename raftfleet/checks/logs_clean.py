@@ -45,7 +45,7 @@ def about_lines(window: DrillFacts, lines: LogLines, severity: Severity) -> Find
     """Return a finding that quotes log lines and suggests the next action."""
     tally, rule = lines.tally, lines.rule
     text, hint = str(lines), _READ
-    if lines.tell_of_full_disk:
+    if lines.report_full_disk:
         text = f"a disk is full: {text}"
         hint = "free disk space on the host, then restart the node: it may not recover by itself"
     elif rule is None:

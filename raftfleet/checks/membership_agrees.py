@@ -27,10 +27,10 @@ Voters: TypeAlias = tuple[tuple[str, ...], ...] | None
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
-    return _Watch(window).run()
+    return _Tracker(window).run()
 
 
-class _Watch:
+class _Tracker:
     """Tracks since when the live nodes have disagreed on the voters of each Raft group."""
 
     def __init__(self, window: DrillFacts) -> None:

@@ -30,15 +30,15 @@ _NAME = "membership-unchanged"
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
-    heard = [v for v in window.opening if window.before.node(v.node).silent_since is None]
-    expected = _opening(heard)
+    responsive = [v for v in window.opening if window.before.node(v.node).silent_since is None]
+    expected = _opening(responsive)
     wrong: dict[tuple[str, str], tuple[View, View]] = {}
     learnt: set[tuple[str, str, int]] = set()
     not_learnt: dict[tuple[str, str], tuple[View, View]] = {}
     begun = [event.t for event in window.of(ev.ClusterGeneration)]
     changes = list(member_changes(window))
     not_back: dict[tuple[str, str], tuple[View, View]] = {}
-    for view in (*heard, *(window.views if changes else window.turns)):
+    for view in (*responsive, *(window.views if changes else window.turns)):
         if not view.status.voters:
             continue
         generation = sum(t <= view.t for t in begun) if begun else 0
@@ -46,7 +46,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         seen_by = (view.group, view.node)
         emptied = 0
         if window.emptied:
-            emptied = sum(one.node == view.node and one.t <= view.t for one in window.emptied)
+            emptied = sum(wipe.node == view.node and wipe.t <= view.t for wipe in window.emptied)
         if view.status.voters == baseline.status.voters:
             learnt.add((*seen_by, emptied))
             not_learnt.pop(seen_by, None)
@@ -60,7 +60,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     up = {
         name for name, node in window.after.nodes.items() if node.process is not ProcessState.DOWN
     }
-    not_back = {key: one for key, one in not_back.items() if key[1] in up}
+    not_back = {key: views for key, views in not_back.items() if key[1] in up}
     for view, baseline in (not_back | not_learnt | wrong).values():
         yield _changed(view, baseline)
     yield from _forgotten(window)
@@ -74,7 +74,11 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 def _made_by_drill(view: View, baseline: View, changes: Iterable[MemberChange]) -> bool:
     """Return whether the voters differ only by nodes that the drill was removing or adding."""
-    moving = {one.node for one in changes if one.lo <= view.t and view.since <= one.hi + SETTLES}
+    moving = {
+        change.node
+        for change in changes
+        if change.lo <= view.t and view.since <= change.hi + SETTLES
+    }
 
     def others(voters: Iterable[tuple[str, ...]] | None) -> set[frozenset[str]]:
         return {frozenset(part) - moving for part in voters or ()}
@@ -82,33 +86,33 @@ def _made_by_drill(view: View, baseline: View, changes: Iterable[MemberChange]) 
     return bool(moving) and others(view.status.voters) == others(baseline.status.voters)
 
 
-def _replaced(one: Replacement) -> Finding:
+def _replaced(replacement: Replacement) -> Finding:
     """Return a note with the time that each stage of a member's replacement took."""
 
     def after(stamp: Interval | None) -> str:
         if stamp is None:
             return "(not observed)"
-        seconds = stamp.minus(one.removed)
+        seconds = stamp.minus(replacement.removed)
         return f"after {seconds.lo:.2f}-{seconds.hi:.2f} s"
 
     text = (
-        f"{one.node} was removed, then became a learner {after(one.learner)}, "
-        f"caught up {after(one.caught_up)}, and became a voter {after(one.voter)}"
+        f"{replacement.node} was removed, then became a learner {after(replacement.learner)}, "
+        f"caught up {after(replacement.caught_up)}, and became a voter {after(replacement.voter)}"
     )
-    return Finding(_NAME, Severity.NOTE, text, one.node, t=one.removed.hi)
+    return Finding(_NAME, Severity.NOTE, text, replacement.node, t=replacement.removed.hi)
 
 
-def _opening(heard: Iterable[View]) -> dict[tuple[str, int], View]:
+def _opening(responsive: Iterable[View]) -> dict[tuple[str, int], View]:
     """Return the voters that most nodes reported before the drill, as one view per Raft group."""
     shown: dict[str, dict[str, View]] = {}
-    for view in heard:
+    for view in responsive:
         if view.status.voters:
             shown.setdefault(view.group, {})[view.node] = view
-    found = {}
+    baselines = {}
     for group, views in shown.items():
         others = minority({name: view.status.voters for name, view in views.items()})
-        found[group, 0] = next(view for name, view in views.items() if name not in others)
-    return found
+        baselines[group, 0] = next(view for name, view in views.items() if name not in others)
+    return baselines
 
 
 def _changed(view: View, baseline: View) -> Finding:
@@ -128,10 +132,10 @@ def _forgotten(window: DrillFacts) -> Iterator[Finding]:
     for name, node in sorted(window.after.nodes.items()):
         if not node.ready:
             continue
-        for group, sight in sorted(node.groups.items()):
-            if sight.status.voters == ():
+        for group, observation in sorted(node.groups.items()):
+            if observation.status.voters == ():
                 text = f"{group}: {name} no longer reports any voters"
-                yield Finding(_NAME, Severity.VIOLATION, text, name, group, sight.t)
+                yield Finding(_NAME, Severity.VIOLATION, text, name, group, observation.t)
 
 
 MEMBERSHIP_UNCHANGED = Check(

@@ -58,7 +58,7 @@ def shortfall(window: DrillFacts, name: str, have: int, wanted: int) -> tuple[st
     """Return the message and the next action for evidence that is below its required count."""
     if name == "watched_percent":
         text = f"nodes were observed for only {have}% of the drill ({wanted}% required)"
-        if stalled := total(window.blind_spots.late_ticks):
+        if stalled := total(window.observation_gaps.late_ticks):
             text += f". The controller was stalled for {stalled:.1f} s"
         return text, HINT_CONTROLLER
     counted, hint = _SHORTFALLS.get(name, (name.replace("_", " "), _HINT_TASKS))
@@ -67,7 +67,7 @@ def shortfall(window: DrillFacts, name: str, have: int, wanted: int) -> tuple[st
 
 def silence_hint(window: DrillFacts, node: str, lo: float, hi: float) -> str:
     """Return the next action for a silent node, depending on the probable cause of the silence."""
-    gaps, half = window.blind_spots, (hi - lo) / 2
+    gaps, half = window.observation_gaps, (hi - lo) / 2
     if total(within([*gaps.late_ticks, *gaps.stalls(half), *gaps.suspensions], lo, hi)) > half:
         return HINT_CONTROLLER
     middle = lo + half

@@ -55,7 +55,7 @@ def _never_caught_up(window: DrillFacts) -> Iterator[Finding]:
         )
         current = epoch == latest[node, group]
         if current and cluster_state.ready and processes[last] < before:
-            unseen = window.cut or window.blind_spots.at_end(node)
+            unseen = window.cut or window.observation_gaps.at_end(node)
             severity = Severity.GAP if unseen else Severity.VIOLATION
             text = f"{group}: {node} had applied index {before} before its restart, but afterwards reached only {processes[last]}"
             yield Finding("applied-monotonic", severity, text, node, group, window.end)
@@ -117,7 +117,11 @@ def _leads_again(window: DrillFacts, since: View, term: int) -> str:
     """Return the node that was leader in ``term`` at or after a view, or an empty string."""
     later = (view for view in window.views if view.t >= since.t and view.group == since.group)
     return next(
-        (one.node for one in later if one.status.role is Role.LEADER and one.status.term == term),
+        (
+            view.node
+            for view in later
+            if view.status.role is Role.LEADER and view.status.term == term
+        ),
         "",
     )
 
@@ -126,7 +130,7 @@ def _began_unseen(window: DrillFacts, before: View, view: View) -> bool:
     """Return whether a node restarted unobserved and did not log that it recovered its data."""
     if view.process == before.process or window.run.logs.recovered(view.node, before.t, view.t):
         return False
-    return window.blind_spots.lost(view.node, before.t, view.t)
+    return window.observation_gaps.lost(view.node, before.t, view.t)
 
 
 def _discards(window: DrillFacts) -> bool:
@@ -140,10 +144,10 @@ def _epochs(window: DrillFacts, *, of_terms: bool) -> Iterator[tuple[View, _Epoc
     and the replication history.
     """
     terms: dict[tuple[str, str], int] = {}
-    everybody = [event.t for event in window.of(ev.ClusterGeneration)]
-    resets = {name: list(everybody) for name in window.after.nodes}
-    for one in window.emptied:
-        resets[one.node].append(one.t)
+    cluster_wipes = [event.t for event in window.of(ev.ClusterGeneration)]
+    resets = {name: list(cluster_wipes) for name in window.after.nodes}
+    for wipe in window.emptied:
+        resets[wipe.node].append(wipe.t)
     for times in resets.values():
         times.sort()
     for view in (*window.opening, *window.turns):

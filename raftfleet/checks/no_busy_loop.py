@@ -23,7 +23,7 @@ _SETTLES = 5.0
 """The cluster counts as idle this many seconds after the last node has returned."""
 _ENOUGH = 3.0
 """The minimum number of idle seconds for which each node's CPU usage must be sampled."""
-_BURNING = 0.9
+_SPINNING = 0.9
 """The fraction of one core above which a process counts as spinning."""
 _HOLE = 0.1
 _FOR = 5.0
@@ -33,9 +33,9 @@ _FOR = 5.0
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     rest: dict[str, list[ev.NodeBusy]] = {}
     absences = [
-        one
-        for one in window.absences
-        if one.hi + _SETTLES > window.start - _SETTLES and one.lo <= window.end
+        absence
+        for absence in window.absences
+        if absence.hi + _SETTLES > window.start - _SETTLES and absence.lo <= window.end
     ]
     for sample in window.of(ev.NodeBusy):
         if _at_rest(absences, sample.since) and _at_rest(absences, sample.t):
@@ -62,7 +62,7 @@ def _longest(samples: list[ev.NodeBusy]) -> Interval:
         if sample.since > until + _HOLE:  # the samples are not contiguous
             since = None
         until = sample.t
-        if sample.cpu <= _BURNING * (sample.t - sample.since):
+        if sample.cpu <= _SPINNING * (sample.t - sample.since):
             since = None
             continue
         since = sample.since if since is None else since

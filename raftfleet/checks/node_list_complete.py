@@ -7,10 +7,11 @@ the drill. It is a violation if it stays incomplete without such a reason.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from raftfleet.journal import events as ev
 from raftfleet.journal.cluster_state import ProcessState
+from raftfleet.record import Record
 
 from .finding import Check, Finding, Severity
 
@@ -30,7 +31,7 @@ _LAGS = 2.0
 """Seconds that a list may take to include a node that has returned."""
 
 
-class _Missing(NamedTuple):
+class _Missing(Record, frozen=True):
     """A period in which the node ``missing`` was not in the list of the node ``listing``.
 
     ``before`` is true if it was already missing when the drill began.
@@ -49,46 +50,48 @@ class _Missing(NamedTuple):
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
-    watch = _Watch(window)
+    watch = _Tracker(window)
     worst: dict[tuple[str, str, Severity], _Missing] = {}
-    for one in watch.run():
-        key = (one.listing, one.missing, _severity(window, one))
-        if key not in worst or worst[key].seconds < one.seconds:
-            worst[key] = one
-    for (listing, _, severity), one in sorted(worst.items()):
-        hint = f"restart {listing} to rebuild its node list" if one.before else ""
-        yield Finding(_NAME, severity, _text(window, one), listing, t=one.since, hint=hint)
+    for omission in watch.run():
+        key = (omission.listing, omission.missing, _severity(window, omission))
+        if key not in worst or worst[key].seconds < omission.seconds:
+            worst[key] = omission
+    for (listing, _, severity), omission in sorted(worst.items()):
+        hint = f"restart {listing} to rebuild its node list" if omission.before else ""
+        yield Finding(
+            _NAME, severity, _text(window, omission), listing, t=omission.since, hint=hint
+        )
     for name, node in sorted(window.after.nodes.items()):
         if name not in watch.read and node.process is not ProcessState.DOWN:
             text = f"the node list of {name} was not read"
             yield Finding(_NAME, Severity.GAP, text, name)
 
 
-def _severity(window: DrillFacts, one: _Missing) -> Severity:
-    explained = one.before or _back_before(window, one)
-    return Severity.WARNING if explained or one.seconds <= _STAYS else Severity.VIOLATION
+def _severity(window: DrillFacts, omission: _Missing) -> Severity:
+    explained = omission.before or _back_before(window, omission)
+    return Severity.WARNING if explained or omission.seconds <= _STAYS else Severity.VIOLATION
 
 
-def _back_before(window: DrillFacts, one: _Missing) -> Absence | None:
+def _back_before(window: DrillFacts, omission: _Missing) -> Absence | None:
     """Return the last absence that ended before the node reappeared in the list."""
-    return next((absence for absence in reversed(window.returns) if absence.hi <= one.until), None)
+    return next(
+        (absence for absence in reversed(window.returns) if absence.hi <= omission.until), None
+    )
 
 
-def _text(window: DrillFacts, one: _Missing) -> str:
-    shown = "itself" if one.missing == one.listing else one.missing
-    if one.before:
-        return (
-            f"the node list of {one.listing} was already missing {shown} before the drill started"
-        )
-    text = f"the node list of {one.listing} was missing {shown} for {one.seconds:.1f} s"
-    back = _back_before(window, one)
+def _text(window: DrillFacts, omission: _Missing) -> str:
+    shown = "itself" if omission.missing == omission.listing else omission.missing
+    if omission.before:
+        return f"the node list of {omission.listing} was already missing {shown} before the drill started"
+    text = f"the node list of {omission.listing} was missing {shown} for {omission.seconds:.1f} s"
+    back = _back_before(window, omission)
     if back:
-        late = one.until - back.hi
+        late = omission.until - back.hi
         text += f", until {late:.1f} s after the {back.kind} of {back.node} ended"
     return text
 
 
-class _Watch:
+class _Tracker:
     """Tracks which live nodes are missing from which node lists, and since when."""
 
     def __init__(self, window: DrillFacts) -> None:
@@ -99,7 +102,7 @@ class _Watch:
         self.read: set[str] = set()
 
     def run(self) -> list[_Missing]:
-        found: list[_Missing] = []
+        omissions: list[_Missing] = []
         for read in self._window.run.journal.of(ev.PeersRead):
             if read.seq < self._window.drill.seq:
                 self._lists[read.node] = read.peers
@@ -114,9 +117,9 @@ class _Watch:
                 self._lists.pop(event.node, None)
             elif isinstance(event, ev.StatusSeen | ev.WriteEnded):
                 continue  # checking at the observer's tick, once per second, is enough
-            found += self._closed(self._pairs(after), event.t)
-        found += self._closed(set(), self._window.end)
-        return found
+            omissions += self._closed(self._pairs(after), event.t)
+        omissions += self._closed(set(), self._window.end)
+        return omissions
 
     def _began_with(self, node: str) -> None:
         """Record the nodes that are missing from the first known list of a node."""
@@ -144,9 +147,9 @@ class _Watch:
             for pair, since in self._since.items()
             if pair not in now
         ]
-        for one in ended:
-            del self._since[one.listing, one.missing]
-            self._before.discard((one.listing, one.missing))
+        for omission in ended:
+            del self._since[omission.listing, omission.missing]
+            self._before.discard((omission.listing, omission.missing))
         for pair in now:
             self._since.setdefault(pair, t)
         return ended

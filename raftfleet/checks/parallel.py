@@ -37,37 +37,37 @@ def in_parallel(items: Iterable[Item], work: Callable[[Item], Result]) -> Iterat
         while running:
             yield _result(*running.popleft())
     finally:
-        for pid, answer in running:
-            os.close(answer)  # the child exits when it writes to the closed pipe
+        for pid, reader in running:
+            os.close(reader)  # the child exits when it writes to the closed pipe
             os.waitpid(pid, 0)
 
 
 def _begin(item: Item, work: Callable[[Item], Result]) -> tuple[int, int]:
     """Fork a worker. Return its pid and the file descriptor from which to read its result."""
-    answer, end = os.pipe()
+    reader, writer = os.pipe()
     pid = os.fork()
     if pid:
-        os.close(end)
-        return pid, answer
+        os.close(writer)
+        return pid, reader
     try:
-        os.close(answer)
-        with os.fdopen(end, "wb") as file:
+        os.close(reader)
+        with os.fdopen(writer, "wb") as file:
             try:
-                said = pickle.dumps((work(item), None))
+                payload = pickle.dumps((work(item), None))
             except Exception as error:  # noqa: BLE001 - raised again in the parent
-                said = pickle.dumps((None, error))
-            file.write(said)
+                payload = pickle.dumps((None, error))
+            file.write(payload)
     finally:
         os._exit(0)
 
 
-def _result(pid: int, answer: int) -> Any:
-    with os.fdopen(answer, "rb") as file:
-        said = file.read()
+def _result(pid: int, reader: int) -> Any:
+    with os.fdopen(reader, "rb") as file:
+        payload = file.read()
     os.waitpid(pid, 0)
-    if not said:
+    if not payload:
         raise ChildProcessError("a worker process exited before it had finished judging a drill")
-    result, error = pickle.loads(said)  # noqa: S301 - from a copy of this process
+    result, error = pickle.loads(payload)  # noqa: S301 - from a copy of this process
     if error is not None:
         raise error
     return result

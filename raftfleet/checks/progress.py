@@ -70,13 +70,13 @@ def _has_limit(window: DrillFacts) -> bool:
 
 def _is_too_long(window: DrillFacts, outage: Outage, budget: float) -> bool:
     over = outage.bounds.lo > budget and (_has_limit(window) or outage.lasted_to_the_end)
-    return over or _nobody_took_over(window, outage)
+    return over or _election_never_completed(window, outage)
 
 
 def _finding(window: DrillFacts, outage: Outage, budget: float) -> Finding:
     stated = "outage" in window.drill.stated
     limit = window.drill.stated.get("outage", f"budget {budget:g} s")
-    if _nobody_took_over(window, outage):
+    if _election_never_completed(window, outage):
         limit = "no leader was elected within the expected range"
     text = _described(outage, limit)
     counted = _counted(window, outage)
@@ -89,7 +89,7 @@ def _finding(window: DrillFacts, outage: Outage, budget: float) -> Finding:
             f"; {' and '.join(unseen)} could not be reached, and without them there is no quorum"
         )
         severity = Severity.GAP
-    in_time = counted.lo <= budget and not _nobody_took_over(window, outage)
+    in_time = counted.lo <= budget and not _election_never_completed(window, outage)
     if in_time or _may_take_any_time(window, outage) or _was_away(window, outage):
         severity = Severity.NOTE
     node, cause = outage.via or None, outage.cause
@@ -187,7 +187,7 @@ def _demotions(window: DrillFacts) -> Iterator[Finding]:
         )
 
 
-def _nobody_took_over(window: DrillFacts, outage: Outage) -> bool:
+def _election_never_completed(window: DrillFacts, outage: Outage) -> bool:
     """Return whether the outage was caused by an election that never completed.
 
     This is always false if the user set an outage limit, because that limit takes precedence.
@@ -222,7 +222,7 @@ def longest_outage(window: DrillFacts) -> Interval | None:
 
 def _no_quorum_seen(window: DrillFacts, outage: Outage) -> list[str]:
     """Return the nodes whose hosts were unreachable, if the remaining nodes had no quorum."""
-    unseen = overlapping(window.blind_spots.hosts, outage.start, outage.end)
+    unseen = overlapping(window.observation_gaps.hosts, outage.start, outage.end)
     absent = {a.node for a in window.absences if a.lo < outage.end and a.hi > outage.start}
     left = len(window.after.nodes.keys() - absent - set(unseen))
     return unseen if left < window.after.votes.to_go_on(len(window.after.nodes)) else []
@@ -245,7 +245,11 @@ def _budget(window: DrillFacts) -> float:
     if given is not None:
         return given
     elections = [reaction_of(_timing(window))]
-    elections += [one.predicted.hi for one in window.leadership_changes.failovers if one.predicted]
+    elections += [
+        failover.predicted.hi
+        for failover in window.leadership_changes.failovers
+        if failover.predicted
+    ]
     slots = _SLOTS * max((span.period for span in writing(window)), default=0.0)
     exit_bound = window.cluster.exit_bound if window.cluster else 0.0
     return max(elections) + exit_bound + slots
@@ -260,14 +264,14 @@ def _for_faults_in_a_row(window: DrillFacts, outage: Outage) -> float:
     timing = _timing(window)
     if timing is None or "outage" in window.drill.budget:
         return 0.0
-    struck: dict[str, list[float]] = {}
+    failover_starts: dict[str, list[float]] = {}
     for failover in window.leadership_changes.failovers:
         if outage.start - _JUST_BEFORE <= failover.counted_from.hi < outage.end:
-            struck.setdefault(failover.group, []).append(failover.counted_from.hi)
-    longer = [max(times) - min(times) for times in struck.values()]
-    if any(outage.start - _JUST_BEFORE <= one.lo < outage.end for one in window.absences):
+            failover_starts.setdefault(failover.group, []).append(failover.counted_from.hi)
+    longer = [max(times) - min(times) for times in failover_starts.values()]
+    if any(outage.start - _JUST_BEFORE <= absence.lo < outage.end for absence in window.absences):
         for group in window.after.groups:
-            if group not in struck and (rounds := _terms_passed(window, outage, group)):
+            if group not in failover_starts and (rounds := _terms_passed(window, outage, group)):
                 elections = timing.elections(min(rounds, _MOST_ROUNDS))
                 slowest = timing.predict(elections, survivors_behind=True, silent=True)
                 longer.append(slowest.hi - timing.reaction)

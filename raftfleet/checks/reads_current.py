@@ -29,7 +29,7 @@ _RECORDED = 1.0
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
-    found: dict[str, list[tuple[ev.ReadEnded, str]]] = {}
+    stale_reads: dict[str, list[tuple[ev.ReadEnded, str]]] = {}
     judged: Counter[str] = Counter()
     reads = window.of(ev.ReadEnded)
     applied = None if all(read.latest for read in reads) else AppliedEntries(window)
@@ -39,8 +39,8 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
                 continue
             judged[read.via] += 1
             if text := _outdated(window, applied, read, key, value):
-                found.setdefault(read.via, []).append((read, text))
-    for node, wrong in sorted(found.items()):
+                stale_reads.setdefault(read.via, []).append((read, text))
+    for node, wrong in sorted(stale_reads.items()):
         first, example = wrong[0]
         text = f"{node} returned stale values in {len(wrong)} of {judged[node]} reads"
         if replaced := _replaced(window, node, first.t):
@@ -78,7 +78,7 @@ def _outdated(
         by = newer.t + _RECORDED
         if by > read.sent or not applied.has(read.via, by, read.sent):
             return ""
-        if overlapping(window.blind_spots.nodes, newer.t, by):
+        if overlapping(window.observation_gaps.nodes, newer.t, by):
             return ""  # an observation gap may hide which node applied the write first
     have = "missing" if value is None else value
     return (

@@ -41,17 +41,17 @@ class _Return(Record):
     ready: bool = False
     marks: dict[str, int] = field(default_factory=dict)
     caught_up: bool = False
-    lacks: str = ""
+    lag: str = ""
     leaderless: bool = False
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
-    returns = [one for one in _followed(window) if one.known]
+    returns = [rejoin for rejoin in _followed(window) if rejoin.known]
     if not returns:
         yield Finding(_NAME, Severity.GAP, "no node was restarted, so there is no rejoin to check")
-    for one in returns:
-        yield from _recovery(window, one.process)
-        yield from _catching_up(window, one)
+    for rejoin in returns:
+        yield from _recovery(window, rejoin.process)
+        yield from _catching_up(window, rejoin)
 
 
 def _followed(window: DrillFacts) -> list[_Return]:
@@ -61,9 +61,9 @@ def _followed(window: DrillFacts) -> list[_Return]:
         if isinstance(event, ev.NodeStarted):
             process = _process(window, event)
             returns.append(_Return(process, known=was_member(window, process.node, process.began)))
-        for one in returns:
-            if not one.caught_up:
-                _look(one, event, after)
+        for rejoin in returns:
+            if not rejoin.caught_up:
+                _look(rejoin, event, after)
     return returns
 
 
@@ -74,22 +74,24 @@ def _process(window: DrillFacts, event: ev.NodeStarted) -> NodeProcess:
     )
 
 
-def _look(one: _Return, event: ev.Event, cluster_state: ClusterState) -> None:
-    if isinstance(event, ev.NodeReady) and same_process(event.incarnation, one.process.incarnation):
-        one.ready = True
-    if not one.ready or not same_process(
-        cluster_state.node(one.process.node).incarnation, one.process.incarnation
+def _look(rejoin: _Return, event: ev.Event, cluster_state: ClusterState) -> None:
+    if isinstance(event, ev.NodeReady) and same_process(
+        event.incarnation, rejoin.process.incarnation
+    ):
+        rejoin.ready = True
+    if not rejoin.ready or not same_process(
+        cluster_state.node(rejoin.process.node).incarnation, rejoin.process.incarnation
     ):
         return
     for group, mark in watermarks(cluster_state).items():
-        one.marks.setdefault(group, mark)
-    lacking = behind(cluster_state, one.marks, [one.process.node])
-    missing = [group for group in cluster_state.groups if group not in one.marks]
-    one.lacks = lacking.get(one.process.node, "") or ", ".join(
+        rejoin.marks.setdefault(group, mark)
+    lagging = behind(cluster_state, rejoin.marks, [rejoin.process.node])
+    missing = [group for group in cluster_state.groups if group not in rejoin.marks]
+    rejoin.lag = lagging.get(rejoin.process.node, "") or ", ".join(
         f"{g} has no leader" for g in missing
     )
-    one.leaderless = bool(missing) and not lacking
-    one.caught_up = bool(one.marks) and not one.lacks
+    rejoin.leaderless = bool(missing) and not lagging
+    rejoin.caught_up = bool(rejoin.marks) and not rejoin.lag
 
 
 def _recovery(window: DrillFacts, process: NodeProcess) -> Iterator[Finding]:
@@ -138,38 +140,38 @@ def _cut_short(window: DrillFacts, process: NodeProcess, following: list[NodePro
     )
 
 
-def _catching_up(window: DrillFacts, one: _Return) -> Iterator[Finding]:
-    node = one.process.node
-    if one.caught_up:
+def _catching_up(window: DrillFacts, rejoin: _Return) -> Iterator[Finding]:
+    node = rejoin.process.node
+    if rejoin.caught_up:
         return
-    if one.process.ending_signal is not None and window.inside(one.process.exited_index):
+    if rejoin.process.ending_signal is not None and window.inside(rejoin.process.exited_index):
         text = f"{node} was stopped again before it had caught up"
         yield Finding(_NAME, Severity.NOTE, text, node)
         return
-    unseen = window.cut or one.process.rebooted or window.blind_spots.at_end(node)
-    if one.leaderless:  # the leader may be a node that is not responding
-        unseen = unseen or any(window.blind_spots.at_end(name) for name in window.after.nodes)
+    unseen = window.cut or rejoin.process.rebooted or window.observation_gaps.at_end(node)
+    if rejoin.leaderless:  # the leader may be a node that is not responding
+        unseen = unseen or any(window.observation_gaps.at_end(name) for name in window.after.nodes)
     # After an observation gap, it takes a moment until every node's status is known again.
     just_before = window.end - SETTLES
-    unseen = unseen or bool(overlapping(window.blind_spots.hosts, just_before, window.end))
+    unseen = unseen or bool(overlapping(window.observation_gaps.hosts, just_before, window.end))
     severity = Severity.GAP if unseen else Severity.VIOLATION
-    if not one.ready:
-        if window.blind_spots.lost(node, one.process.began):
+    if not rejoin.ready:
+        if window.observation_gaps.lost(node, rejoin.process.began):
             severity = Severity.GAP
         yield Finding(
             _NAME,
             severity,
             f"{node} did not become ready after its restart",
             node,
-            t=one.process.began,
+            t=rejoin.process.began,
         )
-    elif not one.marks:
+    elif not rejoin.marks:
         text = (
             f"it is unknown whether {node} caught up: no Raft group had a leader to compare it with"
         )
         yield Finding(_NAME, Severity.GAP, text, node)
     else:
-        text = f"{node} did not catch up: {one.lacks}"
+        text = f"{node} did not catch up: {rejoin.lag}"
         yield Finding(_NAME, severity, text, node, t=window.end)
 
 

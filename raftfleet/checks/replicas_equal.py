@@ -28,75 +28,86 @@ _NAME = "stores-equal"
 def _judge(window: DrillFacts) -> Iterator[Finding]:
     read = window.read_rounds
     reported: set[str | None] = set()
-    for one in read:
-        for finding in (*_round(one), *_whole_stores(one)):
+    for read_round in read:
+        for finding in (*_round(read_round), *_whole_stores(read_round)):
             if finding.node not in reported:
                 reported.add(finding.node)
                 yield finding
-    for one in read:
-        if alone := [name for name, store in one.stores.items() if store.without_quorum]:
+    for read_round in read:
+        if alone := [name for name, store in read_round.stores.items() if store.without_quorum]:
             text = f"{' and '.join(alone)} served the read from local data without a quorum, so the values may be stale"
             yield Finding(_NAME, Severity.NOTE, text)
     for name, reason in nodes_not_read(window, read, _excused).items():
         text = f"the local data of {name} was not compared: {reason}"
         yield Finding(_NAME, Severity.GAP, text, name)
-    if not any(len(one.usable) > 1 for one in read):
+    if not any(len(read_round.usable) > 1 for read_round in read):
         text = "the local data of fewer than two nodes was read while writes were stopped, so replicas cannot be compared"
         yield Finding(_NAME, Severity.GAP, text)
 
 
-def _excused(one: ReadRound, name: str) -> bool:
-    return name in one.catching_up and name in _minority(one)
+def _excused(read_round: ReadRound, name: str) -> bool:
+    return name in read_round.catching_up and name in _minority(read_round)
 
 
-def _round(one: ReadRound) -> Iterator[Finding]:
-    minority = _minority(one)
-    rest = [name for name in sorted(one.usable) if name not in minority]
-    sizes = {read.count for read in one.usable.values()}
+def _round(read_round: ReadRound) -> Iterator[Finding]:
+    minority = _minority(read_round)
+    rest = [name for name in sorted(read_round.usable) if name not in minority]
+    sizes = {read.count for read in read_round.usable.values()}
     # In a tie, the replicas have diverged but no single node can be blamed.
     undecided = len(minority) >= len(rest) and len(sizes) == 1
     for name in minority:
-        if name in one.catching_up:
+        if name in read_round.catching_up:
             continue
-        own, others = _describe(one.stores[name]), _describe(one.stores[rest[0]])
-        text = f"the local data of {name} {own}, but that of {' and '.join(rest)} {others}"
+        differing, others = (
+            _describe(read_round.stores[name]),
+            _describe(read_round.stores[rest[0]]),
+        )
+        text = f"the local data of {name} {differing}, but that of {' and '.join(rest)} {others}"
         blamed = None if undecided else name
-        yield Finding(_NAME, Severity.VIOLATION, text, blamed, t=one.ended)
+        yield Finding(_NAME, Severity.VIOLATION, text, blamed, t=read_round.ended)
 
 
-def _whole_stores(one: ReadRound) -> Iterator[Finding]:
+def _whole_stores(read_round: ReadRound) -> Iterator[Finding]:
     """Compare digests of the nodes' complete data up to a revision that all nodes have.
 
     That part of the history is committed, so it must be equal even while writes continue.
     """
-    for reason, names in one.digests_skipped().items():
+    for reason, names in read_round.digests_skipped().items():
         text = f"only the drill's own keys were compared on {', '.join(names)}: {reason}"
         yield Finding(_NAME, Severity.NOTE, text, names[0] if len(names) == 1 else None)
-    contents = {name: (read.since, read.digest) for name, read in sorted(one.digests.items())}
+    contents = {
+        name: (read.since, read.digest) for name, read in sorted(read_round.digests.items())
+    }
     if len(set(contents.values())) < 2 or len({since for since, _ in contents.values()}) > 1:
         return
     odd = minority(contents)
-    until = max(read.until for read in one.digests.values())
+    until = max(read.until for read in read_round.digests.values())
     shown = ", ".join(f"{name} {digest}" for name, (_, digest) in contents.items())
     text = f"the replicas differ up to revision {until}. Their digests are {shown}"
-    yield Finding(_NAME, Severity.VIOLATION, text, odd[0] if len(odd) == 1 else None, t=one.ended)
+    yield Finding(
+        _NAME, Severity.VIOLATION, text, odd[0] if len(odd) == 1 else None, t=read_round.ended
+    )
 
 
-def _minority(one: ReadRound) -> list[str]:
+def _minority(read_round: ReadRound) -> list[str]:
     """Return the nodes whose data differs from the majority. In a tie, more keys win."""
-    contents = {name: _content(read, one) for name, read in sorted(one.usable.items())}
+    contents = {
+        name: _content(read, read_round) for name, read in sorted(read_round.usable.items())
+    }
     kinds = Counter(contents.values())
     if len(kinds) < 2:
         return []
-    sizes = {kind: one.stores[name].count or 0 for name, kind in contents.items()}
-    caught_up = Counter(kind for name, kind in contents.items() if name not in one.catching_up)
+    sizes = {kind: read_round.stores[name].count or 0 for name, kind in contents.items()}
+    caught_up = Counter(
+        kind for name, kind in contents.items() if name not in read_round.catching_up
+    )
     most = max(kinds, key=lambda kind: (caught_up[kind], kinds[kind], sizes[kind]))
     return [name for name, kind in contents.items() if kind != most]
 
 
-def _content(read: StoreRead, one: ReadRound) -> tuple[object, ...]:
+def _content(read: StoreRead, read_round: ReadRound) -> tuple[object, ...]:
     """Return a comparable summary of a read, using only the fields that all nodes provided."""
-    others = one.usable.values()
+    others = read_round.usable.values()
     same_keys = len({frozenset(other.values) for other in others}) == 1
     return (
         read.digest if all(other.digest for other in others) else "",

@@ -54,8 +54,14 @@ class SeriesRun(Record, frozen=True):
 
     def longest(self, what: str) -> Interval | None:
         """Return the run's slowest ``failover`` or longest ``outage``, or None if it has none."""
-        found = [one for drill in self.judgement.drills if (one := drill.longest.get(what))]
-        return Interval(max(o.lo for o in found), max(o.hi for o in found)) if found else None
+        durations = [
+            duration for drill in self.judgement.drills if (duration := drill.longest.get(what))
+        ]
+        return (
+            Interval(max(o.lo for o in durations), max(o.hi for o in durations))
+            if durations
+            else None
+        )
 
     def in_brief(self) -> SeriesRun:
         """Return a small copy with the verdicts, longest durations and first finding per check."""
@@ -79,8 +85,8 @@ class Series(Record, frozen=True):
 
     def durations(self, what: str) -> list[Interval]:
         """Return the slowest ``failover`` or longest ``outage`` of each run that has one."""
-        found = [run.longest(what) for run in self.runs]
-        return [one for one in found if one is not None]
+        longest = [run.longest(what) for run in self.runs]
+        return [duration for duration in longest if duration is not None]
 
     def percentiles(self, what: str) -> list[Percentile]:
         """Return p50, p95, p99 and each limited percentile, or nothing without measurements."""
@@ -92,30 +98,34 @@ class Series(Record, frozen=True):
     def judgement(self) -> Judgement:
         """Return one judgement with the drills and findings of all runs and of the series."""
         judged = [run.judgement for run in self.runs]
-        findings = [finding for one in judged for finding in one.findings]
+        findings = [finding for judgement in judged for finding in judgement.findings]
         return Judgement(
             self.name,
-            tuple(drill for one in judged for drill in one.drills),
+            tuple(drill for judgement in judged for drill in judgement.drills),
             (*self.findings, *findings),
-            tuple(exit_ for one in judged for exit_ in one.exits),
+            tuple(exit_ for judgement in judged for exit_ in judgement.exits),
             tuple(sorted({node for run in judged for node in run.simulated})),
         )
 
     @property
     def findings(self) -> tuple[Finding, ...]:
         """The findings about the series as a whole, without those of individual runs."""
-        return tuple(self._found())
+        return tuple(self._series_findings())
 
-    def _found(self) -> Iterator[Finding]:
+    def _series_findings(self) -> Iterator[Finding]:
         for limit in self.limits:
-            if finding := self._held_to(limit):
+            if finding := self._check_limit(limit):
                 yield finding
         clusters = [run.cluster for run in self.runs if run.cluster]
         builds = {
-            one.build for one in clusters if one.build
+            cluster.build for cluster in clusters if cluster.build
         }  # the build is unknown if no node responded
         mixed = len({bool(cluster.simulated) for cluster in clusters}) > 1
-        if mixed or len(builds) > 1 or any(one.timing != clusters[0].timing for one in clusters):
+        if (
+            mixed
+            or len(builds) > 1
+            or any(cluster.timing != clusters[0].timing for cluster in clusters)
+        ):
             text = "the build or the timeouts of the cluster changed between runs"
             yield Finding("series", Severity.GAP, text, hint="start a new series: omit --continue")
         if len(self.runs) < self.wanted:
@@ -123,22 +133,22 @@ class Series(Record, frozen=True):
             text = f"{len(self.runs)} of {self.wanted} runs were completed{why}"
             yield Finding("series", Severity.GAP, text, hint="resume the series with --continue")
 
-    def _held_to(self, limit: PercentileLimit) -> Finding | None:
+    def _check_limit(self, limit: PercentileLimit) -> Finding | None:
         """Return a finding if a percentile limit is exceeded or cannot be decided."""
         durations = self.durations(limit.what)
         check, what = _CHECKS[limit.what], f"p{limit.percent:g} of the {limit.what}s"
         if not durations:
             text = f"{what} is unknown, because no run measured any ({limit.source})"
             return Finding(check, Severity.GAP, text)
-        found = percentile(durations, limit.percent)
-        sure = f"{what} is {_in_words(found.between)}"
-        if found.within(limit.seconds):
+        estimate = percentile(durations, limit.percent)
+        sure = f"{what} is {_format_range(estimate.between)}"
+        if estimate.within(limit.seconds):
             return None
-        if found.within(limit.seconds) is False:
+        if estimate.within(limit.seconds) is False:
             text = f"{sure}, over the limit ({limit.source}) with {CERTAINTY * 100:g}% confidence"
             return Finding(check, Severity.VIOLATION, text)
         count, needed = len(durations), values_needed(limit.percent)
-        if not found.known:
+        if not estimate.known:
             text = f"{count} runs are too few to estimate {what} ({limit.source}): {needed} are required"
             return Finding(check, Severity.GAP, text, hint=self._more(needed))
         text = f"{sure}, so {count} runs are too few to decide whether it exceeds the limit ({limit.source})"
@@ -153,9 +163,9 @@ class Series(Record, frozen=True):
 
 def _in_brief(drill: DrillJudgement) -> DrillJudgement:
     first: dict[tuple[Severity, str], Finding] = {}
-    for one in drill.findings:
-        if one.severity is not Severity.NOTE:
-            first.setdefault((one.severity, one.check), one)
+    for finding in drill.findings:
+        if finding.severity is not Severity.NOTE:
+            first.setdefault((finding.severity, finding.check), finding)
     return replace(
         drill,
         findings=tuple(first.values()),
@@ -169,6 +179,6 @@ def _in_brief(drill: DrillJudgement) -> DrillJudgement:
     )
 
 
-def _in_words(between: Interval) -> str:
+def _format_range(between: Interval) -> str:
     end = "s or more" if math.isinf(between.hi) else f"to {between.hi:.2f} s"
     return f"{between.lo:.2f} {end}"

@@ -43,7 +43,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
         )
         requests = acknowledged.get(victim, [])
         first = bisect_right(requests, (since, since))
-        may = 0.0 if allowed else _may_go_on_until(window, victim, replaced)
+        may = 0.0 if allowed else _allowed_until(window, victim, replaced)
         late = [answered for _, answered in requests[first:] if may < answered < until]
         if late:
             text = (
@@ -55,35 +55,40 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
             yield Finding(_NAME, severity, text, victim, group, replaced, stated=not allowed)
 
 
-def _may_go_on_until(window: DrillFacts, node: str, replaced: float) -> float:
+def _allowed_until(window: DrillFacts, node: str, replaced: float) -> float:
     """Return until when the configuration allows a replaced leader to acknowledge writes."""
     losses = window.allowed_losses
-    taken = [one for one in losses.takeovers if (one.old, one.t) == (node, replaced)]
-    return max((losses.until(one) for one in taken), default=0.0)
+    taken = [
+        takeover for takeover in losses.takeovers if (takeover.old, takeover.t) == (node, replaced)
+    ]
+    return max((losses.until(takeover) for takeover in taken), default=0.0)
 
 
 def _acknowledged(window: DrillFacts) -> Mapping[str, list[tuple[float, float]]]:
     """Return, for each node, the send and response times of the writes that it acknowledged."""
-    found: dict[str, list[tuple[float, float]]] = {}
+    by_node: dict[str, list[tuple[float, float]]] = {}
     for write in window.of(ev.WriteEnded):
         if write.outcome == "ok":
             last = write.legs[-1] if write.legs else None
             via, sent = (last.via, last.sent) if last else (write.via, write.sent)
-            found.setdefault(via, []).append((sent, last.answered if last else write.t))
-    return {via: sorted(requests) for via, requests in found.items()}
+            by_node.setdefault(via, []).append((sent, last.answered if last else write.t))
+    return {via: sorted(requests) for via, requests in by_node.items()}
 
 
 def _alone_until(window: DrillFacts, node: str, t: float) -> float:
     """Return until when an absent node certainly could not forward writes to another node."""
     others = window.after.nodes.keys() - {node}
     away = (
-        one
-        for one in window.absences
-        if one.node == node
-        and one.lo <= t
-        and one.kind != "hanging-disk"  # a hanging disk does not block forwarding
+        absence
+        for absence in window.absences
+        if absence.node == node
+        and absence.lo <= t
+        and absence.kind != "hanging-disk"  # a hanging disk does not block forwarding
     )
-    return max((one.back for one in away if not one.peers or one.peers >= others), default=t)
+    return max(
+        (absence.back for absence in away if not absence.peers or absence.peers >= others),
+        default=t,
+    )
 
 
 SPLIT_BRAIN = Check(

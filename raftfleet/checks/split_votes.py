@@ -18,10 +18,12 @@ __all__ = ["SPLIT_VOTES"]
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
-    for one in window.leadership_changes.failovers:
-        if one.elections > 1:
-            text = f"{one.group}: it took {one.elections} elections to elect {one.new_leader}"
-            yield Finding("split-votes", Severity.WARNING, text, one.victim, one.group, one.t)
+    for failover in window.leadership_changes.failovers:
+        if failover.elections > 1:
+            text = f"{failover.group}: it took {failover.elections} elections to elect {failover.new_leader}"
+            yield Finding(
+                "split-votes", Severity.WARNING, text, failover.victim, failover.group, failover.t
+            )
 
 
 SPLIT_VOTES = Check(

@@ -79,7 +79,7 @@ def _never_ready(
     elif process.wiped_at is not None:
         text = f"{process.node} was removed before it was observed to be ready"
         yield Finding("starts", Severity.GAP, text, process.node)
-    elif window.cut or window.blind_spots.lost(process.node, process.began):
+    elif window.cut or window.observation_gaps.lost(process.node, process.began):
         text = f"it is unknown whether {process.node} became ready: it was not observed"
         yield Finding("starts", Severity.GAP, text, process.node)
     else:
@@ -115,7 +115,7 @@ def _never_began(window: DrillFacts) -> Iterator[Finding]:
         elif isinstance(event, ev.NodeStarted | ev.NodeFound):
             meant.pop(event.node, None)
     for node, event in meant.items():
-        unseen = window.cut or window.blind_spots.lost(node, event.t)
+        unseen = window.cut or window.observation_gaps.lost(node, event.t)
         text = (
             f"it is unknown whether {node} was started: it was not observed"
             if unseen
@@ -127,8 +127,10 @@ def _never_began(window: DrillFacts) -> Iterator[Finding]:
 
 def _ended(window: DrillFacts, process: NodeProcess, text: str, t: float) -> Finding:
     """Return a violation for an unexpected exit, with the last error that the process logged."""
-    said = window.run.logs.last_error(process, t)
-    return _wrong(process, f"{text}; last logged error: {said[:_LONGEST]}" if said else text, t)
+    last_error = window.run.logs.last_error(process, t)
+    return _wrong(
+        process, f"{text}; last logged error: {last_error[:_LONGEST]}" if last_error else text, t
+    )
 
 
 def _wrong(process: NodeProcess, text: str, t: float) -> Finding:

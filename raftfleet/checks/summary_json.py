@@ -47,15 +47,17 @@ def judgement_json(judgement: Judgement) -> json.Summary:
             for failover in drill.failovers
             if failover.outcome in {Outcome.ELECTED, Outcome.CENSORED}
         ],
-        "exits": [_exit(one) for one in judgement.exits],
+        "exits": [_exit(exit_) for exit_ in judgement.exits],
         "outages": [
             _outage(outage, drill.drill) for drill in judgement.drills for outage in drill.outages
         ],
         "timelines": [
-            _timeline(one, drill.drill) for drill in judgement.drills for one in drill.timelines
+            _timeline(timeline, drill.drill)
+            for drill in judgement.drills
+            for timeline in drill.timelines
         ],
         "rejoins": [
-            _rejoin(one, drill.drill) for drill in judgement.drills for one in drill.rejoins
+            _rejoin(rejoin, drill.drill) for drill in judgement.drills for rejoin in drill.rejoins
         ],
         "evidence": _total(judgement),
     }
@@ -80,12 +82,12 @@ def series_json(series: Series) -> json.Summary:
             "percentiles": [
                 {
                     "what": what,
-                    "percent": one.percent,
-                    "seconds": _interval(one.seconds) if one.known else None,
-                    "between": [_number(one.between.lo), _number(one.between.hi)],
+                    "percent": percentile.percent,
+                    "seconds": _interval(percentile.seconds) if percentile.known else None,
+                    "between": [_number(percentile.between.lo), _number(percentile.between.hi)],
                 }
                 for what in ("failover", "outage")
-                for one in series.percentiles(what)
+                for percentile in series.percentiles(what)
             ],
         },
     }
@@ -116,16 +118,16 @@ def _drill(drill: DrillJudgement) -> json.Drill:
         "needed": dict(drill.needed),
         "lost": dict(drill.stores.lost),
         "lost_as_configured": drill.stores.lost_as_configured,
-        "upgrades": [_upgrade(one) for one in drill.upgrades.steps],
+        "upgrades": [_upgrade(step) for step in drill.upgrades.steps],
         "mixed_versions_seconds": _number(drill.upgrades.seconds),
         "kubectl": [
             {
-                "server": one.server,
-                "failed": _interval(one.failed),
-                "recovered": one.recovered,
-                "slowest": None if one.slowest is None else _number(one.slowest),
+                "server": changes.server,
+                "failed": _interval(changes.failed),
+                "recovered": changes.recovered,
+                "slowest": None if changes.slowest is None else _number(changes.slowest),
             }
-            for one in drill.applied_changes
+            for changes in drill.applied_changes
         ],
         "not_exercised": [
             {
@@ -145,16 +147,16 @@ def _drill(drill: DrillJudgement) -> json.Drill:
     }
 
 
-def _upgrade(one: Upgrade) -> json.Upgrade:
+def _upgrade(step: Upgrade) -> json.Upgrade:
     return {
-        "node": one.node,
-        "back": one.back,
-        "done": one.ended is not None,
-        "old_version": one.old or None,
-        "new_version": one.new or None,
-        "seconds": None if one.ended is None else _number(one.ended - one.began),
-        "outage": _number(one.outage.seconds) if one.outage else None,
-        "outage_bounds": _interval(one.outage.bounds) if one.outage else None,
+        "node": step.node,
+        "back": step.back,
+        "done": step.ended is not None,
+        "old_version": step.old or None,
+        "new_version": step.new or None,
+        "seconds": None if step.ended is None else _number(step.ended - step.began),
+        "outage": _number(step.outage.seconds) if step.outage else None,
+        "outage_bounds": _interval(step.outage.bounds) if step.outage else None,
     }
 
 
@@ -204,14 +206,14 @@ def _outage(outage: Outage, drill: str) -> json.Outage:
     }
 
 
-def _timeline(one: Timeline, drill: str) -> json.Timeline:
+def _timeline(timeline: Timeline, drill: str) -> json.Timeline:
     return {
         "drill": drill,
-        "victim": one.victim,
-        "cause": one.cause,
-        "signal": _interval(one.signalled),
-        "gone": _interval(one.gone),
-        "last_write": _interval(one.last_write),
+        "victim": timeline.victim,
+        "cause": timeline.cause,
+        "signal": _interval(timeline.signalled),
+        "gone": _interval(timeline.gone),
+        "last_write": _interval(timeline.last_write),
         "groups": [
             {
                 "group": moved.group,
@@ -221,37 +223,37 @@ def _timeline(one: Timeline, drill: str) -> json.Timeline:
                 "elected": _interval(moved.elected),
                 "agreed": _interval(moved.agreed),
             }
-            for moved in one.groups
+            for moved in timeline.groups
         ],
-        "first_writes": {via: _interval(at) for via, at in one.first_writes.items()},
-        "started": _interval(one.started),
-        "ready": _interval(one.ready),
-        "caught_up": _interval(one.caught_up),
-        "rejoin": _interval(one.rejoin),
+        "first_writes": {via: _interval(at) for via, at in timeline.first_writes.items()},
+        "started": _interval(timeline.started),
+        "ready": _interval(timeline.ready),
+        "caught_up": _interval(timeline.caught_up),
+        "rejoin": _interval(timeline.rejoin),
     }
 
 
-def _rejoin(one: Rejoin, drill: str) -> json.Rejoin:
+def _rejoin(rejoin: Rejoin, drill: str) -> json.Rejoin:
     return {
         "drill": drill,
-        "node": one.node,
-        "cause": one.cause,
-        "started": _interval(one.started),
-        "ready": _interval(one.ready),
-        "caught_up": _interval(one.caught_up),
-        "seconds": _interval(one.lasted),
+        "node": rejoin.node,
+        "cause": rejoin.cause,
+        "started": _interval(rejoin.started),
+        "ready": _interval(rejoin.ready),
+        "caught_up": _interval(rejoin.caught_up),
+        "seconds": _interval(rejoin.lasted),
     }
 
 
-def _exit(one: Exit) -> json.Exit:
+def _exit(exit_: Exit) -> json.Exit:
     return {
-        "node": one.node,
-        "class": str(one.kind),
-        "signal": one.signal or None,
-        "seconds": _interval(one.latency),
-        "status": one.status,
-        "late": one.late,
-        "why": one.why,
+        "node": exit_.node,
+        "class": str(exit_.kind),
+        "signal": exit_.signal or None,
+        "seconds": _interval(exit_.latency),
+        "status": exit_.status,
+        "late": exit_.late,
+        "why": exit_.why,
     }
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from raftfleet.analysis.triggered_faults import strikes
+from raftfleet.analysis.triggered_faults import triggered_faults
 from raftfleet.journal import events as ev
 
 from .finding import Finding, Severity
@@ -13,32 +13,40 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from raftfleet.analysis.drill import DrillFacts
-    from raftfleet.analysis.triggered_faults import Strike
+    from raftfleet.analysis.triggered_faults import TriggeredFault
     from raftfleet.journal.values import Interval
 
-__all__ = ["struck_in_time"]
+__all__ = ["trigger_findings"]
 
 _NAME = "evidence"
 _HINT = "make the condition last longer, for example with more data or a slow link"
 
 
-def struck_in_time(window: DrillFacts) -> Iterator[Finding]:
+def trigger_findings(window: DrillFacts) -> Iterator[Finding]:
     """Yield a note on the timing of each triggered fault, or a gap if it missed its condition."""
-    said = [window.ended.aborted if window.ended else ""]
-    said += [  # a failed task is already reported as a gap, unless its failure is ignored
+    errors = [window.ended.aborted if window.ended else ""]
+    errors += [  # a failed task is already reported as a gap, unless its failure is ignored
         str(result.result.get("msg", ""))
         for result in window.of(ev.TaskResult)
         if result.status == "failed" and not (result.ignored or result.rescued)
     ]
-    for strike in strikes(window):
-        fault, reason = strike.awaits.fault, strike.struck.reason if strike.struck else ""
-        if strike.due and strike.nodes:
-            severity = Severity.NOTE if strike.in_time else Severity.GAP
-            hint = "" if strike.in_time else _HINT
+    for triggered in triggered_faults(window):
+        fault, reason = (
+            triggered.awaits.fault,
+            triggered.injected.reason if triggered.injected else "",
+        )
+        if triggered.due and triggered.nodes:
+            severity = Severity.NOTE if triggered.in_time else Severity.GAP
+            hint = "" if triggered.in_time else _HINT
             yield Finding(
-                _NAME, severity, _told(strike), strike.due.node, t=strike.due.t, hint=hint
+                _NAME,
+                severity,
+                _timing_message(triggered),
+                triggered.due.node,
+                t=triggered.due.t,
+                hint=hint,
             )
-        elif strike.struck and not (reason and any(reason in text for text in said)):
+        elif triggered.injected and not (reason and any(reason in text for text in errors)):
             yield Finding(
                 _NAME,
                 Severity.GAP,
@@ -46,18 +54,18 @@ def struck_in_time(window: DrillFacts) -> Iterator[Finding]:
             )
 
 
-def _told(strike: Strike) -> str:
+def _timing_message(triggered: TriggeredFault) -> str:
     """Describe how long after its trigger a fault took effect, and whether that was in time."""
-    assert strike.due is not None  # noqa: S101 - checked by the caller
-    node, condition = strike.due.node, strike.awaits.condition
-    what = f"{strike.awaits.fault} of {', '.join(strike.nodes)}"
-    if strike.effect is None:
+    assert triggered.due is not None  # noqa: S101 - checked by the caller
+    node, condition = triggered.due.node, triggered.awaits.condition
+    what = f"{triggered.awaits.fault} of {', '.join(triggered.nodes)}"
+    if triggered.effect is None:
         return f"{what} came too late: there was nothing left to inject it into after {node} was {condition}"
-    after = _seconds(strike.effect.minus(strike.due.at))
+    after = _seconds(triggered.effect.minus(triggered.due.at))
     took = f"{what} took effect {after} after {node} was first {condition}"
-    if strike.in_time or strike.over is None:
+    if triggered.in_time or triggered.over is None:
         return took
-    lasted = _seconds(strike.over.minus(strike.due.at))
+    lasted = _seconds(triggered.over.minus(triggered.due.at))
     return f"{took}, but that state lasted only {lasted} and may have ended before"
 
 

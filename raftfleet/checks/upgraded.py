@@ -20,28 +20,28 @@ _NAME = "upgraded"
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
-    for number, one in enumerate(window.upgrades.steps, 1):
-        if one.ended is None:
-            yield _failed(window, one, number)
-    for one in {one.node: one for one in window.upgrades.steps}.values():
-        says = window.after.node(one.node).version
-        if one.ended and one.new and says and says != one.new:
-            text = f"{one.node} reports version {says} at the end of the drill, but was upgraded to {one.new}"
-            yield Finding(_NAME, Severity.VIOLATION, text, one.node)
+    for number, step in enumerate(window.upgrades.steps, 1):
+        if step.ended is None:
+            yield _failed(window, step, number)
+    for step in {step.node: step for step in window.upgrades.steps}.values():
+        version = window.after.node(step.node).version
+        if step.ended and step.new and version and version != step.new:
+            text = f"{step.node} reports version {version} at the end of the drill, but was upgraded to {step.new}"
+            yield Finding(_NAME, Severity.VIOLATION, text, step.node)
 
 
-def _failed(window: DrillFacts, one: Upgrade, number: int) -> Finding:
+def _failed(window: DrillFacts, step: Upgrade, number: int) -> Finding:
     """Return a finding with the failed step, its error and the node's resulting state."""
-    if window.cut and not one.failed:
+    if window.cut and not step.failed:
         text = (
-            f"it is unknown whether {one.node} started with its new binary: the drill ended early"
+            f"it is unknown whether {step.node} started with its new binary: the drill ended early"
         )
-        return Finding(_NAME, Severity.GAP, text, one.node, t=one.began)
-    node = window.after.node(one.node)
+        return Finding(_NAME, Severity.GAP, text, step.node, t=step.began)
+    node = window.after.node(step.node)
     now = "is down" if node.process is ProcessState.DOWN else f"runs {node.version}".rstrip()
-    what = "be rolled back" if one.back else "be upgraded"
-    text = f"{one.node} could not {what} in step {number}, and {now} now: {one.failed}"
-    return Finding(_NAME, Severity.VIOLATION, text, one.node, t=one.began)
+    what = "be rolled back" if step.back else "be upgraded"
+    text = f"{step.node} could not {what} in step {number}, and {now} now: {step.failed}"
+    return Finding(_NAME, Severity.VIOLATION, text, step.node, t=step.began)
 
 
 UPGRADED = Check(

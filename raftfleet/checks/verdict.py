@@ -44,7 +44,7 @@ from .finding import Finding, Severity
 from .log_hints import log_hints
 from .parallel import can_fork, in_parallel
 from .progress import longest_outage
-from .trigger_timing import struck_in_time
+from .trigger_timing import trigger_findings
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -215,8 +215,12 @@ def _drill(window: DrillFacts) -> DrillJudgement:
     counts = counted(window)
     checked = tuple(discounted_for_damage(window, _checked(window)))
     findings = (
-        *(*evidence_gaps(window, counts), *coverage_gaps(window)),
-        *(*emptied_notes(window), *struck_in_time(window), *checked, *log_hints(window, checked)),
+        *evidence_gaps(window, counts),
+        *coverage_gaps(window),
+        *emptied_notes(window),
+        *trigger_findings(window),
+        *checked,
+        *log_hints(window, checked),
     )
     findings = tuple(explained_by_faults(window, findings))
     violated = Verdict.of(findings) is Verdict.FAIL
@@ -253,7 +257,7 @@ def _drill(window: DrillFacts) -> DrillJudgement:
         applied_changes=window.applied_changes,
         started=not refusal,
         damaged=bool(window.holes),
-        lost_contact=window.blind_spots.lost_contact,
+        lost_contact=window.observation_gaps.lost_contact,
     )
 
 

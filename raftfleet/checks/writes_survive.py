@@ -25,11 +25,11 @@ __all__ = ["WRITES_SURVIVE"]
 _NAME = "writes-survive"
 _LONG = 1.0
 """A new leader's replication lag is mentioned if it is at least this many seconds."""
-_CLOSER = (
+_HINT_LAG = (
     "monitor the replication lag, and configure the leader to refuse writes when it is too high"
 )
-_SYNCED = "if this loss is not acceptable, configure the system to sync each write before it acknowledges it"
-_STRICTER = "if this loss is not acceptable, configure the system to wait for its replicas"
+_HINT_SYNC = "if this loss is not acceptable, configure the system to sync each write before it acknowledges it"
+_HINT_REPLICAS = "if this loss is not acceptable, configure the system to wait for its replicas"
 
 
 def _judge(window: DrillFacts) -> Iterator[Finding]:
@@ -37,19 +37,21 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
     for defect in stores.defects:
         yield Finding(_NAME, Severity.VIOLATION, defect.text, defect.node, t=defect.t)
     losses = window.allowed_losses
-    for one in stores.beyond_limit:
+    for loss in stores.beyond_limit:
         most = (
-            "the configuration allows a loss of" if losses.promised else "a healthy replica lags by"
+            "the configuration allows a loss of"
+            if losses.configured
+            else "a healthy replica lags by"
         )
-        text = f"{_how_many([one], window)}{_lag([one])}; {most} at most {losses.limit:g} s"
-        new, t = one.takeover.new, one.takeover.t
-        yield Finding(_NAME, Severity.VIOLATION, text, new, t=t, hint=_CLOSER)
-    if lost := [one for one in stores.allowed if one.takeover.new]:
+        text = f"{_how_many([loss], window)}{_lag([loss])}; {most} at most {losses.limit:g} s"
+        new, t = loss.takeover.new, loss.takeover.t
+        yield Finding(_NAME, Severity.VIOLATION, text, new, t=t, hint=_HINT_LAG)
+    if lost := [loss for loss in stores.allowed if loss.takeover.new]:
         text = f"{_how_many(lost, window)}, as the configuration allows: {losses.why}{_lag(lost)}"
-        yield Finding(_NAME, Severity.WARNING, text, hint=_STRICTER)
-    if lost := [one for one in stores.allowed if not one.takeover.new]:
+        yield Finding(_NAME, Severity.WARNING, text, hint=_HINT_REPLICAS)
+    if lost := [loss for loss in stores.allowed if not loss.takeover.new]:
         text = f"{_how_many(lost, window)}, as the configuration allows: {losses.why_forgotten}"
-        yield Finding(_NAME, Severity.WARNING, text, hint=_SYNCED)
+        yield Finding(_NAME, Severity.WARNING, text, hint=_HINT_SYNC)
     for name, reason in stores.not_read.items():
         text = f"the local data of {name} was not verified: {reason}"
         yield Finding(_NAME, Severity.GAP, text, name)
@@ -61,7 +63,7 @@ def _judge(window: DrillFacts) -> Iterator[Finding]:
 
 
 def _how_many(lost: Sequence[FailoverLoss], window: DrillFacts) -> str:
-    count, first = sum(one.count for one in lost), max(lost, key=lambda one: one.oldest)
+    count, first = sum(loss.count for loss in lost), max(lost, key=lambda loss: loss.oldest)
     text = f"{count} of {len(window.acknowledged)} acknowledged writes are missing from every node"
     if first.oldest:
         ended = "failed" if first.takeover.new else "lost power"
@@ -71,7 +73,7 @@ def _how_many(lost: Sequence[FailoverLoss], window: DrillFacts) -> str:
 
 def _lag(lost: Sequence[FailoverLoss]) -> str:
     """Return a phrase with the largest replication lag of a new leader, if it is significant."""
-    most = max((one.takeover for one in lost), key=lambda one: one.behind)
+    most = max((loss.takeover for loss in lost), key=lambda takeover: takeover.behind)
     if most.behind < _LONG:
         return ""
     return f"; {most.new} was {most.behind:.1f} s behind when it was elected"
