@@ -111,7 +111,7 @@ class Failover(Record, frozen=True):
     """An observation gap widened ``elected``, or hid whether another node was elected at all."""
 
     @property
-    def versus_promise(self) -> str:
+    def versus_expected(self) -> str:
         """Whether the duration is "below", "inside" or "above" the expected range; "" if unknown."""
         if self.elected is None or self.predicted is None or self.outcome is not Outcome.ELECTED:
             return ""

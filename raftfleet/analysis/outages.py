@@ -118,7 +118,7 @@ class Outage(Record, frozen=True):
         return not self.ended and any(hi >= self.end for _, hi in self.confirmed)
 
     @property
-    def store_in_words(self) -> str:
+    def dcs_remark(self) -> str:
         """A phrase on how long the DCS had no leader, or "" if that was insignificant."""
         if self.dcs_leaderless < _DCS_LEADERLESS_MINIMUM:
             return ""

@@ -55,7 +55,7 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
         return
     expected = f"{failover.predicted.lo:.2f}-{failover.predicted.hi:.2f} s"
     took = f"{failover.elected.lo:.2f}-{failover.elected.hi:.2f} s"
-    if not failover.versus_promise:
+    if not failover.versus_expected:
         if failover.elected.hi > failover.predicted.hi:
             text = (
                 f"{failover.group}: {failover.new_leader} was elected {took} after the "
@@ -63,13 +63,13 @@ def _failover(window: DrillFacts, failover: Failover) -> Iterator[Finding]:
                 f"that was within the expected {expected}"
             )
             yield replace(_finding(failover, Severity.GAP, text), hint=HINT_GAP)
-    elif failover.versus_promise != "inside":
+    elif failover.versus_expected != "inside":
         text = (
             f"{failover.group}: {failover.new_leader} was elected {took} after the {failover.counts_from} of {failover.victim}, "
-            f"{failover.versus_promise} the expected range of {expected}"
+            f"{failover.versus_expected} the expected range of {expected}"
         )
         severity = Severity.GAP if failover.unseen else Severity.VIOLATION
-        if failover.versus_promise == "below":
+        if failover.versus_expected == "below":
             # A busy leader sends heartbeats late, so election timers may already have been running.
             severity = Severity.WARNING
         elif waited := _waited(window, failover, failover.elected.lo - failover.predicted.hi):

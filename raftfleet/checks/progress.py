@@ -129,7 +129,7 @@ def _described(outage: Outage, limit: str) -> str:
         text += f"; {outage.unobserved:.1f} s were not observed"
     if outage.gaps and outage.fragments:
         text += f", and writes were seen to fail for {outage.bounds.lo:.1f} s in a row"
-    if store := outage.store_in_words:
+    if store := outage.dcs_remark:
         text += f"; {store}"
     return text
 

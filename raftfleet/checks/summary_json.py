@@ -185,7 +185,7 @@ def _failover(failover: Failover, drill: str) -> json.Failover:
         "seconds_after_exit": _interval(failover.elected),
         "agreed_after_exit": _interval(failover.agreed),
         "predicted": _interval(failover.predicted),
-        "place": failover.versus_promise or None,
+        "place": failover.versus_expected or None,
         "censored": failover.outcome is Outcome.CENSORED,
         "unobserved": failover.unobserved,
     }

@@ -106,7 +106,7 @@ def _failover_row(failover: Failover) -> tuple[str, ...]:
         f"{failover.old_term} -> {new_term}",
         seconds(failover.elected),
         seconds(failover.agreed),
-        f"{expected} {failover.versus_promise}".rstrip(),
+        f"{expected} {failover.versus_expected}".rstrip(),
         f"{failover.cause} (timed from {failover.counts_from})",
     )
 

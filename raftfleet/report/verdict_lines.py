@@ -183,15 +183,15 @@ def _expected(whole: DrillAnswers) -> tuple[str, Verdict]:
         late = slowest.elected is not None and slowest.elected.lo > slowest.predicted.hi
         text = f"{expected}: {'SLOWER than expected' if late else 'not known whether within range, because observation ended first'}"
         verdict = Verdict.FAIL if late else Verdict.INCONCLUSIVE
-    elif not slowest.versus_promise:
+    elif not slowest.versus_expected:
         text, verdict = (
             f"{expected}: not known whether within range, because of an observation gap",
             Verdict.INCONCLUSIVE,
         )
-    elif slowest.versus_promise == "inside":
+    elif slowest.versus_expected == "inside":
         text, verdict = f"{expected}: within range", Verdict.PASS
     else:
-        how = {"above": "SLOWER", "below": "FASTER"}[slowest.versus_promise]
+        how = {"above": "SLOWER", "below": "FASTER"}[slowest.versus_expected]
         text, verdict = f"{expected}: {how} than expected", Verdict.FAIL
     others = sum(failover is not slowest for failover in whole.unexpected)
     if others:
@@ -234,7 +234,7 @@ def _outage(drill: DrillAnswers) -> tuple[str, Verdict]:
             f" ({gap.unobserved:.1f} s of a {gap.seconds:.1f} s gap in writes were not observed)"
         )
         verdict = Verdict.INCONCLUSIVE
-    if drill.outage and (store := drill.outage.store_in_words):
+    if drill.outage and (store := drill.outage.dcs_remark):
         text += f": {store}"
     text, verdict = _with_limit(text, verdict, drill.outage_limit)
     if drill.outage_of_one:

@@ -166,7 +166,7 @@ def answers(drill: DrillJudgement, declared: DrillStarted) -> DrillAnswers:
         failovers=failovers,
         slowest=_slowest(failovers),
         unexpected=tuple(
-            failover for failover in failovers if failover.versus_promise in {"below", "above"}
+            failover for failover in failovers if failover.versus_expected in {"below", "above"}
         ),
         not_replaced=tuple(
             failover for failover in drill.failovers if failover.outcome not in _MEASURED

@@ -51,7 +51,7 @@ def test_each_group_has_its_own_time_and_its_own_leader(ask: Ask) -> None:
         assert elected is not None
         assert elected.lo - 1e-6 <= after <= elected.hi + 1e-6
         assert elected.width < 2 * POLL
-        assert found[group].versus_promise == "inside"
+        assert found[group].versus_expected == "inside"
     assert [ask(name, journal) for name in EXPECTS] == [[], []]
 
 
@@ -130,12 +130,12 @@ def test_a_successor_before_the_exit_is_promised_where_leaders_hand_over(
 ) -> None:
     timing = timing or replace(HANDS_OVER, hands_over=False)
     cluster = story(timing=timing).stop("n1").elect("n2", term=2).let(1)
-    assert {one.versus_promise for one in failovers(cluster.end().journal())} == {found}
+    assert {one.versus_expected for one in failovers(cluster.end().journal())} == {found}
 
 
 def test_a_killed_leader_hands_nothing_over() -> None:
     cluster = story(timing=HANDS_OVER).stop("n1", signal="KILL").elect("n2", term=2).let(1)
-    assert {one.versus_promise for one in failovers(cluster.end().journal())} == {"below"}
+    assert {one.versus_expected for one in failovers(cluster.end().journal())} == {"below"}
 
 
 @pytest.mark.parametrize(("hands_over", "severity"), [(True, Severity.NOTE), (False, Severity.GAP)])
@@ -240,7 +240,7 @@ def test_a_time_is_below_inside_or_above_what_timing_promises(
 ) -> None:
     journal = story().stop("n1").let(wait).elect("n2", term=2).let(1).end().journal()
     found = failovers(journal)
-    assert {f.versus_promise for f in found} == {place}
+    assert {f.versus_expected for f in found} == {place}
     severities = {f.severity for f in ask("failover-in-interval", journal)}
     wrong = {"below": Severity.WARNING, "above": Severity.VIOLATION}
     assert severities == ({wrong[place]} if place in wrong else set())
@@ -315,7 +315,7 @@ def test_a_failover_that_was_not_watched_for_its_limit_is_a_gap() -> None:
 def test_a_survivor_whose_log_is_behind_may_take_longer() -> None:
     cluster = story().say("n3", "data", last_log=9, last_applied=9).stop("n1").let(9)
     journal = cluster.elect("n2", term=2).let(1).end().journal()
-    places = {f.group: f.versus_promise for f in failovers(journal)}
+    places = {f.group: f.versus_expected for f in failovers(journal)}
     assert places == {"data": "inside", "meta": "above", "offset": "above"}
 
 
@@ -323,7 +323,7 @@ def test_a_new_leaders_own_entry_makes_nobody_fall_behind() -> None:
     cluster = story().stop("n1").let(9)
     cluster.say("n3", leader="n2", term=2, last_log=11).let(POLL)
     journal = cluster.elect("n2", term=2).let(1).end().journal()
-    assert {f.versus_promise for f in failovers(journal)} == {"above"}
+    assert {f.versus_expected for f in failovers(journal)} == {"above"}
 
 
 def test_without_a_promise_a_failover_is_compared_with_nothing_and_that_is_said_once() -> None:
@@ -366,7 +366,7 @@ def test_a_crash_that_was_noticed_late_counts_from_the_crash() -> None:
 
     found = failovers(with_changes(cluster.end().journal(), early))
     assert {f.cause for f in found} == {"crash"}
-    assert {f.versus_promise for f in found} == {"inside"}
+    assert {f.versus_expected for f in found} == {"inside"}
 
 
 def test_a_kill_is_told_from_a_stop() -> None:
@@ -482,7 +482,7 @@ def test_a_lost_signal_is_an_episode_of_its_own() -> None:
     cluster.elect("n2", term=2).let(1)
     found = failovers(cluster.end().journal())
     assert {f.outcome for f in found} == {Outcome.ELECTED}
-    assert {f.versus_promise for f in found} == {"inside"}
+    assert {f.versus_expected for f in found} == {"inside"}
 
 
 def test_what_was_lost_before_the_signal_that_worked_was_not_lost_by_it(ask: Ask) -> None:

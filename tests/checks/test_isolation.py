@@ -49,7 +49,7 @@ def test_a_leader_that_hears_nobody_and_is_heard_keeps_others_waiting(
     ):
         cluster = Story(timing=timing).running().drill("leader-moves")
         cluster.fault(kind, "n1", peers=["n2", "n3"]).let(waited).elect("n2", term=2).let(1)
-        assert [one.versus_promise for one in failovers(cluster)] == [place]
+        assert [one.versus_expected for one in failovers(cluster)] == [place]
 
 
 @pytest.mark.parametrize(("waited", "place"), [(1.5, "below"), (4.0, "inside"), (6.0, "above")])
@@ -59,10 +59,10 @@ def test_where_closed_connections_are_noticed_a_silent_leader_is_missed_later(
     timing = Timing("told", 0.0, 0.2, 2.0, silence_min=2.0, silence_max=3.0)
     cluster = Story(timing=timing).running().drill("leader-moves")
     cluster.fault("pause", "n1").let(waited).elect("n2", term=2).let(1)
-    assert [one.versus_promise for one in failovers(cluster)] == [place]
+    assert [one.versus_expected for one in failovers(cluster)] == [place]
     cluster = Story(timing=timing).running().drill("leader-moves")
     cluster.stop("n1", "KILL", status=-9, lines=[]).let(1.5).elect("n2", term=2).let(1)
-    assert [one.versus_promise for one in failovers(cluster)] == ["inside"]
+    assert [one.versus_expected for one in failovers(cluster)] == ["inside"]
 
 
 def test_a_cut_off_leader_that_still_says_it_leads_is_not_back() -> None:

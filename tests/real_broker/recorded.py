@@ -85,7 +85,10 @@ def found(answers: DrillAnswers) -> list[str]:
     failovers = (*answers.failovers, *answers.not_replaced)
     return [
         f"verdict: {answers.verdict}",
-        *(f"failover: {f.group} from {f.victim} {f.outcome} {f.versus_promise}" for f in failovers),
+        *(
+            f"failover: {f.group} from {f.victim} {f.outcome} {f.versus_expected}"
+            for f in failovers
+        ),
         *sorted({f"{f.severity}: {f.check} {f.node or ''}".strip() for f in answers.look_at}),
     ]
 

@@ -146,8 +146,8 @@ def _failover(failover: Failover, drill_end: float) -> Iterator[Mark]:
     if failover.outcome is Outcome.ELECTED and failover.elected is not None:
         took, end = failover.elected, _later(failover.counted_from, failover.elected)
         place = (
-            f", which is {failover.versus_promise} the expected range"
-            if failover.versus_promise
+            f", which is {failover.versus_expected} the expected range"
+            if failover.versus_expected
             else ""
         )
         text = f"{failover.group} had no leader for {took.lo:.3f} to {took.hi:.3f} s after the {cause}{place}"
