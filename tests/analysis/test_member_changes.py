@@ -97,7 +97,7 @@ def test_a_removed_member_that_still_votes_is_found(ask: Ask) -> None:
     story.say("n3", role=Role.CANDIDATE, leader=None, term=2).let(1)
     (found,) = ask("membership-agrees", story.end().journal(), Severity.VIOLATION)
     assert found.node == "n3"
-    assert "n3 reports [n1 n2 n3], n1 and n2 see [n1 n2]" in found.message
+    assert "n3 sees [n1 n2 n3], n1 and n2 see [n1 n2]" in found.message
 
 
 def test_a_learner_that_was_promoted_without_its_data_is_found(ask: Ask) -> None:
