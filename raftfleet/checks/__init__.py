@@ -10,13 +10,14 @@ from raftfleet.analysis.outages import PERIODS_SEEN, SHORTEST_SEEN, Outage
 from raftfleet.analysis.rejoins import Rejoin
 from raftfleet.analysis.upgrades import Upgrade, Upgrades
 
-from .all_checks import CHECKS
+from .all_checks import ALIASES, CHECKS, canonical_names
 from .evidence import EVIDENCE, adds_up
 from .finding import Check, Finding, Severity
 from .summary_json import judgement_json
 from .verdict import DrillJudgement, Judgement, Verdict, judge
 
 __all__ = [
+    "ALIASES",
     "CAUSES",
     "CHECKS",
     "EVIDENCE",
@@ -40,6 +41,7 @@ __all__ = [
     "Upgrades",
     "Verdict",
     "adds_up",
+    "canonical_names",
     "judge",
     "judgement_json",
 ]

@@ -34,11 +34,11 @@ from .upgraded import UPGRADED
 from .writes_survive import WRITES_SURVIVE
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Mapping
 
     from .finding import Check
 
-__all__ = ["CHECKS"]
+__all__ = ["ALIASES", "CHECKS", "canonical_names"]
 
 CHECKS: Mapping[str, Check] = {
     check.name: check
@@ -76,3 +76,22 @@ CHECKS: Mapping[str, Check] = {
     )
 }
 """All checks by name, in the order in which their findings are shown."""
+
+ALIASES: Mapping[str, str] = {
+    "election-safety": ONE_LEADER_PER_TERM.name,
+    "failover-time": FAILOVER_IN_INTERVAL.name,
+    "linearizable": READS_AND_WRITES_IN_ORDER.name,
+    "mutual-exclusion": LOCKS_HOLD.name,
+    "no-lost-writes": WRITES_SURVIVE.name,
+    "no-stale-reads": READS_CURRENT.name,
+    "no-unexpected-exits": BYSTANDERS_ALIVE.name,
+    "replicas-equal": STORES_EQUAL.name,
+    "stable-leader": LEADER_UNDISTURBED.name,
+    "write-availability": PROGRESS.name,
+}
+"""Conventional names that input may use for checks. Output always uses the names in `CHECKS`."""
+
+
+def canonical_names(names: Iterable[str]) -> tuple[str, ...]:
+    """Return the check names with aliases resolved and duplicates removed, in order."""
+    return tuple(dict.fromkeys(ALIASES.get(name, name) for name in names))

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from msgspec import field
 from msgspec.structs import replace
 
-from raftfleet.checks import CHECKS, EVIDENCE
+from raftfleet.checks import ALIASES, CHECKS, EVIDENCE, canonical_names
 from raftfleet.clock import seconds_in
 from raftfleet.errors import SourceError, UsageError, nearest
 from raftfleet.inventory import mark_of
@@ -83,7 +83,7 @@ def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
     name = value.get("id")
     if not isinstance(name, str) or not name:
         raise SourceError("a drill needs an id", mark_of(value) or mark, hint="id: a-remove")
-    expects = _names(value, "expects", CHECKS)
+    expects = _checks(value, "expects")
     if not expects:
         raise SourceError(
             f"drill {name} has no checks in `expects`, so it could never fail",
@@ -93,7 +93,7 @@ def parse_declaration(value: Any, mark: Mark | None) -> Declaration:
     return Declaration(
         id=str(name),
         expects=expects,
-        forbids=_names(value, "forbids", CHECKS),
+        forbids=_checks(value, "forbids"),
         evidence=_evidence(value),
         budget=_budget(value),
         watch=_seconds(value, "watch"),
@@ -110,13 +110,13 @@ def _check_word(word: str, known: Iterable[str], noun: str, mark: Mark | None) -
         raise SourceError(f"{word!r} is not a {noun}", mark, hint=hint)
 
 
-def _names(value: Mapping[str, Any], key: str, known: Iterable[str]) -> tuple[str, ...]:
+def _checks(value: Mapping[str, Any], key: str) -> tuple[str, ...]:
     names = value.get(key) or ()
     if not isinstance(names, list | tuple):
         raise SourceError(f"{key}: must be a list", mark_of(names) or mark_of(value))
     for name in names:
-        _check_word(str(name), known, "check", mark_of(name) or mark_of(value))
-    return tuple(str(name) for name in names)
+        _check_word(str(name), [*CHECKS, *ALIASES], "check", mark_of(name) or mark_of(value))
+    return canonical_names(map(str, names))
 
 
 def _evidence(value: Mapping[str, Any]) -> dict[str, Any]:
