@@ -1,4 +1,4 @@
-"""The command line: one module per command, imported only when that command is asked for."""
+"""The command-line interface. Each command is a module that is imported on demand."""
 
 from __future__ import annotations
 
@@ -27,57 +27,57 @@ if TYPE_CHECKING:
 
 __all__ = ["main"]
 
-# name -> (module below raftfleet.cli, one line for --help); the line stands here so that --help
-# imports no command.
+# Command name -> (module in raftfleet.cli, summary for --help). The summaries are kept here so that
+# --help does not have to import every command.
 COMMANDS = {
-    "init": ("init", "Find the cluster that runs on hosts already, and write its inventory."),
+    "init": ("init", "Discover a running cluster and write its inventory."),
     "sudoers": ("sudoers", "Print the sudoers lines that drills of an existing cluster need."),
-    "demo": ("demo", "Sandbox up, deploy, start, drills, verdict: the whole thing once."),
+    "demo": ("demo", "Run sample drills against a simulated cluster in a local sandbox."),
     "play": ("play", "Run a playbook, as ansible-playbook would."),
     "drill": ("drill", "Run drills by name against a running cluster."),
-    "explore": ("explore", "Try random sequences of faults until one breaks the cluster."),
-    "up": ("up", "Deploy what changed and start every node that is down."),
+    "explore": ("explore", "Inject random sequences of faults until a check fails."),
+    "up": ("up", "Deploy any changes and start every node that is down."),
     "down": ("down", "Stop every node gracefully."),
-    "heal": ("heal", "Undo what a dead run left behind, and say what it was."),
-    "status": ("status", "Ask every node for its own view of every group."),
-    "check-system": ("check_system", "Try the description of a system on its running cluster."),
+    "heal": ("heal", "Undo the faults that a killed run left on the cluster."),
+    "status": ("status", "Show the role, term and leader that each node reports."),
+    "check-system": ("check_system", "Test a system description against a running cluster."),
     "inventory": ("inventory", "Print hosts, groups and variables, as ansible-inventory would."),
-    "ping": ("ping", "Reach every host: how fast, and what is odd about it."),
-    "analyze": ("analyze", "Judge the journal of a run again."),
-    "report": ("report", "Show a run again: text, lines of JSON, JUnit XML for a CI server."),
-    "runs": ("runs", "List the drills that are kept, or remove old ones."),
-    "compare": ("compare", "Say what got worse from one run to another."),
-    "export": ("export", "Hand out the metrics of a finished run."),
-    "import": ("import_", "Make a run folder from a recording of a real cluster."),
-    "serve": ("serve", "Watch without end: metrics, probes, drills on a schedule."),
-    "sandbox": ("sandbox", "Hosts made of namespaces on this machine."),
-    "completion": ("completion", "Print what makes a shell complete commands, drills and hosts."),
+    "ping": ("ping", "Check each host's connectivity, latency, clock and privileges."),
+    "analyze": ("analyze", "Recompute the verdict of a stored run from its journal."),
+    "report": ("report", "Show a stored run as text, JSON Lines or JUnit XML."),
+    "runs": ("runs", "List stored runs, or delete old runs."),
+    "compare": ("compare", "Show regressions and improvements between two runs."),
+    "export": ("export", "Export the metrics of a finished run."),
+    "import": ("import_", "Convert a recording of a real cluster into a run directory."),
+    "serve": ("serve", "Monitor a cluster, serve Prometheus metrics and run scheduled drills."),
+    "sandbox": ("sandbox", "Manage local test hosts that run in Linux namespaces."),
+    "completion": ("completion", "Print the tab completion script for a shell."),
 }
 
 _WITH_EVENTS = frozenset({"demo", "play", "drill", "explore", "up", "down", "report"})
-"""Commands whose `--output jsonl` is the events of a run, from the first line to the recap."""
+"""The commands for which `--output jsonl` prints all events of a run."""
 
 _EPILOG = """\
-When a run is killed (SIGKILL, power), hosts undo what its drill did to their nodes 15 s later, and
-`raftfleet heal -i INVENTORY` does so at once. Ctrl-C heals first: what the drill had stopped is
-restarted.
+Ctrl-C restarts the nodes that a drill had stopped before raftfleet exits. If raftfleet itself is
+killed (SIGKILL, power loss), each host undoes the drill's faults after 15 s. To undo them
+immediately, run `raftfleet heal -i INVENTORY`.
 
 \b
 Exit codes: 0 passed, 2 a task failed, 3 a drill failed, 4 a host was unreachable,
-5 usage or a wrong file, 6 inconclusive, 130 interrupted, 250 a defect in raftfleet.
+5 invalid usage or file, 6 inconclusive, 130 interrupted, 250 internal error in raftfleet.
 """
 
 
 class CommandTable(click.Group):
-    """A group that imports a command's module only to run it or to show its own help."""
+    """A Click group that imports a command's module only when that command is used."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        """Return the names in the order of the table."""
+        """Return the command names in the order of `COMMANDS`."""
         del ctx
         return list(COMMANDS)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        """Import the command, or return None when there is none of that name."""
+        """Import and return a command, or return None if the name is unknown."""
         del ctx
         if cmd_name not in COMMANDS:
             return None
@@ -88,7 +88,7 @@ class CommandTable(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        """Find the command; name the nearest one when the word is unknown."""
+        """Look up a command, and suggest the closest name if it is unknown."""
         word = args[0] if args else ""
         if word not in COMMANDS and not word.startswith("-"):
             close = nearest(word, COMMANDS)
@@ -97,7 +97,7 @@ class CommandTable(click.Group):
         return super().resolve_command(ctx, args)
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
-        """Return the commands that fit, and the options, without importing any command."""
+        """Complete command names and options without importing any command."""
         fitting = [
             CompletionItem(name, help=line)
             for name, (_, line) in COMMANDS.items()
@@ -106,7 +106,7 @@ class CommandTable(click.Group):
         return fitting or click.Command.shell_complete(self, ctx, incomplete)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the table without importing anything."""
+        """Write the command list for `--help` without importing any command."""
         del ctx
         with formatter.section("Commands"):
             formatter.write_dl([(name, line) for name, (_, line) in COMMANDS.items()])
@@ -119,27 +119,27 @@ class CommandTable(click.Group):
 )
 @click.version_option(__version__, prog_name="raftfleet")
 def root() -> None:
-    """Drill replicated systems on real hosts: fail over, measure, judge."""
+    """Run failover drills on replicated systems over SSH, and check the results."""
 
 
 def main(argv: Sequence[str] | None = None) -> None:
-    """Run the command line and end the process with its exit code."""
-    # What is imported stays: looking for garbage in it takes a fifth of a short run.
+    """Run the command line and exit the process with its exit code."""
+    # Imported objects are never garbage, and scanning them takes a fifth of a short run.
     gc.set_threshold(100_000)
-    if isinstance(sys.stdout, io.TextIOWrapper):  # what a terminal cannot show is no reason to end
+    if isinstance(sys.stdout, io.TextIOWrapper):  # escape what the terminal cannot encode
         sys.stdout.reconfigure(errors="backslashreplace")
     code = run(list(sys.argv[1:] if argv is None else argv))
-    gc.freeze()  # Python would look for garbage once more, in everything, before it ends
+    gc.freeze()  # skip the full garbage collection that Python performs at exit
     sys.exit(code)
 
 
 def run(argv: list[str], transports: Mapping[str, Transport] | None = None) -> int:
-    """Run one command and return its exit code; errors are short messages, never a traceback.
+    """Run one command and return its exit code. Errors are printed without a traceback.
 
-    Hosts in ``transports`` are reached by these, all others over connections of their own.
+    ``transports`` provides existing transports by host name. Other hosts are connected normally.
 
-    With `--output jsonl` nothing but lines of JSON gets onto standard output, whoever prints, and
-    the last line is written whatever happens.
+    With `--output jsonl`, standard output contains only JSON Lines, and the final line is always
+    written. All other output is redirected to standard error.
     """
     if not (_WITH_EVENTS.intersection(argv[:1]) and wants_lines(argv)):
         return _run(argv, Caller(transports=transports or {}))
@@ -171,20 +171,20 @@ def _run(argv: list[str], caller: Caller) -> int:
         return _show_error(error, lines)
     except BrokenPipeError:
         return ExitCode.PASSED
-    except Exception as error:  # noqa: BLE001 - the last line of defence says what to report
-        click.echo(_defect(error), err=True)
+    except Exception as error:  # noqa: BLE001 - any other exception is reported as an internal error
+        click.echo(_internal_error_message(error), err=True)
         _write_error(lines, error)
         return ExitCode.DEFECT
 
 
 def _show_error(error: RaftfleetError, lines: JsonLines | None) -> ExitCode:
-    """Print an error and those that were found with it, and how many there are."""
+    """Print an error and any errors that were collected with it, and return the exit code."""
     from raftfleet.session.errors import all_errors
 
     errors = all_errors(error)
-    for one in errors:
-        click.echo(f"error: {one}", err=True)
-        _write_error(lines, one)
+    for problem in errors:
+        click.echo(f"error: {problem}", err=True)
+        _write_error(lines, problem)
     if len(errors) > 1:
         click.echo(f"{len(errors)} errors", err=True)
     return error.exit_code
@@ -195,16 +195,16 @@ def _write_error(lines: JsonLines | None, error: Exception) -> None:
         lines.error(error_event(error))
 
 
-def _defect(error: Exception) -> str:
-    """Return a message that says where the defect is, without a traceback."""
+def _internal_error_message(error: Exception) -> str:
+    """Return a message that locates an unexpected exception, without a full traceback."""
     frames = traceback.extract_tb(error.__traceback__)
-    own_frames = [f for f in frames if "raftfleet" in f.filename] or list(frames)
+    our_frames = [f for f in frames if "raftfleet" in f.filename] or list(frames)
     where = (
-        f"{own_frames[-1].filename}:{own_frames[-1].lineno} in {own_frames[-1].name}"
-        if own_frames
+        f"{our_frames[-1].filename}:{our_frames[-1].lineno} in {our_frames[-1].name}"
+        if our_frames
         else "unknown"
     )
     return (
-        f"defect in raftfleet: {type(error).__name__}: {error}\n  at {where}\n"
-        "hint: this is not your fault; please report it with this text and the run folder"
+        f"internal error in raftfleet: {type(error).__name__}: {error}\n  at {where}\n"
+        "hint: this is a bug; please report it with this message and the run directory"
     )

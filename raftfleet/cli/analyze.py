@@ -1,4 +1,4 @@
-"""`raftfleet analyze`: judge a run again."""
+"""`raftfleet analyze`: recomputes the verdict of a stored run."""
 
 from __future__ import annotations
 
@@ -16,16 +16,21 @@ if TYPE_CHECKING:
 
 @click.command("analyze")
 @click.argument("run", default="latest", shell_complete=run_names)
-@click.option("--json", "as_json", is_flag=True, help="Print what summary.json holds.")
 @click.option(
-    "--markdown", "as_markdown", is_flag=True, help="Print it for a pull request or ticket."
+    "--json", "as_json", is_flag=True, help="Print the result in the format of summary.json."
+)
+@click.option(
+    "--markdown",
+    "as_markdown",
+    is_flag=True,
+    help="Print the result as Markdown, for a pull request or ticket.",
 )
 @RUNS
 def command(run: str, runs: Path, *, as_json: bool, as_markdown: bool) -> int:
-    """Judge the journal of RUN again: a run folder, its name, or `latest`.
+    """Recompute the verdict of RUN from its journal, the event log of the run.
 
-    The same journal always gives the same verdict. A journal that ends early, because its
-    controller was killed, is inconclusive.
+    RUN is the path or name of a run directory, or `latest`. The same journal always gives the same
+    verdict. If the journal is incomplete because raftfleet was killed, the verdict is inconclusive.
     """
     from raftfleet.checks import judge, judgement_json
     from raftfleet.journal import find_run, read_journal

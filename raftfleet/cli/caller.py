@@ -1,4 +1,4 @@
-"""What `raftfleet.cli.run` was given beside the command line."""
+"""Passes the extra arguments of `raftfleet.cli.run` to the command that it runs."""
 
 from __future__ import annotations
 
@@ -19,15 +19,15 @@ __all__ = ["Caller"]
 
 
 class Caller(Record, frozen=True):
-    """The one who runs a command: a shell, or a test."""
+    """The output stream and transports that the caller of `raftfleet.cli.run` supplies."""
 
     lines: JsonLines | None = None
-    """Where events go as lines of JSON."""
+    """The JSON Lines writer for events, if `--output jsonl` was given."""
     transports: Mapping[str, Transport] = field(default_factory=dict)
-    """How to reach hosts, by name; all others are connected to."""
+    """Existing transports by host name. Other hosts are connected normally."""
 
     @classmethod
     def current(cls) -> Caller:
-        """Return the caller of the command that runs."""
+        """Return the `Caller` that is stored in the current Click context."""
         given = click.get_current_context().find_root().obj
         return given if isinstance(given, Caller) else cls()

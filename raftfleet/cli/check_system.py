@@ -1,4 +1,4 @@
-"""`raftfleet check-system`: try the description of a system on its running cluster."""
+"""`raftfleet check-system`: tests a system description against a running cluster."""
 
 from __future__ import annotations
 
@@ -18,10 +18,12 @@ if TYPE_CHECKING:
 @click.argument("name")
 @shared_options
 def command(shared: SharedOptions, name: str) -> int:
-    """Try each part of systems/NAME.yml on the running cluster, and show what it understood.
+    """Test each section of the description systems/NAME.yml against the running cluster.
 
-    A few keys are written and removed again; nothing is stopped. Ends with 0 when all parts work,
-    and with 2 when one does not: then its line in the file is shown.
+    Shows the values that each section extracted. A few test keys are written and deleted again. No
+    node is stopped. The exit code is 0 if all sections work. Otherwise it is 2, and the failing
+    line
+    of the file is shown.
     """
     from raftfleet.report import Terminal
     from raftfleet.session import Session
@@ -36,8 +38,8 @@ def command(shared: SharedOptions, name: str) -> int:
                 problems += 1
                 terminal.line(f"{tried.part.ljust(8)}  {tried.problem}", "red")
     if problems:
-        many = "1 problem" if problems == 1 else f"{problems} problems"
-        terminal.line(f"{many}: mend the file and try again", "red")
+        count = "1 problem" if problems == 1 else f"{problems} problems"
+        terminal.line(f"{count}: fix the description and run this command again", "red")
         return ExitCode.TASK_FAILED
-    terminal.line(f"all that the description of {name} says works here", "green")
+    terminal.line(f"every section of the description of {name} works on this cluster", "green")
     return ExitCode.PASSED

@@ -1,4 +1,4 @@
-"""`raftfleet compare`: what got worse from one run to another."""
+"""`raftfleet compare`: shows regressions and improvements between two runs."""
 
 from __future__ import annotations
 
@@ -21,12 +21,16 @@ if TYPE_CHECKING:
 @click.argument("new", default="latest", shell_complete=run_names)
 @RUNS
 def command(old: str, new: str, runs: Path) -> int:
-    """Show what got worse or better from run or series OLD to NEW, in the drills that both have.
+    """Show what got worse or better from OLD to NEW, for the drills that both contain.
 
-    Both runs are judged by today's rules. Durations differ only if neither measurement error nor chance
-    explains the difference, which takes three or more samples in each run. The exit code is 3 if anything
-    got worse, and 6 if nothing did but NEW is inconclusive. Runs of different products are refused, and so
-    is a comparison of simulated with real nodes.
+    OLD and NEW are runs, or series of runs from `drill --repeat`. Both are evaluated with the
+    current
+    checks. A difference in duration is reported only if neither measurement error nor chance
+    explains
+    it, which requires at least three samples on each side. Runs of different products cannot be
+    compared, and neither can a simulated cluster and a real cluster.
+
+    The exit code is 3 if anything got worse, and 6 if nothing did but NEW is inconclusive.
     """
     from raftfleet.checks import Verdict
     from raftfleet.errors import ExitCode, UsageError
@@ -78,7 +82,7 @@ def _show(title: str, rows: list[str]) -> None:
 
 
 def _read(folder: Path) -> tuple[Judgement, ClusterDescribed | None]:
-    """Judge a run or a series, and also return the last description of its cluster."""
+    """Evaluate a run or a series, and return the result with its last cluster description."""
     from raftfleet.checks import judge
     from raftfleet.journal import is_series, read_journal
     from raftfleet.journal.events import ClusterDescribed

@@ -1,4 +1,4 @@
-"""What a shell completes: `raftfleet completion`, and the words that fit a parameter."""
+"""`raftfleet completion`, and the callbacks that complete parameter values."""
 
 from __future__ import annotations
 
@@ -19,60 +19,61 @@ if TYPE_CHECKING:
 @click.argument("shell", type=click.Choice(["bash", "zsh", "fish"]))
 @click.pass_context
 def command(context: click.Context, shell: str) -> None:
-    """Print what makes a SHELL complete commands, drills, runs and hosts.
+    """Print the script that lets SHELL complete commands, drills, runs and hosts.
 
-    It is evaluated by a line in the shell's own settings:
+    To enable completion, add the matching line to your shell's configuration file:
 
     \b
     ~/.bashrc                                  eval "$(raftfleet completion bash)"
     ~/.zshrc                                   eval "$(raftfleet completion zsh)"
     ~/.config/fish/completions/raftfleet.fish  raftfleet completion fish | source
-    """  # noqa: D301 - a paragraph that click leaves as it is
+    """  # noqa: D301 - Click does not rewrap a paragraph that starts with \b
     root = context.find_root()
     kind = get_completion_class(shell)
-    assert kind is not None  # noqa: S101 - click has these three
+    assert kind is not None  # noqa: S101 - Click supports all three shells
     click.echo(kind(root.command, {}, "raftfleet", "_RAFTFLEET_COMPLETE").source())
 
 
-def _fitting(words: Iterable[str], typed: str) -> list[str]:
+def _with_prefix(words: Iterable[str], typed: str) -> list[str]:
     return [word for word in words if word.startswith(typed)]
 
 
 def drill_names(_: click.Context, __: click.Parameter, typed: str) -> list[str]:
-    """Return the drills that ship with raftfleet and fit what was typed."""
+    """Return the names of the built-in drills that start with the typed text."""
     from raftfleet.session.shipped_drills import FULL, drills
 
-    return _fitting([*drills(), FULL], typed)
+    return _with_prefix([*drills(), FULL], typed)
 
 
 def run_names(context: click.Context, _: click.Parameter, typed: str) -> list[str]:
-    """Return the runs that fit, the latest first."""
+    """Return the run names that start with the typed text, newest first."""
     from raftfleet.journal import list_runs
 
     runs = context.params.get("runs") or Path("runs")
-    return _fitting(["latest", *(one.name for one in reversed(list_runs(runs)))], typed)
+    return _with_prefix(["latest", *(run.name for run in reversed(list_runs(runs)))], typed)
 
 
 def host_names(context: click.Context, _: click.Parameter, typed: str) -> list[str]:
-    """Return the hosts and groups of the inventory that fit; the last of a list is completed."""
+    """Complete the last item of a comma-separated list of hosts and inventory groups."""
     from raftfleet.inventory import load_inventory
     from raftfleet.session.ansible_cfg import ansible_settings
     from raftfleet.session.raftfleet_toml import default_inventories
 
     before, comma, last = typed.rpartition(",")
-    with suppress(RaftfleetError, OSError):  # a wrong file is named by the command itself
+    with suppress(RaftfleetError, OSError):  # the command itself reports an invalid file
         paths = context.params.get("inventories") or default_inventories(ansible_settings())
         inventory = load_inventory(paths)
         return [
-            before + comma + one for one in _fitting([*inventory.hosts, *inventory.groups], last)
+            before + comma + name
+            for name in _with_prefix([*inventory.hosts, *inventory.groups], last)
         ]
     return []
 
 
 def sandbox_names(_: click.Context, __: click.Parameter, typed: str) -> list[str]:
-    """Return the sandboxes that fit."""
+    """Return the sandbox names that start with the typed text."""
     from raftfleet import sandbox
 
     with suppress(RaftfleetError):
-        return _fitting(sandbox.names(), typed)
+        return _with_prefix(sandbox.names(), typed)
     return []

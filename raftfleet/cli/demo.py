@@ -1,4 +1,4 @@
-"""`raftfleet demo`: from nothing to a judged drill."""
+"""`raftfleet demo`: runs sample drills against a simulated cluster in a local sandbox."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from .options import RUNS, export_options
+from .options import RUNS, VERBOSE, export_options
 from .output import output_options
 
 if TYPE_CHECKING:
@@ -26,16 +26,17 @@ if TYPE_CHECKING:
     type=click.Choice(["fast", "seed", "head"]),
     default="fast",
     show_default=True,
-    help="Election timing: fast (for a quick look), seed (1.5-3 s), head (10-20 s).",
+    help="Election timeout of the simulated nodes: fast (for a quick demo), seed (1.5-3 s) or "
+    "head (10-20 s).",
 )
 @click.option(
     "--full",
     is_flag=True,
-    help="The whole set instead, in its order A B D E C F, with ten rounds of E and F.",
+    help="Run the complete set of drills A, B, D, E, C and F, with ten rounds of E and F.",
 )
 @click.option("--keep", is_flag=True, help="Leave the hosts up and the cluster running.")
-@click.option("--name", default="demo", show_default=True, help="The sandbox's name.")
-@click.option("-v", "--verbose", count=True, help="Results; -vv: places; -vvv: commands.")
+@click.option("--name", default="demo", show_default=True, help="Name of the sandbox.")
+@VERBOSE
 @RUNS
 @output_options
 @export_options
@@ -50,13 +51,14 @@ def command(
     keep: bool,
     exports: ExportOptions,
 ) -> int:
-    """Make three hosts, deploy a simulated cluster over SSH, drill it, and remove everything.
+    """Create three sandbox hosts, deploy a simulated cluster over SSH, run drills and clean up.
 
     The nodes run raftfleet's simulator, so the results are not those of a real product.
 
-    The drills: stop a follower, stop the leader, let a node rejoin, restart every node in turn,
-    compare all stores after more restarts (two rounds), shut all down. During all drills writers
-    write through every node, and what they wrote is read back.
+    The drills stop a follower, stop the leader, let a node rejoin, perform a rolling restart,
+    compare
+    the replicas' data after further restarts (two rounds), and shut down the cluster. During each
+    drill, clients write through every node, and the writes are then read back.
     """
     from raftfleet.session.ansible_cfg import AnsibleSettings
     from raftfleet.session.options import PROJECT, RunOptions
@@ -88,7 +90,7 @@ def command(
             verbose=verbose,
             exports=exports,
             junit=output.junit,
-            ansible=AnsibleSettings(),  # the demo is the same everywhere
+            ansible=AnsibleSettings(),  # ignore ansible.cfg, so that the demo is reproducible
         )
         code = run_and_show(options, plays, output, installs=True)
         if keep:
@@ -102,7 +104,7 @@ def _hosts(name: str, *, keep: bool) -> Iterator[Sandbox]:
 
     made = sandbox.up(name)
     for host in made.hosts:
-        click.echo(f"host {host.name}  {host.address}  sshd answers")
+        click.echo(f"host {host.name}  {host.address}  sshd is ready")
     try:
         yield made
     finally:
@@ -111,7 +113,7 @@ def _hosts(name: str, *, keep: bool) -> Iterator[Sandbox]:
 
 
 def _inventory(sandbox: Sandbox, era: str, path: Path) -> Path:
-    """Write the sandbox's inventory with the simulator as the program of every node."""
+    """Write the sandbox's inventory, with every node configured to run the simulator."""
     from raftfleet.systems import demo_variables
 
     variables = {**demo_variables(era), "raft_cluster": sandbox.name}
@@ -123,9 +125,13 @@ def _inventory(sandbox: Sandbox, era: str, path: Path) -> Path:
 
 
 def _kept(inventory: Path, name: str, *, up: bool) -> str:
-    state = "and the cluster is running" if up else "as the drills left them"
+    state = (
+        "and the cluster is running"
+        if up
+        else "and the cluster is in the state that the drills left it in"
+    )
     return (
-        f"\nThe hosts are up, {state}. Go on by hand:\n"
+        f"\nThe hosts are up, {state}. You can continue with:\n"
         f"  raftfleet status -i {inventory}\n"
         f"  raftfleet drill a-remove -i {inventory} -e victim=leader\n"
         f"  raftfleet down -i {inventory}\n"

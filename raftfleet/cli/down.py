@@ -1,4 +1,4 @@
-"""`raftfleet down`: stop every node gracefully."""
+"""`raftfleet down`: stops every node gracefully."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 @output_options
 @export_options
 def command(shared: SharedOptions, output: OutputOptions, exports: ExportOptions) -> int:
-    """Stop every node gracefully, one after another, leaders last. Data and program stay."""
+    """Stop every node gracefully, one at a time and leaders last. Data and binaries are kept."""
     from raftfleet.session import Step
     from raftfleet.shipped import shipped
 

@@ -1,4 +1,4 @@
-"""`raftfleet drill`: drills by name."""
+"""`raftfleet drill`: runs drills by name, or shows their plan."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 def _list_drills(context: click.Context, _: click.Parameter, wanted: bool) -> None:  # noqa: FBT001
-    """Print every drill and end; neither a name nor an inventory is needed."""
+    """Print all built-in drills and exit, before the required arguments are validated."""
     if not wanted or context.resilient_parsing:
         return
     from raftfleet.session.shipped_drills import FULL, drills
@@ -50,10 +50,10 @@ def _list_drills(context: click.Context, _: click.Parameter, wanted: bool) -> No
     is_eager=True,
     expose_value=False,
     callback=_list_drills,
-    help="List drills.",
+    help="List the built-in drills and exit.",
 )
 @click.option(
-    "--rounds", type=click.IntRange(min=1), help="How many rounds, where a drill has any."
+    "--rounds", type=click.IntRange(min=1), help="Number of rounds, for drills that have rounds."
 )
 @click.option(
     "--clean",
@@ -64,16 +64,24 @@ def _list_drills(context: click.Context, _: click.Parameter, wanted: bool) -> No
     "--repeat",
     type=click.IntRange(min=1),
     metavar="TIMES",
-    help="Do it all so many times, each as a run of its own, with one verdict for all.",
+    help="Repeat the drills as this many separate runs (a series), with one overall verdict.",
 )
 @click.option(
     "--continue",
-    "go_on",
+    "resume",
     is_flag=True,
-    help="Make the runs that the latest --repeat of these drills lacks.",
+    help="Resume the latest --repeat series of these drills and perform its remaining runs.",
 )
-@click.option("--plan", is_flag=True, help="Only show what would be done; -v: each step.")
-@click.option("--rehearse", is_flag=True, help="The same, after a look at every host and node.")
+@click.option(
+    "--plan",
+    is_flag=True,
+    help="Show what the drills would do, without changing anything. Add -v for every step.",
+)
+@click.option(
+    "--rehearse",
+    is_flag=True,
+    help="Like --plan, but first check the current state of every host and node.",
+)
 @output_options
 @export_options
 @partial(limit_options, series=True)
@@ -84,7 +92,7 @@ def command(
     repeat: int | None,
     output: OutputOptions,
     *,
-    go_on: bool,
+    resume: bool,
     clean: bool,
     plan: bool,
     rehearse: bool,
@@ -92,21 +100,24 @@ def command(
     limits: Mapping[str, TimeLimit],
     percentiles: tuple[PercentileLimit, ...],
 ) -> int:
-    """Run drills in order against a running cluster; `--list` names them.
+    """Run drills in sequence against a running cluster.
 
-    A DRILL is that of a playbook which ships with raftfleet, the path of one of your own, or `full`:
-    A B D E C F. When a run is killed, hosts start what it had stopped 15 s later; `raftfleet heal`
-    does so at once.
+    DRILL is the name of a built-in drill (see --list), the path of your own playbook, or `full` for
+    the drills A, B, D, E, C and F.
+
+    If raftfleet is killed during a drill, the hosts restart the stopped nodes after 15 s. To
+    restart
+    them immediately, run `raftfleet heal`.
     """
     from raftfleet.session.disk_space import check_free_space
     from raftfleet.session.shipped_drills import steps_of
 
     from .run_and_show import run_and_show
 
-    if percentiles and not (repeat or go_on):
+    if percentiles and not (repeat or resume):
         raise UsageError(
-            f"{percentiles[0].source}: a percentile is of many runs",
-            hint="say how many: --repeat 50",
+            f"{percentiles[0].source}: a percentile limit requires a series of runs",
+            hint="set the number of runs, for example --repeat 50",
         )
     if clean and shared.limit:
         raise UsageError(
@@ -121,19 +132,23 @@ def command(
     if plan or rehearse:
         return _show_plan(options, steps, rehearse=rehearse)
     check_free_space(options.runs)  # a full disk has no room even for the run directory
-    if repeat or go_on:
+    if repeat or resume:
         from raftfleet.session.series import Request
 
         from .repeat_and_show import repeat_and_show
 
-        words = {"--rounds": str(rounds or ""), "--clean": "yes" if clean else "", **said(options)}
+        words = {
+            "--rounds": str(rounds or ""),
+            "--clean": "yes" if clean else "",
+            **series_options(options),
+        }
         request = Request(drills=name, times=repeat or 0, words=words, limits=percentiles)
-        return repeat_and_show(options, steps, output, request, go_on=go_on)
+        return repeat_and_show(options, steps, output, request, resume=resume)
     return run_and_show(options, steps, output)
 
 
-def said(options: RunOptions) -> dict[str, str]:
-    """Return the options that all runs of a series have in common, as far as they may be kept."""
+def series_options(options: RunOptions) -> dict[str, str]:
+    """Return the options that must be the same for all runs of a series, with secrets masked."""
     from raftfleet.session.session import without_secrets
 
     variables = [f"{name}={value}" for name, value in sorted(options.extra_vars.items())]
@@ -142,8 +157,8 @@ def said(options: RunOptions) -> dict[str, str]:
         "-e": " ".join(without_secrets(variables)),
         "--limit": options.limit or "",
         **{
-            f"--{name.replace('_', '-')}": f"{one.seconds:g}s"
-            for name, one in options.limits.items()
+            f"--{name.replace('_', '-')}": f"{limit.seconds:g}s"
+            for name, limit in options.limits.items()
         },
     }
 
@@ -156,12 +171,12 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
     from raftfleet.session.dry_run import ask_timing, dry_run, look_first
     from raftfleet.session.privileges import by_reason
 
-    from .plan_screen import every_step, in_short
+    from .plan_screen import step_table, summary_lines
 
-    said: list[str] = []
+    printed: list[str] = []
 
     def say(text: str) -> None:
-        said.append(text)
+        printed.append(text)
         click.echo(text)
 
     with Session(options) as session:
@@ -172,62 +187,62 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
         try:
             seen = session.check_failover(playbooks)
         except TaskError as error:
-            say(f"in the way: {error}")
+            say(f"blocker: {error}")
             codes.append(ExitCode.TASK_FAILED)
         if not rehearse:
             if seen and all(session.control().view.leaders.values()):
                 view = session.control().view
-            say(_begins_with(session, view))
-            if unsaid := ask_timing(session):
-                say(f"warning: {unsaid}")
-        codes += _not_allowed(session, playbooks, say)
+            say(_initial_state(session, view))
+            if unknown_timing := ask_timing(session):
+                say(f"warning: {unknown_timing}")
+        codes += _report_privileges(session, playbooks, say)
         for refusal in session.refusals() if rehearse or session.fleet.foreign else ():
-            say(f"in the way: {refusal}")
+            say(f"blocker: {refusal}")
             codes.append(refusal.exit_code)
-        lacks = session.faults_lacking(playbooks)
-        for why in [*by_reason(lacks), *session.check_watchdogs(playbooks)]:
+        unavailable = session.faults_lacking(playbooks)
+        for why in [*by_reason(unavailable), *session.check_watchdogs(playbooks)]:
             say(f"warning: {why}")
         codes += _disk_full(options.runs, say)
-        plans = list(dry_run(session, steps, view, lacks, seen, supervised=True))
+        plans = list(dry_run(session, steps, view, unavailable, seen, supervised=True))
         nodes = len(session.fleet.nodes)
-        for line in every_step(plans, nodes) if options.verbose else in_short(plans, said):
+        for line in step_table(plans, nodes) if options.verbose else summary_lines(plans, printed):
             click.echo(line)
         return worst([*codes, *(plan.exit_code for plan in plans)])
 
 
-def _not_allowed(
+def _report_privileges(
     session: Session, playbooks: Sequence[Playbook], say: Callable[[str], None]
 ) -> Iterator[ExitCode]:
-    """Say which rights are missing on the hosts; yield an exit code for each."""
+    """Report each privilege that is missing on the hosts, and yield an exit code for it."""
     missing = session.rights_lacking(playbooks)
-    for one in missing:
-        reading = one.use == "read"
-        say(f"{'warning' if reading else 'in the way'}: {one}")
+    for privilege in missing:
+        reading = privilege.use == "read"
+        say(f"{'warning' if reading else 'blocker'}: {privilege}")
         yield ExitCode.PASSED if reading else ExitCode.TASK_FAILED
-    for hint in dict.fromkeys(one.hint for one in missing):
+    for hint in dict.fromkeys(privilege.hint for privilege in missing):
         say(f"hint: {hint}")
 
 
 def _disk_full(runs: Path, say: Callable[[str], None]) -> Iterator[ExitCode]:
-    """Report a lack of space for run directories, and yield its exit code."""
+    """Report insufficient disk space for the run directory, and yield the exit code for it."""
     from raftfleet.session.disk_space import check_free_space
 
     try:
         check_free_space(runs)
     except JournalError as error:
-        say(f"in the way: {error}")
+        say(f"blocker: {error}")
         yield error.exit_code
 
 
-def _begins_with(session: Session, view: RaftView | None) -> str:
-    """Say which cluster a plan begins with: the one that was seen, or else a healthy one."""
+def _initial_state(session: Session, view: RaftView | None) -> str:
+    """Describe the cluster state that a plan starts from: as observed, or assumed healthy."""
     if view is None:
         system, first = session.fleet.system, session.fleet.nodes[0].name
         leads = (
             ""
             if "leaders" in system.inapplicable
-            else f", and {first} leads {', '.join(system.groups)}"
+            else f", and {first} is leader of {', '.join(system.groups)}"
         )
-        return f"assumed: every node is up{leads} (--rehearse looks)"
-    led = ", ".join(f"{leader} leads {group}" for group, leader in view.leaders.items())
-    return f"seen: {led}" + (f"; down: {', '.join(view.down)}" if view.down else "")
+        return f"assumed: every node is up{leads} (--rehearse checks this)"
+    led = ", ".join(f"{leader} is leader of {group}" for group, leader in view.leaders.items())
+    return f"observed: {led}" + (f"; down: {', '.join(view.down)}" if view.down else "")

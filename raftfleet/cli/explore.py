@@ -131,7 +131,7 @@ def command(
     from raftfleet.session.series import Request, continue_series
     from raftfleet.session.session import without_secrets
 
-    from .drill import said
+    from .drill import series_options
 
     if shared.limit:
         raise UsageError(
@@ -140,7 +140,7 @@ def command(
         )
     options = shared.for_session("explore")
     words = {
-        **said(options),
+        **series_options(options),
         "--allow-quorum-loss": "yes" if beyond_quorum else "",
         "--kinds": ",".join(kinds),
         "--forbid": ",".join(forbids),

@@ -1,4 +1,4 @@
-"""`raftfleet export`: the metrics of a finished run, once more."""
+"""`raftfleet export`: exports the metrics of a finished run."""
 
 from __future__ import annotations
 
@@ -23,13 +23,15 @@ if TYPE_CHECKING:
     "--openmetrics",
     type=click.Path(path_type=Path, dir_okay=False),
     metavar="FILE",
-    help="Write the run second by second, with timestamps, for promtool; and do nothing else.",
+    help="Only write the run's timestamped per-second samples to FILE, for backfilling with promtool.",
 )
 @TEXTFILE_DIR
 @PUSH_GATEWAY
 @GRAFANA_URL
 @click.option(
-    "--delete", is_flag=True, help="Delete the cluster's group from the Pushgateway instead."
+    "--delete",
+    is_flag=True,
+    help="Delete the cluster's metrics from the Pushgateway instead of exporting.",
 )
 @RUNS
 def command(
@@ -42,12 +44,14 @@ def command(
     *,
     delete: bool,
 ) -> int:
-    """Add RUN to its cluster's metrics, once, and export them.
+    """Add RUN to the cumulative metrics of its cluster, and export them.
 
-    Every run does so itself when it ends; this is for one that was killed, for a recording, and for
-    other destinations. RUN is a run folder, its name, or `latest`. The file of
-    `--openmetrics` becomes blocks of Prometheus's storage by `promtool tsdb create-blocks-from
-    openmetrics FILE DATA`.
+    RUN is the path or name of a run directory, or `latest`. A run is never counted twice.
+
+    Every run exports its metrics when it ends. Use this command for a run that was killed, for an
+    imported recording, or to send metrics to another destination. To backfill Prometheus, convert
+    the
+    `--openmetrics` file with `promtool tsdb create-blocks-from openmetrics FILE DATA`.
     """
     from raftfleet.checks import judge
     from raftfleet.journal import find_run, read_journal
@@ -56,11 +60,11 @@ def command(
     from raftfleet.session.options import PROJECT, ExportOptions
 
     if delete and not push_gateway:
-        raise UsageError("--delete needs the Pushgateway: --push-gateway URL")
+        raise UsageError("--delete requires --push-gateway URL")
     journal = read_journal(find_run(run, runs))
     judgement = judge(journal)
     if openmetrics is not None:
-        click.echo(_second_by_second(judgement, journal, openmetrics))
+        click.echo(_write_openmetrics(judgement, journal, openmetrics))
     elif delete:
         click.echo(f"deleted: {_delete(cluster_of(journal), push_gateway or '')}")
     else:
@@ -76,7 +80,7 @@ def command(
     return 0
 
 
-def _second_by_second(judgement: Judgement, journal: Journal, path: Path) -> Path:
+def _write_openmetrics(judgement: Judgement, journal: Journal, path: Path) -> Path:
     from raftfleet.metrics.backfill import write_openmetrics
 
     return write_openmetrics(judgement, journal, path)

@@ -1,4 +1,4 @@
-"""`raftfleet heal`: undo what a dead run left behind."""
+"""`raftfleet heal`: undoes the faults that a killed run left on the cluster."""
 
 from __future__ import annotations
 
@@ -18,16 +18,18 @@ if TYPE_CHECKING:
 @shared_options
 @export_options
 def command(shared: SharedOptions, exports: ExportOptions) -> int:
-    """Restart the nodes that a killed run had stopped, release its lock, and say what was done.
+    """Undo the faults of a killed run, restart the nodes it stopped, and release its lock.
 
-    A node that it had removed from the cluster is put back. Keys that it wrote are removed when its
-    run folder is here (--runs).
+    A member that the run had removed is added to the cluster again. The run's test keys are deleted
+    if
+    its run directory is found under --runs. Each action is printed.
 
-    The lock of a run that is alive is not touched. Nodes that were stopped to stay down, by
-    `raftfleet down` or a drill that leaves the cluster down, stay down.
+    The lock of a run that is still active is not released. Nodes that were stopped on purpose, by
+    `raftfleet down` or by a drill that leaves the cluster down, are not started.
 
-    Ends with 0 when nothing is left, 2 when another run is alive or a node does not come up, 4
-    when a host is unreachable.
+    The exit code is 0 if everything was restored, 2 if another run is active or a node does not
+    start,
+    and 4 if a host is unreachable.
     """
     from raftfleet.session import Session
     from raftfleet.session.heal import heal

@@ -1,4 +1,4 @@
-"""`raftfleet import`: make a run folder from a recording."""
+"""`raftfleet import`: converts a recording of a real cluster into a run directory."""
 
 from __future__ import annotations
 
@@ -13,10 +13,11 @@ from .options import RUNS
 @click.argument("recording", type=click.Path(path_type=Path))
 @RUNS
 def command(recording: Path, runs: Path) -> int:
-    """Turn the recording DIR of a real cluster into a run folder, to be judged like any run.
+    """Convert RECORDING, a directory recorded on a real cluster, into a run directory.
 
-    Only what was done and seen is taken over, never what the recorder concluded. `raftfleet
-    analyze` judges the folder.
+    Only the recorded actions and observations are imported, not the recording tool's conclusions.
+    Run
+    `raftfleet analyze` on the new directory to get a verdict.
     """
     from raftfleet.clock import SystemClock
     from raftfleet.journal import Recorder, make_run_folder, set_latest

@@ -1,4 +1,4 @@
-"""`raftfleet init`: the inventory of a cluster that runs already."""
+"""`raftfleet init`: discovers a running cluster and writes its inventory."""
 
 from __future__ import annotations
 
@@ -24,31 +24,39 @@ if TYPE_CHECKING:
 @click.argument("hosts", nargs=-1, metavar="[HOST]...")
 @shared_options
 @click.option(
-    *("-o", "--output"),
+    "-o",
+    "--output",
     type=click.Path(path_type=Path, dir_okay=False, allow_dash=True),
-    help="The new file; - prints it. [default: hosts.yml, or raftfleet.yml beside the inventory]",
+    help="File to create, or - for standard output. "
+    "[default: hosts.yml, or raftfleet.yml next to the inventory]",
 )
 def command(shared: SharedOptions, hosts: tuple[str, ...], output: Path | None) -> int:
-    """Find the cluster that runs on these hosts, and write an inventory to drill it with.
+    """Discover the cluster that runs on the given hosts, and write an inventory for drills.
 
-    A HOST is what you would give to ssh: a name of ~/.ssh/config, an address, user@host, host:port.
-    With -i it is a pattern of that inventory (by default all its hosts), and only what is missing
-    there is written, into a new file beside it. So is what -e says, except secrets. Nothing is
-    changed on the hosts, and no file is overwritten.
+    HOST is an ssh destination: a name from ~/.ssh/config, an address, user@host or host:port.
+
+    With -i, HOST is a host pattern of that inventory (default: all). Only the variables that the
+    inventory is missing are written, to a new file next to it.
+
+    Variables from -e are written too, except for secrets. Nothing is changed on the hosts, and no
+    file
+    is overwritten.
     """
     from raftfleet.discovery.attach import attach
 
     options = shared.for_session("init", localhost=True, keep=False, read_only=True)
     if hosts and not shared.inventories:
-        options.inventories = ()  # not that of ansible.cfg either
+        options.inventories = ()  # also ignore the default inventory from ansible.cfg
     elif not options.inventories:
         raise UsageError(
-            "on which hosts does the cluster run?",
-            hint="raftfleet init node1 node2 node3, or -i INVENTORY",
+            "no hosts were given",
+            hint="name the cluster's hosts, as in `raftfleet init node1 node2 node3`, or pass -i INVENTORY",
         )
-    path = output or _beside(options.inventories)
+    path = output or _default_output(options.inventories)
     if path.exists():
-        raise UsageError(f"{path} exists already; it is not overwritten", hint="-o ANOTHER-FILE")
+        raise UsageError(
+            f"{path} already exists and is not overwritten", hint="choose another file with -o FILE"
+        )
     attached = attach(options, hosts, path, shared.connection_variables())
     if str(path) == "-":
         click.echo(attached.text, nl=False)
@@ -67,8 +75,8 @@ def _write(text: str, path: Path) -> None:
         raise UsageError(f"cannot write {path}: {error.strerror}") from error
 
 
-def _beside(inventories: Sequence[Path]) -> Path:
-    """Return where the new file goes: into a folder of inventories, or beside one that is a file."""
+def _default_output(inventories: Sequence[Path]) -> Path:
+    """Return the default path: inside an inventory directory, or next to an inventory file."""
     if not inventories:
         return Path("hosts.yml")
     last = inventories[-1]
@@ -86,24 +94,26 @@ def _show(attached: Attached, path: Path) -> None:
         click.echo(f"warning: {error.message}")
     if cluster.without:
         click.echo(f"no node runs on {', '.join(cluster.without)}")
-    click.echo(f"wrote {path}" if attached.text else "your inventory says all that is needed")
+    click.echo(f"wrote {path}" if attached.text else "your inventory is already complete")
     if attached.store.advice:
         click.echo(attached.store.advice)
     for refused in attached.refused:
-        click.echo(f"in the way: {refused}")
+        click.echo(f"blocker: {refused}")
     if lines := sudoers_text(attached.missing, broad=False):
         click.echo("sudo does not allow every drill yet. Add to /etc/sudoers.d/raftfleet:")
         for line in lines:
             click.echo(f"  {line}")
-    for hint in dict.fromkeys(one.hint for one in attached.missing if one.use == "read"):
-        click.echo(f"what the nodes print cannot be read yet: {hint}")
+    for hint in dict.fromkeys(
+        privilege.hint for privilege in attached.missing if privilege.use == "read"
+    ):
+        click.echo(f"the nodes' logs cannot be read yet: {hint}")
     click.echo(f"next: raftfleet drill crash -e victim=leader --plan {attached.options}")
 
 
 def _show_nodes(cluster: FoundCluster) -> None:
-    for one in cluster.nodes:
-        click.echo(f"{one.name}: {cluster.system.name} {one.node.identity.id}, {one.runs}")
-        if one.silence:
+    for node in cluster.nodes:
+        click.echo(f"{node.name}: {cluster.system.name} {node.node.identity.id}, {node.runs}")
+        if node.silence:
             click.echo(
-                f"warning: {one.name} did not say to which cluster it belongs: {one.silence}"
+                f"warning: {node.name} did not report its cluster membership: {node.silence}"
             )

@@ -1,4 +1,4 @@
-"""`raftfleet inventory`: what the inventory holds."""
+"""`raftfleet inventory`: prints the hosts, groups and variables of an inventory."""
 
 from __future__ import annotations
 
@@ -29,21 +29,29 @@ if TYPE_CHECKING:
 @click.argument("group", required=False)
 @INVENTORIES
 @click.option("--list", "listed", is_flag=True, help="Print all hosts, groups and variables.")
-@click.option("--graph", is_flag=True, help="Draw the tree below GROUP, or below all.")
+@click.option(
+    "--graph", is_flag=True, help="Print the tree of groups and hosts under GROUP (default: all)."
+)
 @click.option("--host", "name", metavar="HOST", help="Print the variables of one host.")
-@click.option("--vars", "with_vars", is_flag=True, help="With --graph: variables too.")
-@click.option("-y", "--yaml", "as_yaml", is_flag=True, help="Print YAML and not JSON.")
+@click.option(
+    "--vars", "with_vars", is_flag=True, help="Include variables in the output of --graph."
+)
+@click.option("-y", "--yaml", "as_yaml", is_flag=True, help="Print YAML instead of JSON.")
 @click.option(
     "--export", is_flag=True, help="Show variables in the group or host that defines them."
 )
-@click.option("--output", type=click.Path(path_type=Path), help="Write into this file.")
-@click.option("-l", "--limit", help="With --list: these hosts only.")
+@click.option(
+    "--output",
+    type=click.Path(path_type=Path),
+    help="Write to this file instead of standard output.",
+)
+@click.option("-l", "--limit", help="Limit --list to the hosts that match this pattern.")
 @EXTRA_VARS
 @click.option(
     "--playbook-dir",
     type=click.Path(path_type=Path, file_okay=False),
     default=Path(),
-    help="The folder of the playbooks, for the group_vars and host_vars there. [default: here]",
+    help="Also read group_vars and host_vars from this directory. [default: current directory]",
 )
 @click.option("--flush-cache", is_flag=True, hidden=True, expose_value=False)
 @unsupported_options
@@ -62,13 +70,13 @@ def command(
     as_yaml: bool,
     export: bool,
 ) -> int:
-    """Print what the inventory holds, as ansible-inventory would; no host is asked.
+    """Print the inventory, as ansible-inventory would, without connecting to any host.
 
-    Templates are shown as they were written. A program that calls this with --list is an inventory
-    for Ansible.
+    Templates are printed unevaluated. A script that calls this command with --list can serve as a
+    dynamic inventory for Ansible.
     """
     if sum((listed, graph, name is not None)) != 1:
-        raise UsageError("say one of --list, --graph and --host NAME")
+        raise UsageError("specify exactly one of --list, --graph or --host NAME")
     ansible = ansible_settings()
     inventories = inventories or default_inventories(ansible)
     need_inventory(inventories)

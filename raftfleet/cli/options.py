@@ -1,4 +1,4 @@
-"""Options that several commands share, and how they become the options of a session."""
+"""Command-line options that several commands share, and their conversion to `RunOptions`."""
 
 from __future__ import annotations
 
@@ -27,6 +27,7 @@ __all__ = [
     "PUSH_GATEWAY",
     "RUNS",
     "TEXTFILE_DIR",
+    "VERBOSE",
     "SharedOptions",
     "export_options",
     "limit_options",
@@ -35,7 +36,7 @@ __all__ = [
 ]
 
 
-# --- which hosts, reached how ------------------------------------------------------------------
+# --- hosts and connections ---------------------------------------------------------------------
 
 
 def _default_runs() -> Path:
@@ -51,7 +52,7 @@ RUNS = click.option(
     type=click.Path(path_type=Path, file_okay=False),
     default=_default_runs,
     show_default="runs",
-    help="Where run folders are kept; one without a cluster is kept only when this is given.",
+    help="Directory for stored runs. Runs without a cluster are stored only if this is given.",
 )
 INVENTORIES = click.option(
     "-i",
@@ -60,7 +61,7 @@ INVENTORIES = click.option(
     "inventories",
     multiple=True,
     type=click.Path(path_type=Path),
-    help="An inventory: a file, a folder, or hosts with a comma after each. Repeatable.",
+    help="Inventory file, directory, or comma-separated host list such as `n1,n2,`. Repeatable.",
 )
 EXTRA_VARS = click.option(
     "-e",
@@ -68,54 +69,66 @@ EXTRA_VARS = click.option(
     "extra_vars",
     multiple=True,
     metavar="VARS",
-    help="Variables that win over all others: k=v, JSON or YAML, or @FILE. Repeatable.",
+    help="Variables with the highest precedence: key=value, JSON, YAML or @FILE. Repeatable.",
+)
+VERBOSE = click.option(
+    "-v",
+    "--verbose",
+    count=True,
+    help="Show task results. -vv adds each task's file and line, and -vvv adds remote commands.",
 )
 _SHARED = (
     INVENTORIES,
     EXTRA_VARS,
     click.option(
-        *("-l", "--limit"),
-        help="Act on these hosts only; the cluster stays whole.",
+        "-l",
+        "--limit",
+        help="Change only the hosts that match this pattern. The whole cluster is still observed.",
         shell_complete=host_names,
     ),
     click.option(
-        *("-f", "--forks"),
+        "-f",
+        "--forks",
         type=click.IntRange(min=1),
-        help="Hosts at once. [default: 20]",
+        help="Number of hosts to work on in parallel. [default: 20]",
     ),
-    click.option("-u", "--user", help="Log in as this user, unless inventory or play say who."),
+    click.option("-u", "--user", help="Login user, unless the inventory or the play sets it."),
     click.option(
-        *("-c", "--connection"),
+        "-c",
+        "--connection",
         type=click.Choice(["ssh", "local"]),
-        help="How to reach hosts, unless inventory or play say how.",
+        help="Connection type, unless the inventory or the play sets it.",
     ),
     click.option(
-        *("--private-key", "--key-file", "private_key"),
+        "--private-key",
+        "--key-file",
+        "private_key",
         type=click.Path(),
-        help="The key to log in with, unless the inventory says which.",
+        help="SSH private key file, unless the inventory sets it.",
     ),
     click.option(
-        *("-T", "--timeout"),
+        "-T",
+        "--timeout",
         type=click.IntRange(min=1),
-        help="Seconds that connecting may take, unless the inventory says.",
+        help="Connection timeout in seconds, unless the inventory sets it.",
     ),
-    click.option(
-        "--ssh-common-args", help="As ansible_ssh_common_args, unless the inventory says."
-    ),
-    click.option("--ssh-extra-args", help="As ansible_ssh_extra_args, unless the inventory says."),
-    click.option("-v", "--verbose", count=True, help="Results; -vv: places; -vvv: commands."),
+    click.option("--ssh-common-args", help="Default value of ansible_ssh_common_args."),
+    click.option("--ssh-extra-args", help="Default value of ansible_ssh_extra_args."),
+    VERBOSE,
     RUNS,
 )
 
 
 def need_inventory(inventories: Sequence[Path]) -> None:
-    """Refuse a command line without any inventory."""
+    """Raise `UsageError` if no inventory was given."""
     if not inventories:
-        raise UsageError("which inventory?", hint="name one: -i FILE, or -i HOST,HOST,")
+        raise UsageError(
+            "no inventory was given", hint="pass -i FILE, or a host list: -i HOST,HOST,"
+        )
 
 
 class SharedOptions(Record, frozen=True, kw_only=True):
-    """The values of the options that every command that acts has."""
+    """The values of the options that all commands which connect to hosts have in common."""
 
     inventories: tuple[Path, ...]
     extra_vars: tuple[str, ...]
@@ -131,9 +144,10 @@ class SharedOptions(Record, frozen=True, kw_only=True):
     runs: Path
 
     def for_session(self, name: str, *, localhost: bool = False, **more: Any) -> RunOptions:
-        """Return the options of a session; ``name`` becomes part of the run folder's name.
+        """Convert these values to `RunOptions`. ``name`` becomes part of the run directory's name.
 
-        ``localhost``: without an inventory this machine is the only host.
+        With ``localhost``, the inventory is optional, and this machine is the only host if there is
+        none.
         """
         from raftfleet.session import RunOptions
         from raftfleet.session.ansible_cfg import ansible_settings
@@ -163,7 +177,7 @@ class SharedOptions(Record, frozen=True, kw_only=True):
         )
 
     def connection_variables(self) -> dict[str, Any]:
-        """Return the variables of an inventory that mean the same as these options."""
+        """Return the connection options as the equivalent `ansible_*` inventory variables."""
         variables = {
             "ansible_user": self.user,
             "ansible_connection": self.connection,
@@ -176,7 +190,7 @@ class SharedOptions(Record, frozen=True, kw_only=True):
 
 
 def shared_options(function: Callable[..., int]) -> Callable[..., int]:
-    """Give a command the options that every command that acts has, as its first argument."""
+    """Add the shared options to a command, which receives them as its first argument."""
 
     @functools.wraps(function)
     def command(**values: Any) -> int:
@@ -189,14 +203,14 @@ def shared_options(function: Callable[..., int]) -> Callable[..., int]:
     return command
 
 
-# --- where metrics go --------------------------------------------------------------------------
+# --- metrics destinations ----------------------------------------------------------------------
 
 TEXTFILE_DIR = click.option(
     "--textfile-dir",
     type=click.Path(path_type=Path),
     envvar="RAFTFLEET_TEXTFILE_DIR",
     show_envvar=True,
-    help="Write raftfleet-CLUSTER.prom there, for node_exporter's textfile collector.",
+    help="Write raftfleet-CLUSTER.prom to this directory, for node_exporter's textfile collector.",
 )
 PUSH_GATEWAY = click.option(
     "--push-gateway",
@@ -210,20 +224,20 @@ GRAFANA_URL = click.option(
     metavar="URL",
     envvar="RAFTFLEET_GRAFANA_URL",
     show_envvar=True,
-    help="Mark drills, faults and elections in this Grafana when the run is over; the token of a"
-    " service account is taken from RAFTFLEET_GRAFANA_TOKEN.",
+    help="Add annotations for drills, faults and elections to this Grafana when the run is over."
+    " The service account token is read from RAFTFLEET_GRAFANA_TOKEN.",
 )
 _METRICS_PORT = click.option(
     "--metrics-port",
     type=click.IntRange(0, 65535),
     envvar="RAFTFLEET_METRICS_PORT",
     show_envvar=True,
-    help="Serve live metrics on this port of 127.0.0.1 while the run lasts; 0 takes any.",
+    help="Serve live metrics on this port of 127.0.0.1 during the run. 0 picks a free port.",
 )
 
 
 def export_options(function: Callable[..., int]) -> Callable[..., int]:
-    """Give a command the options that say where metrics go, as its argument ``exports``."""
+    """Add the metrics export options to a command, which receives them as ``exports``."""
 
     @functools.wraps(function)
     def command(*arguments: Any, **values: Any) -> int:
@@ -238,19 +252,19 @@ def export_options(function: Callable[..., int]) -> Callable[..., int]:
     return command
 
 
-# --- what drills are held to -------------------------------------------------------------------
+# --- time limits for drills --------------------------------------------------------------------
 
 
 _LIMITED = {
-    "max_failover": "a group may take to have another leader",
-    "max_outage": "writes may stand still",
+    "max_failover": "time until a new leader is elected",
+    "max_outage": "time without a successful write",
 }
 
 
 def limit_options(function: Callable[..., int], *, series: bool = False) -> Callable[..., int]:
-    """Give a command `--max-failover` and `--max-outage`, as its argument ``limits``.
+    """Add `--max-failover` and `--max-outage` to a command, which receives them as ``limits``.
 
-    A command that makes a ``series`` gets those of percentiles as its argument ``percentiles``.
+    With ``series``, limits such as "p95 10s" are accepted too, and are passed as ``percentiles``.
     """
 
     @functools.wraps(function)
@@ -261,19 +275,19 @@ def limit_options(function: Callable[..., int], *, series: bool = False) -> Call
         for name in _LIMITED:
             for text in values.pop(name):
                 source = f"--{name.replace('_', '-')} {text}"
-                found = percentile_limit(name.removeprefix("max_"), text, source)
-                if series and found is not None:
-                    percentiles.append(found)
+                percentile = percentile_limit(name.removeprefix("max_"), text, source)
+                if series and percentile is not None:
+                    percentiles.append(percentile)
                 else:
                     limits[name] = limit(text, source)
         if series:
             values["percentiles"] = tuple(percentiles)
         return function(*arguments, limits=limits, **values)
 
-    for name, what in reversed(_LIMITED.items()):
-        text = f"How long {what} in a drill, such as 40s; longer is a violation."
+    for name, duration in reversed(_LIMITED.items()):
+        text = f"Maximum {duration}, such as 40s. The drill fails if it is exceeded."
         if series:
-            text += ' With --repeat also of a percentile: "p95 10s". Repeatable.'
+            text += ' With --repeat, it can apply to a percentile: "p95 10s". Repeatable.'
         option = f"--{name.replace('_', '-')}"
         command = click.option(option, metavar="DURATION", multiple=True, help=text)(command)
     return command

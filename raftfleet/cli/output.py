@@ -1,4 +1,4 @@
-"""The options that say how a command shows what happens: `--output`, `--color`, `--junit`."""
+"""The options that control a command's output: `--output`, `--color`, `--quiet` and `--junit`."""
 
 from __future__ import annotations
 
@@ -29,30 +29,32 @@ _OPTIONS = (
         type=click.Choice(["text", "jsonl"]),
         default="text",
         show_default=True,
-        help="For people, or every event as a line of JSON.",
+        help="Output format: human-readable text, or one JSON object per event.",
     ),
     click.option(
         "--color",
         type=click.Choice(list(_COLOURS)),
         default="auto",
         show_default=True,
-        help="Colours; auto: on a terminal, unless NO_COLOR is set.",
+        help="When to use colours. auto uses them on a terminal, unless NO_COLOR is set.",
     ),
-    click.option("--quiet", is_flag=True, help="Show only what fails, and how it ends."),
+    click.option("--quiet", is_flag=True, help="Show only failures and the final result."),
     click.option(
         "--junit",
         type=click.Path(path_type=Path, dir_okay=False),
-        help="Write the outcome to this file as JUnit XML.",
+        help="Write the result to this file as JUnit XML.",
     ),
 )
 
 
 class OutputOptions(Record, frozen=True, kw_only=True):
-    """How to show a run.
+    """The settings that control how a run is displayed.
 
-    ``lines`` is where events go as lines of JSON, None for text for people. ``colour`` is None
-    when the terminal decides. ``quiet``: only what fails is shown, and the end. ``junit`` is the file
-    that gets the outcome for a CI server.
+    Attributes:
+        lines: The JSON Lines writer for events, or None for human-readable text.
+        colour: Whether to use colours, or None to detect it from the terminal.
+        quiet: Whether to show only failures and the final result.
+        junit: The file that receives the result as JUnit XML.
     """
 
     lines: JsonLines | None = None
@@ -61,13 +63,13 @@ class OutputOptions(Record, frozen=True, kw_only=True):
     junit: Path | None = None
 
     def terminal(self) -> Terminal:
-        """Return where text for people is printed."""
+        """Return the terminal on which human-readable text is printed."""
         from raftfleet.report import Terminal
 
         return Terminal(colour=self.colour)
 
     def console(self, verbose: int, *, nodes: bool = False) -> LiveConsole:
-        """Return the view of a run for people; ``nodes`` of one that is going on."""
+        """Return the console that displays a run's events. ``nodes`` adds the live node status."""
         from raftfleet.report import LiveConsole, QuietConsole
 
         kind = QuietConsole if self.quiet else LiveConsole
@@ -75,7 +77,7 @@ class OutputOptions(Record, frozen=True, kw_only=True):
 
 
 def output_options(function: Callable[..., int]) -> Callable[..., int]:
-    """Give a command these options, as its argument ``output``."""
+    """Add the output options to a command, which receives them as ``output``."""
 
     @functools.wraps(function)
     def command(
@@ -104,7 +106,7 @@ def output_options(function: Callable[..., int]) -> Callable[..., int]:
 
 
 def _write_error_as_junit(error: Exception, path: Path) -> None:
-    """Write the outcome of a run that did not start."""
+    """Write a JUnit file for a run that failed before it started."""
     from raftfleet.journal import Journal
     from raftfleet.session.exports import write_junit
 
@@ -112,7 +114,7 @@ def _write_error_as_junit(error: Exception, path: Path) -> None:
 
 
 def error_event(error: Exception) -> RunError:
-    """Return an error as an event, also one of the command line itself."""
+    """Convert an exception, including a Click usage error, to a journal event."""
     from raftfleet.journal.events import RunError
     from raftfleet.session.errors import as_event
 
@@ -122,7 +124,7 @@ def error_event(error: Exception) -> RunError:
 
 
 def _remove_old(path: Path) -> None:
-    """Remove the outcome of an older run: nobody must mistake it for that of this run."""
+    """Delete an earlier run's JUnit file, so that it cannot be mistaken for this run's result."""
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
         path.unlink(missing_ok=True)
@@ -131,14 +133,17 @@ def _remove_old(path: Path) -> None:
 
 
 def _json_lines() -> JsonLines:
-    """Return the output that `run` in `raftfleet/cli/__init__.py` opened and will end."""
+    """Return the JSON Lines writer that `raftfleet.cli.run` opened and will finish."""
     from raftfleet.report import JsonLines
 
     return Caller.current().lines or JsonLines()
 
 
 def wants_lines(argv: Sequence[str]) -> bool:
-    """Whether a command line asks for JSON; found before it is parsed, for it may be wrong."""
+    """Return whether a command line contains `--output jsonl`.
+
+    This is checked before parsing, so that usage errors can be reported as JSON too.
+    """
     words = list(argv[: argv.index("--")] if "--" in argv else argv)
     values = [
         word.partition("=")[2] if "=" in word else following

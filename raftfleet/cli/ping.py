@@ -1,4 +1,4 @@
-"""`raftfleet ping`: can every host be reached, how fast is it, and what is odd about it."""
+"""`raftfleet ping`: checks each host's connectivity, latency, clock and privileges."""
 
 from __future__ import annotations
 
@@ -21,14 +21,20 @@ if TYPE_CHECKING:
 @click.command("ping")
 @click.argument("pattern", default="all")
 @shared_options
-@click.option("--output", type=click.Choice(["text", "jsonl"]), default="text", help="Format.")
+@click.option(
+    "--output", type=click.Choice(["text", "jsonl"]), default="text", help="Output format."
+)
 def command(shared: SharedOptions, pattern: str, output: str) -> int:
-    """Connect to every host, run a few trivial commands and say what was found.
+    """Connect to the hosts that match PATTERN (default: all) and check that drills can run there.
 
-    Shown are the seconds to connect, to run a command, what the login shell costs and prints by
-    itself, whether `become` works, clocks, and what is missing. Changes nothing and keeps nothing.
-    Ends with 0 when every host answers, 4 when one does not, 2 when one does not let us become whom
-    the inventory names, or lacks what drills need.
+    For each host, this shows the connection time, the latency of a command, the start-up time and
+    any
+    output of the login shell, the precision of process exit times, the clock offset, whether
+    `become`
+    works, and any missing tools. Nothing is changed or stored.
+
+    The exit code is 0 if all hosts are ready, and 4 if a host is unreachable. It is 2 if `become`
+    fails on a host, or if a host is missing something that drills require.
     """
     from raftfleet.report import Terminal
     from raftfleet.session import Session
@@ -49,7 +55,7 @@ def command(shared: SharedOptions, pattern: str, output: str) -> int:
             else:
                 _show(terminal, name, result, width)
         if output == "text":
-            terminal.line(f"{len(hosts) - unreachable} of {len(hosts)} hosts answer")
+            terminal.line(f"{len(hosts) - unreachable} of {len(hosts)} hosts are reachable")
         if unreachable:
             return ExitCode.UNREACHABLE
         return ExitCode.TASK_FAILED if unfit else ExitCode.PASSED
@@ -71,26 +77,26 @@ def _show(terminal: Terminal, name: str, result: Health | UnreachableError, widt
         if result.hint:
             terminal.line(f"  hint: {result.hint}")
         return
-    odd = list(concerns(result))
+    problems = list(concerns(result))
     words = [
         f"connected in {result.connect:.2f} s"
         + (f" via {', '.join(result.via)}" if result.via else ""),
         f"command {result.command * 1e3:.1f} ms (min {result.command_min * 1e3:.1f})",
         f"{result.shell or 'login shell'} {result.shell_cost * 1e3:.0f} ms",
-        f"exits {_exactness(result)}",
+        f"exit times {_exactness(result)}",
     ]
     if result.clock:
         low, high = (bound * 1e3 for bound in result.clock)
         words.append(f"clock {(low + high) / 2:+.0f} ± {(high - low) / 2:.0f} ms")
     if result.become:
         words.append(f"become {result.become}: {'NO' if result.become_fails else 'yes'}")
-    terminal.line(f"{name.ljust(width)}  {', '.join(words)}", "" if odd else "green")
-    for one in odd:
-        terminal.line(f"{name}: {one}", "yellow")
+    terminal.line(f"{name.ljust(width)}  {', '.join(words)}", "" if problems else "green")
+    for problem in problems:
+        terminal.line(f"{name}: {problem}", "yellow")
 
 
 def _exactness(health: Health) -> str:
-    """Say how exactly the host can stamp the end of a process, and by what."""
+    """Describe how precisely the host can timestamp a process exit, and with which tool."""
     for program in ("python3", "perl"):
         if program in health.programs:
             return f"exact ({program})"

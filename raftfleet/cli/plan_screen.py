@@ -1,4 +1,4 @@
-"""What `drill --plan` prints: the plan on one screen, or each of its steps."""
+"""Formats the output of `drill --plan`, as a one-screen summary or as a table of steps."""
 
 from __future__ import annotations
 
@@ -15,32 +15,32 @@ if TYPE_CHECKING:
     from raftfleet.plan.impact import Harm, Outlook
     from raftfleet.session.dry_run import DryRun
 
-__all__ = ["every_step", "in_short"]
+__all__ = ["step_table", "summary_lines"]
 
 _WIDTH, _HEIGHT = 80, 23
 _NODES = 30
 
 
-def in_short(plans: Sequence[DryRun], above: Sequence[str] = ()) -> Iterator[str]:
-    """Yield who is touched when, how long it takes and the worst outage to expect, on one screen.
+def summary_lines(plans: Sequence[DryRun], above: Sequence[str] = ()) -> Iterator[str]:
+    """Yield a one-screen summary: the affected nodes, the duration and the worst expected outage.
 
-    ``above`` are the lines that stand on the screen already.
+    ``above`` contains the lines that were already printed, which reduce the available height.
     """
-    looks = [outlook(plan.actions) for plan in plans]
-    rows = [list(_harms(look.harms)) for look in looks]
-    failures = [line for plan in plans for line in _not_done(plan)]
-    by_host = any("by its host" in harm.undo for look in looks for harm in look.harms)
-    last = ["If this run dies, the hosts undo it 15 s later."] if by_host else []
+    impacts = [outlook(plan.actions) for plan in plans]
+    rows = [list(_impact_rows(impact.harms)) for impact in impacts]
+    failures = [line for plan in plans for line in _caveats(plan)]
+    by_host = any("by its host" in harm.undo for impact in impacts for harm in impact.harms)
+    last = ["If this run is killed, the hosts undo its faults after 15 s."] if by_host else []
     hashing = dict.fromkeys(plan.hashing for plan in plans if plan.hashing)
     last += [f"{text[0].upper()}{text[1:]}." for text in hashing]
-    last.append("Each step, with its command and worst case: add -v")
+    last.append("Add -v to see each step with its command and worst-case duration.")
     taken = sum(-(-cells(line) // _WIDTH) or 1 for line in [*above, *failures, *last])
     room = _HEIGHT - taken - 1
     most = room if len(plans) <= room else room - 1
     share = (room - len(plans)) // len(plans)
     yield ""
-    for plan, look, harms in list(zip(plans, looks, rows, strict=True))[:most]:
-        yield shortened(f"{_title(plan)}: {_length(look)}", _WIDTH)
+    for plan, impact, harms in list(zip(plans, impacts, rows, strict=True))[:most]:
+        yield shortened(f"{_title(plan)}: {_length(impact)}", _WIDTH)
         shown = harms if len(harms) <= share else harms[: max(0, share - 1)]
         yield from (shortened(f"  {line}", _WIDTH) for line in aligned(shown))
         if len(harms) > len(shown) and share > 0:
@@ -56,24 +56,24 @@ def _title(plan: DryRun) -> str:
     return f"PLAN [{plan.step.path.stem}] {variables}".rstrip()
 
 
-def _length(look: Outlook) -> str:
-    if not look.harms:
+def _length(impact: Outlook) -> str:
+    if not impact.harms:
         outage = "nothing is stopped or broken"
-    elif math.isinf(look.outage):
-        outage = "then no writes, as too few nodes are left"
-    elif look.outage:
-        outage = f"at worst {look.outage:.0f} s without a write"
+    elif math.isinf(impact.outage):
+        outage = "then no writes (no quorum is left)"
+    elif impact.outage:
+        outage = f"at worst {impact.outage:.0f} s without a write"
     else:
-        outage = "writes go on through the other nodes"
-    return f"about {_time(look.seconds)}, {outage}"
+        outage = "writes continue through the other nodes"
+    return f"about {_time(impact.seconds)}, {outage}"
 
 
 def _time(seconds: float) -> str:
     return f"{seconds:.0f} s" if seconds < 90 else f"{seconds / 60:.0f} min"
 
 
-def _harms(harms: Sequence[Harm]) -> Iterator[tuple[str, str, str, str]]:
-    """Yield when, who, what and its undo; what is done several times in a row is one of them."""
+def _impact_rows(harms: Sequence[Harm]) -> Iterator[tuple[str, str, str, str]]:
+    """Yield rows of time, nodes, fault and undo. Consecutive identical faults share a row."""
     for what, several in groupby(harms, key=lambda harm: harm.what.partition(" from ")[0]):
         same = list(several)
         first = same[0]
@@ -91,12 +91,12 @@ def _undo(same: Sequence[Harm]) -> str:
     return f"{each}{back} {_time(max(lasting))} later"
 
 
-def every_step(plans: Sequence[DryRun], nodes: int) -> Iterator[str]:
-    """Yield each step: who, what, how it is undone, the longest it can take."""
+def step_table(plans: Sequence[DryRun], nodes: int) -> Iterator[str]:
+    """Yield a table of all steps with their host, action, worst-case duration and undo."""
     for plan in plans:
         yield ""
         yield _title(plan)
-        rows = [("step", "host", "does", "at worst", "margin", "undo")]
+        rows = [("step", "host", "action", "at worst", "margin", "undo")]
         rows += [
             (
                 str(number),
@@ -110,13 +110,13 @@ def every_step(plans: Sequence[DryRun], nodes: int) -> Iterator[str]:
         ]
         yield from (f"  {line}" for line in aligned(rows))
         yield (
-            f"  {len(plan.actions)} steps, {sum(one.worst for one in plan.actions):.0f} s at the very "
-            f"worst; margin: nodes of {nodes} that could be lost besides, with a quorum left"
+            f"  {len(plan.actions)} steps, {sum(action.worst for action in plan.actions):.0f} s in the "
+            f"worst case; margin: how many more of the {nodes} nodes can fail without losing quorum"
         )
-        yield from _not_done(plan)
+        yield from _caveats(plan)
 
 
-def _not_done(plan: DryRun) -> Iterator[str]:
+def _caveats(plan: DryRun) -> Iterator[str]:
     """Yield side effects, irreversible steps, and the tasks that would be skipped or fail."""
     for effect in plan.side_effects:
         yield f"  {one_line(effect)}"

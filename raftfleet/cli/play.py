@@ -1,4 +1,4 @@
-"""`raftfleet play`: run playbooks."""
+"""`raftfleet play`: runs playbooks."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from .options import SharedOptions
     from .output import OutputOptions
 
-_MOST = 15
-"""How many tasks that cannot run `--explain` names."""
+_MAX_PROBLEMS = 15
+"""The maximum number of unrunnable tasks that `--explain` lists."""
 
 
 @click.command("play")
@@ -32,21 +32,27 @@ _MOST = 15
     "playbooks", nargs=-1, required=True, metavar="PLAYBOOK...", type=click.Path(path_type=Path)
 )
 @shared_options
-@click.option("-t", "--tags", multiple=True, help="Only tasks with these tags. Repeatable.")
-@click.option("--skip-tags", multiple=True, help="No tasks with these tags. Repeatable.")
-@click.option("--start-at-task", help="Start at the task of this name; may be a glob.")
-@click.option("-C", "--check", is_flag=True, help="Change nothing; say what would change.")
-@click.option("-D", "--diff", is_flag=True, help="Show how files differ.")
-@click.option("-b", "--become", is_flag=True, help="Tasks become another user with sudo.")
-@click.option("--become-user", help="Whom tasks become. [default: root]")
+@click.option("-t", "--tags", multiple=True, help="Run only tasks with these tags. Repeatable.")
+@click.option("--skip-tags", multiple=True, help="Skip tasks with these tags. Repeatable.")
+@click.option("--start-at-task", help="Start at the first task that matches this name or glob.")
+@click.option("-C", "--check", is_flag=True, help="Report what would change, without changing it.")
+@click.option("-D", "--diff", is_flag=True, help="Show the differences in changed files.")
+@click.option("-b", "--become", is_flag=True, help="Run tasks as another user with sudo.")
+@click.option("--become-user", help="The user that --become runs tasks as. [default: root]")
 @click.option("--become-method", type=click.Choice(["sudo"]), hidden=True, expose_value=False)
-@click.option("--force-handlers", is_flag=True, help="Run handlers on hosts that failed, too.")
+@click.option(
+    "--force-handlers", is_flag=True, help="Run handlers even on hosts where a task failed."
+)
 @click.option("--flush-cache", is_flag=True, hidden=True, expose_value=False)
-@click.option("--syntax-check", is_flag=True, help="Read and check the playbooks, run nothing.")
-@click.option("--explain", is_flag=True, help="Say who runs which tasks, run nothing.")
-@click.option("--list-hosts", is_flag=True, help="Name the hosts of each play, run nothing.")
-@click.option("--list-tasks", is_flag=True, help="Name the tasks of each play, run nothing.")
-@click.option("--list-tags", is_flag=True, help="Name the tags of each play, run nothing.")
+@click.option("--syntax-check", is_flag=True, help="Validate the playbooks without running them.")
+@click.option(
+    "--explain",
+    is_flag=True,
+    help="Only show which modules run natively, which need Ansible, and which tasks cannot run.",
+)
+@click.option("--list-hosts", is_flag=True, help="Only list the hosts of each play.")
+@click.option("--list-tasks", is_flag=True, help="Only list the tasks of each play.")
+@click.option("--list-tags", is_flag=True, help="Only list the tags of each play.")
 @unsupported_options
 @output_options
 @export_options
@@ -72,9 +78,9 @@ def command(
     exports: ExportOptions,
     limits: Mapping[str, TimeLimit],
 ) -> int:
-    """Run playbooks in order, as ansible-playbook would; plays with `drill:` are drills.
+    """Run playbooks in sequence, as ansible-playbook would. A play with `drill:` is a drill.
 
-    What a task outside of drills has stopped stays down until `raftfleet up`.
+    A node that a task stops outside a drill stays down until you run `raftfleet up`.
     """
     if syntax_check:
         from raftfleet.session.ansible_cfg import ansible_settings
@@ -122,21 +128,21 @@ def _explain(playbooks: Sequence[Path]) -> int:
     from raftfleet.session.ansible_cfg import ansible_settings
     from raftfleet.session.playbooks import explain
 
-    found: dict[str, Counter[str]] = {}
-    for by, what in explain(playbooks, ansible_settings()):
-        found.setdefault(by, Counter())[what] += 1
+    counts: dict[str, Counter[str]] = {}
+    for by, subject in explain(playbooks, ansible_settings()):
+        counts.setdefault(by, Counter())[subject] += 1
     for by in ("by raftfleet", "through Ansible"):
-        modules = found.get(by, Counter())
+        modules = counts.get(by, Counter())
         listed = ", ".join(f"{name} {count}" for name, count in modules.most_common())
         click.echo(f"{by} ({_tasks(modules.total())}): {listed or '-'}")
-    problems = found.get("cannot run", Counter())
+    problems = counts.get("cannot run", Counter())
     if not problems:
         return 0
     click.echo(f"cannot run ({_tasks(problems.total())}):")
-    for problem in [*problems][:_MOST]:
+    for problem in [*problems][:_MAX_PROBLEMS]:
         click.echo(f"  {one_line(problem)}")
-    if len(problems) > _MOST:
-        click.echo(f"  and {len(problems) - _MOST} more: --syntax-check shows them")
+    if len(problems) > _MAX_PROBLEMS:
+        click.echo(f"  and {len(problems) - _MAX_PROBLEMS} more: --syntax-check shows them")
     return ExitCode.USAGE
 
 
@@ -154,9 +160,9 @@ def _split(texts: tuple[str, ...]) -> list[str]:
 def _show_listing(
     options: RunOptions, paths: Sequence[Path], shown: Collection[str], output: OutputOptions
 ) -> int:
-    """Print what each playbook would do; ``shown`` holds any of hosts, tasks and tags.
+    """List each playbook's hosts, tasks or tags, as selected by ``shown``, without running it.
 
-    No host is touched. For programs there is an object for each play.
+    With `--output jsonl`, one object is printed for each play.
     """
     from raftfleet.playbook import list_plays
     from raftfleet.report.text import one_line
@@ -165,7 +171,7 @@ def _show_listing(
     session = Session(options)
     tags, skip_tags = options.play.tags, options.play.skip_tags
     if "tags" in shown and not (tags or skip_tags):
-        tags = ["all", "never", "always"]  # what never runs by itself has tags too
+        tags = ["all", "never", "always"]  # also list the tags of tasks that are tagged `never`
     for path, playbook in zip(paths, session.load_all(paths), strict=True):
         plays = list_plays(
             playbook,
@@ -201,7 +207,7 @@ def _as_json(play: PlayListing, shown: Collection[str]) -> dict[str, Any]:
 
 
 def _as_text(number: int, play: PlayListing, shown: Collection[str]) -> Iterator[str]:
-    """Yield a play in the shape of ansible-playbook, which people's scripts read."""
+    """Yield the listing of a play in ansible-playbook's format, which scripts may parse."""
     from raftfleet.report.text import one_line, plain
 
     title = f"play #{number} ({','.join(play.patterns)}): {play.name}"
@@ -213,7 +219,7 @@ def _as_text(number: int, play: PlayListing, shown: Collection[str]) -> Iterator
     if "tasks" in shown:
         yield "    tasks:"
         for task in play.tasks:
-            name = " ".join(plain(task.name).splitlines())  # other blanks stay as they are
+            name = " ".join(plain(task.name).splitlines())  # keep all other whitespace
             yield f"      {name}\tTAGS: {_tags(task.tags)}"
     if "tags" in shown:
         yield f"      TASK TAGS: {_tags(play.task_tags)}"

@@ -1,4 +1,4 @@
-"""Repeat drills and show them: `drill --repeat` and `drill --continue`."""
+"""Runs a series of drills and displays it, for `drill --repeat` and `drill --continue`."""
 
 from __future__ import annotations
 
@@ -40,28 +40,29 @@ def repeat_and_show(
     output: OutputOptions,
     request: Request,
     *,
-    go_on: bool,
+    resume: bool,
 ) -> int:
-    """Make the runs of a series, show a line for each and the result of all, and return the exit code.
+    """Run a series, print one line per run and the overall result, and return the exit code.
 
-    ``go_on``: the runs that the latest series of these drills lacks.
+    With ``resume``, the latest series of these drills is completed instead of starting a new
+    series.
     """
     show_notices(options)
     clock, terminal = SystemClock(), output.terminal()
-    if go_on:
+    if resume:
         folder = continue_series(options.runs, request)
     else:
         with Session(dataclasses.replace(options, keep=False, junit=None)) as session:
-            session.prepare(steps)  # what is wrong is said before there is a series
+            session.prepare(steps)  # report invalid input before the series directory is created
         folder = begin_series(options.runs, request, clock)
-    one = dataclasses.replace(options, runs=folder, keep=True, junit=None)
+    run_options = dataclasses.replace(options, runs=folder, keep=True, junit=None)
     shown = output if options.verbose else replace(output, quiet=True)
     codes: list[ExitCode] = []
 
     def run(series: Series) -> RunResult:
         down = bool(series.runs) and series.runs[-1].left_down
         first = [Step(shipped("playbooks", "start.yml"))] if down else []
-        result = run_live(one, [*first, *steps], shown)
+        result = run_live(run_options, [*first, *steps], shown)
         codes.append(result.exit_code)
         return result
 
@@ -69,7 +70,7 @@ def repeat_and_show(
     for limit in before.limits:
         if before.wanted < (needed := values_needed(limit.percent)):
             warn(
-                f"{before.wanted} runs cannot show that {limit.source} is kept: that takes {needed}"
+                f"{before.wanted} runs are too few to verify {limit.source}: at least {needed} are needed"
             )
     series = before
     try:
@@ -90,7 +91,7 @@ def repeat_and_show(
 
 
 def show_result(series: Series, folder: Path, output: OutputOptions) -> None:
-    """Show what all runs of a series came to."""
+    """Show the overall result of a series, and write its JUnit file if one was requested."""
     if output.lines is not None:
         verdict = series.judgement().verdict
         output.lines.more("series.ended", verdict=verdict, **series_json(series)["series"])

@@ -1,4 +1,4 @@
-"""`raftfleet report`: show a run again."""
+"""`raftfleet report`: displays a stored run."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import click
 
 from .completion import run_names
-from .options import RUNS
+from .options import RUNS, VERBOSE
 from .output import output_options
 
 if TYPE_CHECKING:
@@ -18,15 +18,17 @@ if TYPE_CHECKING:
 
 @click.command("report")
 @click.argument("run", default="latest", shell_complete=run_names)
-@click.option("-v", "--verbose", count=True, help="Results; -vv: places; -vvv: commands.")
+@VERBOSE
 @RUNS
 @output_options
 def command(run: str, runs: Path, verbose: int, output: OutputOptions) -> int:
-    """Show RUN again from its journal: a run folder, its name, or `latest`; also a whole series.
+    """Show a stored run or series again, and regenerate its report.html.
 
-    The run is shown as it was shown then, or in another form: with --junit for a CI server, with
-    more -v, as lines of JSON that end with the exit code of the run. Its report.html is made anew.
-    The exit code of this command is 0.
+    RUN is the path or name of a run directory, or `latest`. By default the output is the same as
+    during
+    the run. Use -v for more detail, --junit for a CI server, or --output jsonl for events, where
+    the
+    last line contains the run's exit code. This command itself exits with 0, whatever the verdict.
     """
     from raftfleet.checks import judge
     from raftfleet.errors import ExitCode

@@ -1,4 +1,4 @@
-"""Run playbooks and show them: what `play`, `drill`, `up`, `down` and `demo` have in common."""
+"""Runs playbooks and displays the run, for `play`, `drill`, `up`, `down` and `demo`."""
 
 from __future__ import annotations
 
@@ -29,9 +29,10 @@ def run_and_show(
     installs: bool = False,
     remember: bool = False,
 ) -> int:
-    """Run playbooks as one run, show what happens and how it ended, and return the exit code.
+    """Run playbooks as a single run, display its progress and result, and return the exit code.
 
-    Which ``steps`` these are may depend on the session. ``installs`` and ``remember`` are as in `Session.prepare` and `Session.run`.
+    ``steps`` can be a function that chooses the steps for a session. ``installs`` is passed to
+    `Session.prepare`, and ``remember`` to `Session.run`.
     """
     show_notices(options)
     result = run_live(options, steps, output, installs=installs, remember=remember)
@@ -41,7 +42,7 @@ def run_and_show(
 
 
 def show_notices(options: RunOptions) -> None:
-    """Say what is odd about the settings of Ansible."""
+    """Print the warnings about ansible.cfg and the `ANSIBLE_*` environment variables."""
     for notice in options.ansible.notices:
         click.echo(f"warning: {notice}", err=True)
 
@@ -54,7 +55,7 @@ def run_live(
     installs: bool = False,
     remember: bool = False,
 ) -> RunResult:
-    """Run playbooks as one run and show what happens."""
+    """Run playbooks as a single run, and display events as they occur."""
     with Session(options) as session:
         if output.lines is not None:
             for event in session.recorder.journal().events:

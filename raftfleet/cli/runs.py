@@ -1,4 +1,4 @@
-"""`raftfleet runs`: the runs that are kept, and removing old ones."""
+"""`raftfleet runs`: lists stored runs and deletes old runs."""
 
 from __future__ import annotations
 
@@ -17,16 +17,16 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from pathlib import Path
 
-_UNDER_WAY: Final = 3600.0
-"""Seconds without a new line after which a journal without an end is taken for a dead run's."""
+_ABANDONED_AFTER: Final = 3600.0
+"""Seconds without a write after which an unfinished journal is assumed to be from a killed run."""
 
 
 @click.group("runs", invoke_without_command=True)
-@click.option("--all", "everything", is_flag=True, help="Also runs without any drill.")
+@click.option("--all", "everything", is_flag=True, help="Also list runs that contain no drill.")
 @RUNS
 @click.pass_context
 def command(context: click.Context, runs: Path, *, everything: bool) -> None:
-    """List the drills that are kept, the latest last: verdict and longest failover."""
+    """List the stored drills, newest last, with their verdict and longest failover."""
     context.obj = runs
     if context.invoked_subcommand:
         return
@@ -36,8 +36,8 @@ def command(context: click.Context, runs: Path, *, everything: bool) -> None:
     shown = [row for row in rows if row.verdict or everything]
     if shown:
         click.echo("\n".join(run_table(shown)))
-    if others := len(rows) - len(shown):
-        click.echo(f"{others} runs without a drill: --all shows them")
+    if hidden := len(rows) - len(shown):
+        click.echo(f"{hidden} runs without a drill: --all shows them")
     elif not rows:
         click.echo(f"no runs in {runs}")
 
@@ -45,58 +45,73 @@ def command(context: click.Context, runs: Path, *, everything: bool) -> None:
 def _age(_: click.Context, option: click.Parameter, value: str | None) -> float | None:
     age = seconds_in(value)
     if value is not None and age is None:
-        raise UsageError(f"{option.opts[0]} {value}: this is no age", hint="such as 12h, 30d, 8w")
+        raise UsageError(
+            f"{option.opts[0]} {value}: invalid age", hint="use a value such as 12h, 30d or 8w"
+        )
     return age
 
 
 @command.command()
-@click.option("--keep", type=click.IntRange(min=0), help="Keep this many, the newest.")
-@click.option("--older-than", metavar="AGE", callback=_age, help="Keep younger ones: 12h, 30d, 8w.")
-@click.option("--dry-run", is_flag=True, help="Only say what would be removed.")
+@click.option("--keep", type=click.IntRange(min=0), help="Keep this number of the newest runs.")
+@click.option(
+    "--older-than",
+    metavar="AGE",
+    callback=_age,
+    help="Delete only runs older than AGE, such as 12h, 30d or 8w.",
+)
+@click.option("--dry-run", is_flag=True, help="Only report how many runs would be deleted.")
 @click.pass_obj
 def prune(runs: Path, keep: int | None, older_than: float | None, *, dry_run: bool) -> None:
-    """Remove old run folders.
+    """Delete old run directories.
 
-    The latest drill stays, and so do runs that may still be going on, and those whose keys are still
-    in a cluster: `raftfleet heal` needs their journals.
+    The latest drill and any run that may still be active are always kept. So is a run whose test
+    keys
+    are still in a cluster, because `raftfleet heal` needs its journal to delete them.
     """
     from raftfleet.journal import list_runs
 
     if keep is None and older_than is None:
-        raise UsageError("which runs may go?", hint="--keep 20, or --older-than 30d, or both")
+        raise UsageError(
+            "specify which runs to delete", hint="for example --keep 20, --older-than 30d, or both"
+        )
     folders = list_runs(runs)
     old = folders[: len(folders) - (keep or 0)]
     if older_than is not None:
-        old = [one for one in old if _unchanged(_journal(one)) > older_than]
+        old = [folder for folder in old if _idle_seconds(_journal(folder)) > older_than]
     needed = dict(_needed(runs, old))
-    removed = [one for one in old if one.name not in needed]
+    removed = [folder for folder in old if folder.name not in needed]
     for name, why in needed.items():
         click.echo(f"kept {name}: {why}")
-    size = sum(file.stat().st_size for one in removed for file in one.rglob("*") if file.is_file())
-    for one in removed if not dry_run else ():
-        shutil.rmtree(one)
+    size = sum(
+        file.stat().st_size for folder in removed for file in folder.rglob("*") if file.is_file()
+    )
+    for folder in removed if not dry_run else ():
+        shutil.rmtree(folder)
     done = "would remove" if dry_run else "removed"
     click.echo(f"{done} {len(removed)} of {len(folders)} runs, {size / 1e6:.1f} MB")
 
 
 def _needed(runs: Path, folders: Sequence[Path]) -> Iterator[tuple[str, str]]:
-    """Yield the folders that have to stay, and why."""
+    """Yield the name of each directory that must be kept, with the reason."""
     from raftfleet.journal import runs_of
     from raftfleet.journal.run_folder import LATEST
     from raftfleet.workload.residual_keys import find_residual_keys
 
-    left = {one.run for one in find_residual_keys(runs)} if folders else set()
+    with_keys = {keys.run for keys in find_residual_keys(runs)} if folders else set()
     latest = (runs / LATEST).resolve().name
     for folder in folders:
         journal = _journal(folder)
         if not journal.is_file():
-            yield folder.name, "it is not a run folder"
+            yield folder.name, "it is not a run directory"
         elif folder.name == latest:
             yield folder.name, "it is the latest"
-        elif _unchanged(journal) < _UNDER_WAY and not _has_end(journal):
-            yield folder.name, "it may still be going on"
-        elif left.intersection(run.name for run in runs_of(folder)):
-            yield folder.name, "what it wrote is still in its cluster: raftfleet heal removes it"
+        elif _idle_seconds(journal) < _ABANDONED_AFTER and not _has_end(journal):
+            yield folder.name, "it may still be running"
+        elif with_keys.intersection(run.name for run in runs_of(folder)):
+            yield (
+                folder.name,
+                "its test keys are still in the cluster (raftfleet heal removes them)",
+            )
 
 
 def _journal(folder: Path) -> Path:
@@ -107,8 +122,8 @@ def _journal(folder: Path) -> Path:
     return [folder, *runs_of(folder)][-1] / JOURNAL
 
 
-def _unchanged(journal: Path) -> float:
-    """Return for how many seconds nothing was written to a journal, 0 when there is none."""
+def _idle_seconds(journal: Path) -> float:
+    """Return the seconds since a journal was last written, or 0 if it does not exist."""
     return time.time() - journal.stat().st_mtime if journal.is_file() else 0.0
 
 

@@ -1,4 +1,4 @@
-"""`raftfleet sandbox`: hosts made of namespaces on this machine."""
+"""`raftfleet sandbox`: manages local test hosts that run in Linux namespaces."""
 
 from __future__ import annotations
 
@@ -13,35 +13,36 @@ NAME = click.option(
     "--name",
     default="raftfleet",
     show_default=True,
-    help="The sandbox's name.",
+    help="Name of the sandbox.",
     shell_complete=sandbox_names,
 )
 
 
 @click.group("sandbox")
 def command() -> None:
-    """Hosts made of namespaces on this machine, each with its own sshd and its own clocks.
+    """Manage local test hosts that run in Linux namespaces, each with its own sshd and clocks.
 
-    As root they are on the machine itself, as another user inside a user namespace, where the
-    machine allows that. Several sandboxes can exist at the same time, under different names.
+    For root, the hosts are created directly on this machine. For other users they are created
+    inside a
+    user namespace, if the machine permits that. Several sandboxes can exist under different names.
     """
 
 
 @command.command()
-@click.option("-n", "--hosts", default=3, show_default=True, help="How many hosts.")
+@click.option("-n", "--hosts", default=3, show_default=True, help="Number of hosts.")
 @click.option(
-    "--disk-mb", default=512, show_default=True, help="The size of each disk of a host, in MB."
+    "--disk-mb", default=512, show_default=True, help="Size of each of a host's disks, in MB."
 )
 @click.option(
     "--init",
     type=click.Choice(["plain", "systemd"]),
     default="plain",
     show_default=True,
-    help="The first process of each host; systemd needs root.",
+    help="The init process of each host. systemd requires root.",
 )
 @NAME
 def up(hosts: int, disk_mb: int, init: str, name: str) -> None:
-    """Make hosts n1, n2, ... and wait until each one's sshd answers."""
+    """Create the hosts n1, n2, ... and wait until each accepts SSH connections."""
     from raftfleet import sandbox
 
     began = time.monotonic()
@@ -50,16 +51,14 @@ def up(hosts: int, disk_mb: int, init: str, name: str) -> None:
         click.echo(f"{host.name}  {host.address}")
     click.echo(f"sandbox {name}: {hosts} hosts up in {time.monotonic() - began:.2f} s")
     if not made.can_lose_power:
-        why = (
-            "that takes root" if made.rootless else "this machine gives them no disks (loop, ext4)"
-        )
-        click.echo(f"no drill can cut their power: {why}")
+        why = "it requires root" if made.rootless else "this machine cannot mount ext4 loop devices"
+        click.echo(f"power loss cannot be simulated on these hosts: {why}")
 
 
 @command.command()
 @NAME
 def down(name: str) -> None:
-    """Remove a sandbox completely, also what a killed command left of it."""
+    """Remove a sandbox completely, including anything that a killed command left behind."""
     from raftfleet import sandbox
 
     click.echo(f"sandbox {name}: removed {sandbox.down(name)}")
@@ -88,19 +87,19 @@ def list_() -> None:
 @click.argument("host")
 @click.argument("words", nargs=-1, type=click.UNPROCESSED, metavar="[CMD]...")
 def ssh(name: str, host: str, words: tuple[str, ...]) -> None:
-    """Open a shell on a host, or run CMD there."""
+    """Open a shell on a sandbox host, or run CMD there."""
     from raftfleet import sandbox
 
     made = sandbox.load(name)
     argv = made.ssh_argv(host, words)
     sandbox.join([made.join_variables])
-    os.execvp(argv[0], argv)  # noqa: S606 - ssh takes over this terminal
+    os.execvp(argv[0], argv)  # noqa: S606 - ssh replaces this process
 
 
 @command.command()
 @NAME
 def inventory(name: str) -> None:
-    """Print the inventory of a sandbox, for -i."""
+    """Print the inventory of a sandbox, for use with -i."""
     from raftfleet import sandbox
 
     click.echo(sandbox.load(name).inventory(), nl=False)

@@ -1,4 +1,4 @@
-"""`raftfleet serve`: the long-running exporter, and drills on a schedule."""
+"""`raftfleet serve`: a long-running Prometheus exporter that also runs scheduled drills."""
 
 from __future__ import annotations
 
@@ -18,25 +18,25 @@ if TYPE_CHECKING:
 @click.option(
     "--config",
     type=click.Path(path_type=Path, dir_okay=False),
-    help="Schedules and poll interval; by default config/serve.yml below the current directory, if "
-    "there is one.",
+    help="File with the drill schedules and the poll interval. "
+    "[default: ./config/serve.yml, if it exists]",
 )
 @click.option(
     "--listen",
     default="127.0.0.1:17400",
     show_default=True,
     metavar="ADDRESS:PORT",
-    help="Where to answer; other than loopback only with TLS and credentials.",
+    help="Address to listen on. A non-loopback address requires TLS and authentication.",
 )
 @click.option(
     "--web-config",
     type=click.Path(path_type=Path, dir_okay=False),
-    help="TLS and passwords, in the format of Prometheus's web.config.file.",
+    help="File with TLS and authentication settings, in the format of Prometheus's web.config.file.",
 )
 @TEXTFILE_DIR
 @PUSH_GATEWAY
 @GRAFANA_URL
-@click.option("--check", is_flag=True, help="Only check every file and name; start nothing.")
+@click.option("--check", is_flag=True, help="Validate the configuration and exit.")
 def command(
     shared: SharedOptions,
     config: Path | None,
@@ -48,16 +48,17 @@ def command(
     *,
     check: bool,
 ) -> int:
-    """Watch a cluster without end, answer Prometheus, and run drills on a schedule.
+    """Monitor a cluster continuously, serve Prometheus metrics and run scheduled drills.
 
     \b
-    /metrics              the watched cluster, past drills, this process
-    /probe?target=GROUP   one look at a cluster, by the name of its inventory group
-    /-/healthy, /-/ready  whether it watches, and whether it has looked at everything once
+    /metrics              metrics of the cluster, of past drills and of this process
+    /probe?target=GROUP   polls the cluster in that inventory group once
+    /-/healthy            succeeds while monitoring is running
+    /-/ready              succeeds once every node has been polled
 
-    SIGTERM in the middle of a drill starts again what the drill stopped, judges and records it,
-    and ends with 130; between drills it ends with 0. SIGHUP reloads every file.
-    """  # noqa: D301 - click reads \b as "leave these lines as they are"
+    On SIGTERM during a drill, the stopped nodes are restarted, the result is recorded, and the exit
+    code is 130. Between drills the exit code is 0. SIGHUP reloads all files.
+    """  # noqa: D301 - Click does not rewrap a paragraph that starts with \b
     from raftfleet.serve.start import ServeOptions, check_files, serve
     from raftfleet.session import ExportOptions
 

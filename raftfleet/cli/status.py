@@ -1,4 +1,4 @@
-"""`raftfleet status`: every node's own view of every group."""
+"""`raftfleet status`: shows the role, term and leader that each node reports."""
 
 from __future__ import annotations
 
@@ -15,9 +15,11 @@ if TYPE_CHECKING:
 @click.command("status")
 @shared_options
 def command(shared: SharedOptions) -> int:
-    """Ask every node for its own view of every group, never a forwarded one.
+    """Show the role, term and leader that each node reports for each Raft group.
 
-    Ends with 0 when every node is up and all agree, 2 when not, 4 when a host is unreachable.
+    Each node is queried for its local state. Requests are never forwarded to the leader.
+
+    The exit code is 0 if all nodes are up and agree, 2 if not, and 4 if a host is unreachable.
     """
     from raftfleet.report import show_picture
     from raftfleet.session import Session

@@ -1,4 +1,4 @@
-"""Options of ansible-playbook that are not supported, each with what to do instead."""
+"""Ansible options that raftfleet does not support, each with a suggested alternative."""
 
 from __future__ import annotations
 
@@ -16,20 +16,20 @@ __all__ = ["unsupported_options"]
 _Command = TypeVar("_Command", bound="Callable[..., Any]")
 
 _BECOME: Final = (
-    "sudo is never given a password",
-    "let the login user use sudo without one (NOPASSWD in sudoers), or log in as root: -u root",
+    "sudo passwords are not supported",
+    "give the login user passwordless sudo (NOPASSWD in sudoers), or log in with -u root",
 )
 _LOGIN: Final = (
-    "nobody logs in with a password",
-    "use a key file (--private-key) or an SSH agent, which takes keys with a passphrase too",
+    "SSH password authentication is not supported",
+    "use a key file (--private-key) or an SSH agent, which also supports keys with a passphrase",
 )
 _VAULT: Final = (
     "vaults are not supported",
-    "read secrets from the environment, {{ lookup('env', 'NAME') }}, or pass them: -e @FILE",
+    "read secrets from the environment with {{ lookup('env', 'NAME') }}, or pass them with -e @FILE",
 )
 _FILES: Final = (
-    "files travel over the host's one SSH connection",
-    "--ssh-common-args says how that is made",
+    "not supported, because files are copied over the host's existing SSH connection",
+    "configure that connection with --ssh-common-args",
 )
 _UNSUPPORTED: Final[tuple[tuple[tuple[str, ...], bool, tuple[str, str]], ...]] = (
     (("-K", "--ask-become-pass"), True, _BECOME),
@@ -41,13 +41,13 @@ _UNSUPPORTED: Final[tuple[tuple[tuple[str, ...], bool, tuple[str, str]], ...]] =
     (("--vault-id",), False, _VAULT),
     (("--sftp-extra-args",), False, _FILES),
     (("--scp-extra-args",), False, _FILES),
-    (("--toml",), True, ("inventories are not written as TOML", "print YAML (--yaml) or JSON")),
+    (("--toml",), True, ("TOML output is not supported", "print YAML (--yaml) or JSON")),
     (
         ("--step",),
         True,
         (
-            "there is no asking before each task",
-            "look first with --check or --list-tasks; begin later with --start-at-task",
+            "confirming each task interactively is not supported",
+            "preview with --check or --list-tasks, or skip ahead with --start-at-task",
         ),
     ),
     (
@@ -55,14 +55,14 @@ _UNSUPPORTED: Final[tuple[tuple[tuple[str, ...], bool, tuple[str, str]], ...]] =
         False,
         (
             "this option is not supported",
-            "name them in ansible.cfg (library), or in ANSIBLE_LIBRARY",
+            "set the module directories with `library` in ansible.cfg, or with ANSIBLE_LIBRARY",
         ),
     ),
 )
 
 
 def unsupported_options(command: _Command) -> _Command:
-    """Give a command these options, hidden from its help, so that it can say why not."""
+    """Add these options to a command as hidden options that fail with an explanation."""
     for names, flag, (why, hint) in _UNSUPPORTED:
         command = click.option(
             *names,

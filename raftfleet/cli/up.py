@@ -1,4 +1,4 @@
-"""`raftfleet up`: deploy what changed and start what is down."""
+"""`raftfleet up`: deploys any changes and starts the nodes that are down."""
 
 from __future__ import annotations
 
@@ -21,10 +21,15 @@ if TYPE_CHECKING:
 @output_options
 @export_options
 def command(shared: SharedOptions, output: OutputOptions, exports: ExportOptions) -> int:
-    """Deploy what changed and start every node that is down, one at a time.
+    """Deploy any changes and start every node that is down, one at a time.
 
-    This is also what brings back a node that a killed run had stopped. Nodes that others deployed are
-    only started, unless the inventory names a role that sets them up: `raft_role`.
+    This also restarts nodes that a killed run had stopped. Externally managed nodes are only
+    started,
+    unless the inventory variable `raft_role` names a role that sets them up.
+
+    The command then waits until the nodes agree on a leader, and exits with 2 if they do not. It
+    does
+    not wait if --limit leaves too few nodes running for a quorum.
     """
     from raftfleet.session import Step
     from raftfleet.shipped import shipped
@@ -43,5 +48,5 @@ def command(shared: SharedOptions, output: OutputOptions, exports: ExportOptions
 
     options = shared.for_session("up", junit=output.junit, exports=exports)
     code = run_and_show(options, steps, output, installs=True)
-    # What runs the nodes may be there only now, so a run of its own looks for them.
+    # The role may have just created the nodes' services, so a new session has to discover them.
     return run_and_show(options, steps, output) if by_role and code == 0 else code

@@ -36,8 +36,13 @@ class Removed(msgspec.Struct, frozen=True):
         return any(msgspec.structs.astuple(self))
 
     def __str__(self) -> str:
-        counts = {kind: len(names) for kind, names in msgspec.structs.asdict(self).items() if names}
-        parts = [f"{n} {kind if n > 1 else kind.removesuffix('s')}" for kind, n in counts.items()]
+        parts = []
+        for kind, names in msgspec.structs.asdict(self).items():
+            singular, plural = (
+                ("directory", "directories") if kind == "folders" else (kind[:-1], kind)
+            )
+            if names:
+                parts.append(f"{len(names)} {plural if len(names) > 1 else singular}")
         return ", ".join(parts) or "nothing"
 
 

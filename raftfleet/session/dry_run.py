@@ -99,7 +99,7 @@ def look_first(session: Session, report: Callable[[str], None]) -> tuple[RaftVie
     view = control.look()
     for node in view.nodes:
         state = "down" if node in view.down else f"up, leads {', '.join(view.led_by(node)) or '-'}"
-        report(f"seen: {node}: {state}")
+        report(f"observed: {node}: {state}")
     trouble = control.waits.disagreement()
     if trouble:
         report(f"no steady state: {trouble}")
@@ -108,7 +108,7 @@ def look_first(session: Session, report: Callable[[str], None]) -> tuple[RaftVie
         if not session.fleet.foreign:
             check_cluster(control)
     except TaskError as error:
-        report(f"in the way: {error}")
+        report(f"blocker: {error}")
         codes.append(ExitCode.TASK_FAILED)
     return view, codes
 

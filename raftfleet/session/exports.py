@@ -186,7 +186,7 @@ def _attempt(action: Callable[[], T], what: str = "metrics") -> T | None:
         warn(f"{what}: {error}")
     except Exception as error:  # noqa: BLE001 - the verdict stands, whatever is wrong with its figures
         defect = f"{type(error).__name__}: {error}"
-        warn(f"{what}: defect in raftfleet: {defect}; please report it")
+        warn(f"{what}: internal error in raftfleet: {defect}; please report it")
     return None
 
 

@@ -165,7 +165,7 @@ class Session:
         self.recorder.close()
         for defect in self.recorder.broken:
             what = f"a view of the run ended early: {type(defect).__name__}: {defect}"
-            say(f"defect in raftfleet: {what}; the run itself went on")
+            say(f"internal error in raftfleet: {what}; the run itself went on")
         if self.options.junit is not None:
             write_junit(self.recorder.journal(), self.options.junit)
 
@@ -334,7 +334,7 @@ class Session:
             self.recorder.record(as_event(error))
             return error.exit_code
         for defect in result.defects:
-            say(f"defect in raftfleet: {type(defect).__name__}: {defect}")
+            say(f"internal error in raftfleet: {type(defect).__name__}: {defect}")
             self.recorder.record(as_event(defect))
         return result.exit_code
 

@@ -173,8 +173,8 @@ def test_what_is_printed_may_go_into_a_file(
     [
         (["--host", "n1"], "did you mean n10?"),
         (["--graph", "towm"], "did you mean town?"),
-        ([], "say one of"),
-        (["--list", "--graph"], "say one of"),
+        ([], "exactly one of"),
+        (["--list", "--graph"], "exactly one of"),
         (["--list", "--ask-vault-pass"], "vaults are not supported"),
         (["--list", "--toml"], "--yaml"),
     ],

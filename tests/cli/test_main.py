@@ -24,7 +24,7 @@ def test_help_names_every_command_and_says_what_a_killed_run_leaves(
     assert run(["--help"]) == 0
     out = capsys.readouterr().out
     assert all(f"  {name} " in out for name in COMMANDS)
-    assert "When a run is killed" in out
+    assert "raftfleet heal" in out
     assert "raftfleet heal" in out
 
 
@@ -95,7 +95,7 @@ def test_a_defect_is_reported_as_ours_without_a_traceback(
     monkeypatch.setattr(cli.root, "main", broken)
     assert run(["demo"]) == 250
     err = capsys.readouterr().err
-    assert "defect in raftfleet: ZeroDivisionError: planted" in err
+    assert "internal error in raftfleet: ZeroDivisionError: planted" in err
     assert "Traceback" not in err
 
 

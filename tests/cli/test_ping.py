@@ -69,11 +69,11 @@ def test_hosts_that_answer_are_measured(
 ) -> None:
     code, said = ping(capsys, f"-i {inventory} raft")
     assert code == 0
-    assert "2 of 2 hosts answer" in said
+    assert "2 of 2 hosts are reachable" in said
     (good,) = [line for line in said.splitlines() if line.startswith("good ")]
     assert "connected in " in good
     assert "command " in good
-    assert "exits exact (" in good
+    assert "exit times exact (" in good
     # What hosts say is shown, and never obeyed by the terminal.
     assert "\x1b" not in said
     assert (
@@ -89,7 +89,7 @@ def test_a_host_that_does_not_answer_is_named_with_reason_and_hint(
 ) -> None:
     code, said = ping(capsys, f"-i {inventory}")
     assert code == 4
-    assert "2 of 3 hosts answer" in said
+    assert "2 of 3 hosts are reachable" in said
     assert "unreachable: away (" in said
     assert "refused" in said
     assert "  hint: " in said

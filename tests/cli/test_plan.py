@@ -65,7 +65,7 @@ def planned(
     """Return the columns of each step."""
     assert run(["drill", *words, "--plan", "-v", "-i", str(hosts)]) == code
     said = capsys.readouterr().out
-    assert "defect in" not in said
+    assert "internal error" not in said
     lines = [line for line in said.splitlines() if re.match(r"^  \d+ +(all|n\d)", line)]
     return [re.split(r"  +", line.strip()) for line in lines]
 
@@ -93,9 +93,9 @@ def test_a_dry_run_says_what_it_assumes(hosts: Path, capsys: pytest.CaptureFixtu
     words = ["drill", "a-remove", "-e", "victim=leader", "--plan", "-v", "-i", str(hosts)]
     assert run(words) == 0
     said = capsys.readouterr().out
-    assert "assumed: every node is up, and n1 leads " in said
+    assert "assumed: every node is up, and n1 is leader of " in said
     assert "until all that n1 led has another leader (assumed: n2)" in said
-    assert "seen: " not in said
+    assert "observed: " not in said
 
 
 def short(hosts: Path, capsys: pytest.CaptureFixture[str], *words: str) -> list[str]:
@@ -113,15 +113,15 @@ def test_a_short_plan_says_who_is_stopped_when_for_how_long_and_what_to_expect(
     # With this configuration an election takes up to 41 s, and a graceful exit up to 2 s.
     assert re.fullmatch(r"PLAN \[a-remove\]: about \d+ s, at worst 4\d s without a write", title)
     assert re.fullmatch(r"  after 1 s  n1  stop  undone \d+ s later", stop)
-    assert undone == "If this run dies, the hosts undo it 15 s later."
+    assert undone == "If this run is killed, the hosts undo its faults after 15 s."
     assert "-v" in more
 
 
 def test_a_short_plan_of_what_stays_down(hosts: Path, capsys: pytest.CaptureFixture[str]) -> None:
     said = "\n".join(short(hosts, capsys, "c-shutdown"))
-    assert "then no writes, as too few nodes are left" in said
+    assert "no quorum is left" in said
     assert "stays down until raftfleet up" in said
-    assert "If this run dies" not in said
+    assert "If this run is killed" not in said
 
 
 @pytest.mark.parametrize("nodes", [3, 7])

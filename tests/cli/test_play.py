@@ -362,7 +362,7 @@ def test_without_an_inventory_there_is_this_machine(
     assert "warning: the inventory has no hosts" in capsys.readouterr().err
     for command in ("status", "heal"):
         assert run([command]) == ExitCode.USAGE
-        assert "which inventory?" in capsys.readouterr().err
+        assert "no inventory was given" in capsys.readouterr().err
 
 
 def test_several_playbooks_run_in_order_until_one_fails(
@@ -467,4 +467,4 @@ def test_a_defect_in_a_view_is_reported_and_the_run_goes_on(
     monkeypatch.setattr("raftfleet.report.console.result_lines", broken)
     assert run(["play", "play.yml", "-i", "hosts.yml"]) == 0
     said = capsys.readouterr().err
-    assert "defect in raftfleet: a view of the run ended early: TypeError: no order" in said
+    assert "internal error in raftfleet: a view of the run ended early: TypeError: no order" in said

@@ -59,7 +59,7 @@ def test_old_runs_are_removed_and_the_latest_and_others_folders_stay(
     assert old.exists()
     assert run(["runs", "prune", "--keep", "0"]) == 0
     said = capsys.readouterr().out
-    assert "kept 0-notes: it is not a run folder" in said
+    assert "kept 0-notes: it is not a run directory" in said
     assert "kept 2-a-bbbb: it is the latest" in said
     assert [one.exists() for one in (old, middle, new)] == [False, True, False]
 
@@ -78,8 +78,8 @@ def test_a_run_that_has_no_end_or_left_keys_is_needed(
         os.utime(journal, (then, then))
     assert run(["runs", "prune", "--keep", "0"]) == 0
     said = capsys.readouterr().out
-    assert "kept 1-a-aaaa: it may still be going on" in said
-    assert "kept 2-a-bbbb: what it wrote is still in its cluster" in said
+    assert "kept 1-a-aaaa: it may still be running" in said
+    assert "kept 2-a-bbbb: its test keys are still in the cluster" in said
 
 
 @pytest.mark.parametrize("words", [["prune"], ["prune", "--older-than", "soon"]])

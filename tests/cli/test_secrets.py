@@ -181,7 +181,7 @@ def test_a_defect_in_a_task_with_no_log_does_not_reveal_the_secret(
     monkeypatch.setattr("raftfleet.modules.ansible.command.Command.run", broken)
     made = project(fleet_project, '        - {command: "true", no_log: true}\n')
     ran = made.run("play", "play.yml", "-vvv", "--junit", "junit.xml").check(250)
-    assert "defect in raftfleet" in ran.err
+    assert "internal error in raftfleet" in ran.err
     assert list(traces(ran, made)) == []
 
 

@@ -158,7 +158,7 @@ def test_an_ordinary_user_drills_it_with_the_documented_rights(attached: Fleet) 
     drill = ("drill", "crash", "-e", "victim=leader", "-i", attached.inventory)
     plan = attached.run(*drill, "--plan")
     assert plan.code == 0, plan.text
-    assert "in the way" not in plan.text
+    assert "blocker" not in plan.text
     output = attached.run(*drill)
     assert output.code == 0, output.text
     assert before == {

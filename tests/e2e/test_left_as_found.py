@@ -196,11 +196,11 @@ def test_a_rehearsal_of_a_cluster_that_is_not_whole_says_so(
         True
     ] * 3
     assert "no steady state: " in output.text
-    assert "in the way: " not in output.text
+    assert "blocker: " not in output.text
     with without_marker(looking, "n3"):
         output = cluster.run("drill", "b-rejoin", "--rehearse", "-i", cluster.inventory)
     assert output.code == ExitCode.TASK_FAILED, output.text
-    assert "in the way: n3: " in output.text
+    assert "blocker: n3: " in output.text
     assert "exists, is not empty" in output.text
 
 

@@ -47,7 +47,7 @@ def project(fleet_project: Make, monkeypatch: pytest.MonkeyPatch) -> FleetProjec
 @pytest.mark.parametrize(
     ("words", "shows"),
     [
-        (["ping", "-i", "hosts.yml"], "1 of 2 hosts answer"),
+        (["ping", "-i", "hosts.yml"], "1 of 2 hosts are reachable"),
         (["status"], "here  down"),
         (["drill", "a-remove", "--rehearse"], "gone does not answer"),
     ],

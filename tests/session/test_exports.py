@@ -103,7 +103,7 @@ def test_a_defect_in_the_metrics_is_a_warning_and_the_rest_is_written(
     monkeypatch.setattr("raftfleet.metrics.state.run_figures", broken)
     journal, folder = told(), project / "runs" / "one"
     Exports(ExportOptions(), project / ".raftfleet").deliver(judge(journal), journal, folder)
-    assert "warning: metrics: defect in raftfleet: KeyError" in capsys.readouterr().err
+    assert "warning: metrics: internal error in raftfleet: KeyError" in capsys.readouterr().err
     assert (folder / "raftfleet.prom").is_file()
 
 
@@ -204,7 +204,7 @@ def test_export_tells_a_run_that_was_cut_short(project: Path) -> None:
 
 def test_export_says_what_it_needs(project: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["export", "one", "--delete"]) == 5
-    assert "--delete needs the Pushgateway" in capsys.readouterr().err
+    assert "--delete requires --push-gateway" in capsys.readouterr().err
     assert run(["export", "two"]) == 5
     assert "there is no run 'two'" in capsys.readouterr().err
     del project
