@@ -167,8 +167,8 @@ def series_options(options: RunOptions) -> dict[str, str]:
 
 
 def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) -> int:
+    from raftfleet.plan.dry_run import ask_timing, dry_run, look_first
     from raftfleet.session import Session
-    from raftfleet.session.dry_run import ask_timing, dry_run, look_first
     from raftfleet.session.privileges import by_reason
 
     from .plan_screen import step_table, summary_lines

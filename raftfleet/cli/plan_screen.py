@@ -12,8 +12,8 @@ from raftfleet.report.text import aligned, cells, one_line, shortened
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from raftfleet.plan.dry_run import DryRun
     from raftfleet.plan.impact import Harm, Outlook
-    from raftfleet.session.dry_run import DryRun
 
 __all__ = ["step_table", "summary_lines"]
 

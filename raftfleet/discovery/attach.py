@@ -1,4 +1,4 @@
-"""Make the inventory of a cluster that runs already; nothing is changed on its hosts."""
+"""Builds the inventory for a running cluster, without changing anything on its hosts."""
 
 from __future__ import annotations
 
@@ -38,14 +38,18 @@ if TYPE_CHECKING:
 __all__ = ["Attached", "attach"]
 
 _GROUP: Final = "raft"
-"""The group that is taken for the cluster wherever there is one."""
+"""The default name of the cluster's inventory group."""
 
 
 class Attached(Record, frozen=True):
-    """The inventory that was made: its ``text``, and the options that use it.
+    """The result of `attach`.
 
-    ``missing`` is what sudo does not allow us yet, ``refused`` what the nodes do not. ``store`` is what
-    chooses the leader, where the nodes do not.
+    Attributes:
+        text: The new inventory, or empty if the existing inventory is complete.
+        options: The command-line options that select the inventory.
+        missing: The privileges that the login user is missing.
+        refused: The errors with which the nodes would reject a drill's requests.
+        store: The coordinator (a DCS or Sentinels), if the nodes do not elect their own leader.
     """
 
     cluster: FoundCluster
@@ -59,20 +63,22 @@ class Attached(Record, frozen=True):
 def attach(
     options: RunOptions, names: Sequence[str], output: Path, given: Mapping[str, Any]
 ) -> Attached:
-    """Find the cluster on these hosts and return its inventory, as ``output`` is to hold it.
+    """Discover the cluster on these hosts, and return the inventory to be written to ``output``.
 
-    ``names`` are hosts as ssh takes them, or with an inventory patterns of it. The new inventory also
-    gets the variables of `-e`, and ``given`` where no other sets them. Its text is empty when nothing
-    is missing. Raises what `find_cluster` raises.
+    ``names`` are ssh destinations, or host patterns if ``options`` has an inventory. The new
+    inventory
+    includes the `-e` variables, and the connection variables in ``given`` that no other inventory
+    sets.
+    Raises the same errors as `find_cluster`.
     """
     typed = not options.inventories
     with (
         _inventories(options, names) as inventories,
         Session(dataclasses.replace(options, inventories=inventories)) as session,
     ):
-        found = hosts_of(session, ",".join(names) if names and not typed else "all")
+        selected = hosts_of(session, ",".join(names) if names and not typed else "all")
         hosts = [
-            dataclasses.replace(host, variables=session.fleet.variables(host)) for host in found
+            dataclasses.replace(host, variables=session.fleet.variables(host)) for host in selected
         ]
         group = _free_group(session.inventory, options)
         cluster = find_cluster(session, hosts, group)
@@ -80,20 +86,22 @@ def attach(
         if store.cluster:
             cluster = with_watchers(cluster, store.cluster)
             login = {k: v for k, v in options.extra_vars.items() if k.startswith("ansible_")}
-            store = FoundStore(_with(login, given, store.cluster, session.inventory))
-        cluster = _with(options.extra_vars, given, cluster, session.inventory)
+            store = FoundStore(_with_variables(login, given, store.cluster, session.inventory))
+        cluster = _with_variables(options.extra_vars, given, cluster, session.inventory)
         missing = tuple(
-            right
-            for one in cluster.nodes
-            for right in missing_privileges(cluster.system, group, one.node, one.transport)
+            privilege
+            for member in cluster.nodes
+            for privilege in missing_privileges(
+                cluster.system, group, member.node, member.transport
+            )
         )
         refused = tuple(refusals(cluster.system, cluster.accesses(), writes=True))
     paths = list(options.inventories)
-    if not (typed or store.cluster or any(one.added for one in cluster.nodes)):
-        return Attached(cluster, "", _words(paths), missing, refused, store)
-    if output.parent not in paths:  # else it is read with its folder
+    if not (typed or store.cluster or any(member.added for member in cluster.nodes)):
+        return Attached(cluster, "", _inventory_options(paths), missing, refused, store)
+    if output.parent not in paths:  # otherwise it is loaded with its directory
         paths.append(Path("FILE") if str(output) == "-" else output)
-    words = _words(paths)
+    words = _inventory_options(paths)
     if group != _GROUP and _GROUP in session.inventory.groups:
         words += f" -e raft_group={group}"
     text = inventory_text(cluster, group, words, with_hosts=typed, store=store.cluster)
@@ -101,51 +109,51 @@ def attach(
     return Attached(cluster, text, words, missing, refused, store)
 
 
-def _words(inventories: Sequence[Path]) -> str:
+def _inventory_options(inventories: Sequence[Path]) -> str:
     return shlex.join(word for path in inventories for word in ("-i", str(path)))
 
 
 @contextmanager
 def _inventories(options: RunOptions, names: Sequence[str]) -> Iterator[Sequence[Path]]:
-    """Return the inventories to look in: those given, or one of the hosts that were typed."""
+    """Provide the given inventories, or a temporary inventory of the hosts on the command line."""
     if options.inventories:
         yield options.inventories
         return
     hosts = {}
     for name in names:
         user, address, port = destination(name, "")
-        said = {"ansible_user": user, "ansible_port": port and int(port)}
-        hosts[address] = {key: value for key, value in said.items() if value}
+        login = {"ansible_user": user, "ansible_port": port and int(port)}
+        hosts[address] = {key: value for key, value in login.items() if value}
     with TemporaryDirectory(prefix="raftfleet-init-") as folder:
         path = Path(folder, "hosts.json")
         path.write_text(json.dumps({"all": {"hosts": hosts}}), encoding="utf-8")
         yield [path]
 
 
-def _with(
+def _with_variables(
     extra: Mapping[str, Any],
     given: Mapping[str, Any],
     cluster: FoundCluster,
     inventory: Inventory,
 ) -> FoundCluster:
-    """Add the ``extra`` variables to the nodes, but no secrets, and those ``given`` that no inventory sets."""
-    own = {
-        name: _from_anywhere(name, value)
+    """Add the non-secret ``extra`` variables to each node, and any ``given`` variable that is unset."""
+    public = {
+        name: _absolute_if_file(name, value)
         for name, value in extra.items()
         if name != "raft_group" and not is_secret_name(name)
     }
 
-    def added(one: FoundNode) -> FoundNode:
-        host = inventory.hosts.get(one.host.name)
-        known = host.variables if host else one.added
+    def added(member: FoundNode) -> FoundNode:
+        host = inventory.hosts.get(member.host.name)
+        known = host.variables if host else member.added
         more = {key: value for key, value in add_defaults(known, given).items() if key not in known}
-        return replace(one, added={**more, **one.added, **own})
+        return replace(member, added={**more, **member.added, **public})
 
     return replace(cluster, nodes=tuple(map(added, cluster.nodes)))
 
 
-def _from_anywhere(name: str, value: Any) -> Any:
-    """Return a variable as it holds in any folder: the path of a file here becomes absolute."""
+def _absolute_if_file(name: str, value: Any) -> Any:
+    """Make the path in a `*_file` variable absolute, so that it works from any directory."""
     is_path = name.endswith("_file") and isinstance(value, str) and Path(value).is_file()
     return str(Path(value).absolute()) if is_path else value
 
@@ -158,15 +166,15 @@ def _free_group(inventory: Inventory, options: RunOptions) -> str:
 
 
 def _check(options: RunOptions, cluster: FoundCluster, group: str, text: str) -> None:
-    """Read the inventory as the next command will; raise `UsageError` for what is wrong with it."""
-    setups = {one.name: one.setup for one in cluster.nodes}
+    """Load the new inventory as the next command will. Raises `UsageError` if it is invalid."""
+    setups = {member.name: member.setup for member in cluster.nodes}
 
     def known(_: Fleet, variables: Variables) -> Variables:
-        return {name: {**setups[name], **said} for name, said in variables.items()}
+        return {name: {**setups[name], **values} for name, values in variables.items()}
 
     with TemporaryDirectory(prefix="raftfleet-init-") as folder:
         path = Path(folder, "hosts.yml")
         path.write_text(text, encoding="utf-8")
         extra = {**options.extra_vars, "raft_group": group}
         paths = [*options.inventories, path]
-        assert Fleet(dataclasses.replace(options, inventories=paths, extra_vars=extra), known).nodes  # noqa: S101 - they were found
+        assert Fleet(dataclasses.replace(options, inventories=paths, extra_vars=extra), known).nodes  # noqa: S101 - evaluating `nodes` validates them

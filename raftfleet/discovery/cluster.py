@@ -1,4 +1,4 @@
-"""Find the cluster that runs on hosts already: its nodes, what runs them, and how they are set up."""
+"""Discovers a running cluster: its nodes, their supervisors and their configuration."""
 
 from __future__ import annotations
 
@@ -43,13 +43,16 @@ Found = TypeVar("Found")
 
 
 class FoundNode(Record, frozen=True):
-    """A node that runs on ``host``.
+    """A node that was discovered on ``host``.
 
-    ``added`` are the variables that an inventory needs for it and does not have, ``setup`` those
-    that raftfleet finds out each time. ``runs`` names what runs it. ``voters`` are the ids of all
-    voters that it sees, empty when it did not answer; then ``silence`` says why. ``version`` is that of
-    its program, empty when it does not say it. ``unsure``: it was asked for its settings in vain, so those
-    that no inventory has are only defaults.
+    Attributes:
+        added: The variables that the node needs and that the existing inventory is missing.
+        setup: The variables that raftfleet discovers again on every run.
+        runs: A description of the node's supervisor, such as its systemd unit.
+        voters: The ids of the voters that the node reports. Empty if it did not respond.
+        version: The product version, or empty if the node does not report it.
+        silence: The error message if the node did not respond.
+        unsure: Whether querying its settings failed, so that defaults are assumed.
     """
 
     name: str
@@ -66,7 +69,7 @@ class FoundNode(Record, frozen=True):
 
 
 class FoundCluster(Record, frozen=True):
-    """The nodes of one cluster, the hosts without any, and the errors of those that did not answer."""
+    """A discovered cluster: its nodes, the hosts ``without`` a node, and errors of unreachable hosts."""
 
     system: System
     nodes: tuple[FoundNode, ...]
@@ -74,35 +77,38 @@ class FoundCluster(Record, frozen=True):
     silent: tuple[UnreachableError, ...] = ()
 
     def accesses(self) -> dict[str, tuple[Access, Transport]]:
-        """Return the way to each node's API, and to its host."""
+        """Return each node's API client and host transport, by node name."""
         return {
-            one.name: (
-                access_to(one.node, self.system.ports(one.node), one.transport),
-                one.transport,
+            member.name: (
+                access_to(member.node, self.system.ports(member.node), member.transport),
+                member.transport,
             )
-            for one in self.nodes
+            for member in self.nodes
         }
 
 
 def find_cluster(
     session: Session, hosts: Sequence[Host], group: str, *, named: str = ""
 ) -> FoundCluster:
-    """Find the cluster on these hosts, whose variables are templated; nothing is changed there.
+    """Discover the cluster on these hosts, without changing anything.
 
-    ``group`` is what the cluster will be called, and ``named`` ends the names of its nodes, where others
-    already have those of the hosts. Raises `UnreachableError` for hosts that do not
-    answer, unless the cluster is complete without them, and `TaskError` when there is no cluster,
-    or not only one.
+    The hosts' variables must already be templated. ``group`` becomes the cluster's name. ``named``
+    is a
+    suffix for the node names, for when another cluster's nodes already use the host names.
+
+    Raises `UnreachableError` for unreachable hosts, unless the cluster is complete without them.
+    Raises
+    `TaskError` if the hosts run no cluster or more than one.
     """
-    said = filter(None, (host.variables.get("raft_system") for host in hosts))
-    programs = _programs(session.fleet, next(said, None))
+    configured = filter(None, (host.variables.get("raft_system") for host in hosts))
+    programs = _programs(session.fleet, next(configured, None))
     transports = session.connections.connect_all(hosts, session.silent_host_timeout(hosts))
-    answers = _each(hosts, lambda host: running_nodes(transports[host.name], programs))
-    silent = [one for one in answers if isinstance(one, UnreachableError)]
+    answers = _in_parallel(hosts, lambda host: running_nodes(transports[host.name], programs))
+    silent = [result for result in answers if isinstance(result, UnreachableError)]
     running = {
-        host: found
-        for host, found in zip(hosts, answers, strict=True)
-        if not isinstance(found, UnreachableError)
+        host: result
+        for host, result in zip(hosts, answers, strict=True)
+        if not isinstance(result, UnreachableError)
     }
     if not any(running.values()):
         if silent:
@@ -110,45 +116,49 @@ def find_cluster(
         raise TaskError(
             f"no node runs on {', '.join(host.name for host in hosts)}: there is no process called "
             f"{' or '.join(programs)}",
-            hint="start the cluster first; where /proc is mounted with hidepid, log in as root",
+            hint="start the cluster first. If /proc is mounted with hidepid, log in as root",
         )
-    system = _only_system([programs[one.program] for found in running.values() for one in found])
-    own = {
-        host: [one for one in found if one.program in _programs_of(system)]
-        for host, found in running.items()
-    }
-    nodes = _each(
-        [(host, f"{name}{named}", one) for host in own for name, one in _named(host, own[host])],
-        lambda one: found_node(system, group, *one, transports[one[0].name]),
+    system = _only_system(
+        [programs[process.program] for processes in running.values() for process in processes]
     )
-    found = [_raised(one) for one in nodes]
+    selected = [
+        (host, f"{name}{named}", process)
+        for host, processes in running.items()
+        for name, process in _named(
+            host, [p for p in processes if p.program in _programs_of(system)]
+        )
+    ]
+    results = _in_parallel(
+        selected, lambda item: found_node(system, group, *item, transports[item[0].name])
+    )
+    nodes = tuple(map(_raise_if_unreachable, results))
     without = tuple(host.name for host, nodes_there in running.items() if not nodes_there)
-    cluster = FoundCluster(system, tuple(found), without, tuple(silent))
+    cluster = FoundCluster(system, nodes, without, tuple(silent))
     check_one_cluster(cluster)
     return cluster
 
 
-def _named(host: Host, found: Sequence[RunningNode]) -> list[tuple[str, RunningNode]]:
-    """Return the nodes of a host with their names: only one where somebody says what runs it."""
-    if len(found) == 1 or (found and is_foreign(host.variables)):
-        return [(host.name, found[0])]
-    return [(f"{host.name}-{one.name}", one) for one in found]
+def _named(host: Host, processes: Sequence[RunningNode]) -> list[tuple[str, RunningNode]]:
+    """Name the nodes on a host. If the inventory specifies the supervisor, only one node is used."""
+    if len(processes) == 1 or (processes and is_foreign(host.variables)):
+        return [(host.name, processes[0])]
+    return [(f"{host.name}-{process.name}", process) for process in processes]
 
 
 def _programs(fleet: Fleet, wanted: object) -> dict[str, System]:
-    """Return the names of the programs that are nodes, each with its system: the wanted one, or any."""
+    """Map the names of node binaries to their systems, for the ``wanted`` system or else for all."""
     if not wanted:
-        found: dict[str, System] = {}
+        systems: dict[str, System] = {}
         for name in system_names(fleet.system_folders):
-            with suppress(UsageError):  # a broken package is in nobody else's way
-                found |= _programs_of(fleet.find_system(name))
-        return found
+            with suppress(UsageError):  # a broken adapter must not prevent discovery of the others
+                systems |= _programs_of(fleet.find_system(name))
+        return systems
     system = fleet.find_system(wanted)
     if programs := _programs_of(system):
         return programs
     raise UsageError(
-        f"the adapter of {system.name} has no part discovery, so its nodes cannot be found",
-        hint=f"write the inventory yourself: raft_system: {system.name}, {' or '.join(FOREIGN)}, "
+        f"the adapter of {system.name} does not support discovery",
+        hint=f"write the inventory by hand, with raft_system: {system.name}, {' or '.join(FOREIGN)}, "
         "and the variables of the adapter",
     )
 
@@ -157,8 +167,10 @@ def _programs_of(system: System) -> dict[str, System]:
     return dict.fromkeys(system.discovery.programs, system) if system.discovery else {}
 
 
-def _each(items: Sequence[Item], act: Callable[[Item], Found]) -> list[Found | UnreachableError]:
-    """Act on all at once; return what came of each."""
+def _in_parallel(
+    items: Sequence[Item], act: Callable[[Item], Found]
+) -> list[Found | UnreachableError]:
+    """Call ``act`` on all items in parallel, and return each result or `UnreachableError`."""
 
     def tried(item: Item) -> Found | UnreachableError:
         try:
@@ -170,41 +182,48 @@ def _each(items: Sequence[Item], act: Callable[[Item], Found]) -> list[Found | U
         return list(pool.map(tried, items))
 
 
-def _raised(found: Found | UnreachableError) -> Found:
-    if isinstance(found, UnreachableError):
-        raise found
-    return found
+def _raise_if_unreachable(result: Found | UnreachableError) -> Found:
+    if isinstance(result, UnreachableError):
+        raise result
+    return result
 
 
 def _only_system(running: Collection[System]) -> System:
-    """Return the system of all that runs there, beside the stores that choose its leader."""
-    systems = {one.name: one for one in running}
-    beside = {name for one in systems.values() for name in one.choosers}
-    systems = {name: one for name, one in systems.items() if name not in beside} or systems
+    """Return the single system that runs on the hosts, ignoring its coordinator (DCS or Sentinels)."""
+    systems = {system.name: system for system in running}
+    beside = {name for system in systems.values() for name in system.choosers}
+    systems = {name: system for name, system in systems.items() if name not in beside} or systems
     if len(systems) > 1:
         first, *_ = names = sorted(systems)
-        raise TaskError(f"{' and '.join(names)} run there", hint=f"choose: -e raft_system={first}")
+        raise TaskError(
+            f"several systems run on these hosts: {' and '.join(names)}",
+            hint=f"choose one, for example with -e raft_system={first}",
+        )
     return next(iter(systems.values()))
 
 
 def found_node(
     system: System, group: str, host: Host, name: str, running: RunningNode, transport: Transport
 ) -> FoundNode:
-    """Read the setup of a node, and ask it for its view of the cluster."""
-    said = is_foreign(host.variables)
-    if not (said or running.variables):
+    """Read a node's configuration from its host, and query the node for the cluster's membership."""
+    configured = is_foreign(host.variables)
+    if not (configured or running.variables):
         raise TaskError(
             f"{name}: {running.program} runs {running.place}, so raftfleet does not know how to stop "
             "and start it",
-            hint=f"say how, and try again: -e '{{{ExternalCommands.variable}: {{start: COMMAND, "
+            hint=f"specify the commands and try again: -e '{{{ExternalCommands.variable}: {{start: COMMAND, "
             "stop: COMMAND, pid: COMMAND}}'",
         )
-    own = {key: value for key, value in running.variables.items() if not (said and key in FOREIGN)}
-    added: dict[str, Any] = {"raft_system": system.name, **own}
+    discovered = {
+        key: value
+        for key, value in running.variables.items()
+        if not (configured and key in FOREIGN)
+    }
+    added: dict[str, Any] = {"raft_system": system.name, **discovered}
     variables = {**added, **host.variables}
     setup = find_setup(system, group, name, variables, transport)
     (node,) = make_nodes(system, {name: setup})
-    one = FoundNode(
+    member = FoundNode(
         name,
         host,
         {key: value for key, value in added.items() if key not in host.variables},
@@ -214,80 +233,78 @@ def found_node(
         str(supervisor_of(system, node, group)),
     )
     try:
-        return asked(system, one)
+        return asked(system, member)
     except (AccessError, RaftfleetError) as error:
-        silent = replace(_with_settings(system, one), silence=str(error))
+        silent = replace(_with_settings(system, member), silence=str(error))
     if "api_via" in setup:
         return silent
-    # Its name may be known to ssh alone, or a firewall be in between.
+    # Retry through SSH: the name may resolve only in ssh_config, or a firewall may block the port.
     through = {"api_via": "ssh"}
     with suppress(AccessError, RaftfleetError):
         node = dataclasses.replace(node, variables={**node.variables, **through})
-        return asked(system, replace(one, added={**one.added, **through}, node=node))
+        return asked(system, replace(member, added={**member.added, **through}, node=node))
     return silent
 
 
-def asked(system: System, one: FoundNode) -> FoundNode:
-    """Return a node with what it says itself: the voters that it sees, its version, its settings."""
-    access = access_to(one.node, system.ports(one.node), one.transport)
+def asked(system: System, member: FoundNode) -> FoundNode:
+    """Query a node for its voters, version and settings, and return a copy that includes them."""
+    access = access_to(member.node, system.ports(member.node), member.transport)
     try:
         views = system.status(access, timeout=_STATUS_TIMEOUT).values()
         version = system.version(access, timeout=_STATUS_TIMEOUT)
     finally:
         access.close()
     voters = frozenset(voter for view in views for part in view.voters or () for voter in part)
-    return replace(_with_settings(system, one), voters=voters, version=version)
+    return replace(_with_settings(system, member), voters=voters, version=version)
 
 
-def _with_settings(system: System, one: FoundNode) -> FoundNode:
-    """Return a node with the settings that it tells, also where it refuses to tell anything else."""
-    node = one.node
-    access = access_to(node, system.ports(node), one.transport)
+def _with_settings(system: System, member: FoundNode) -> FoundNode:
+    """Add the settings that a node reports. This can succeed even if status requests are refused."""
+    node = member.node
+    access = access_to(node, system.ports(node), member.transport)
     try:
-        told = system.own_settings(access, timeout=_STATUS_TIMEOUT)
+        reported = system.own_settings(access, timeout=_STATUS_TIMEOUT)
     except (AccessError, RaftfleetError):
-        return replace(one, unsure=True)
+        return replace(member, unsure=True)
     finally:
         access.close()
-    unsaid = {name: value for name, value in told.items() if name not in node.variables}
-    node = dataclasses.replace(node, variables={**node.variables, **unsaid})
-    return replace(one, node=node, setup={**one.setup, **unsaid})
+    missing = {name: value for name, value in reported.items() if name not in node.variables}
+    node = dataclasses.replace(node, variables={**node.variables, **missing})
+    return replace(member, node=node, setup={**member.setup, **missing})
 
 
 def _unreachable(silent: Sequence[UnreachableError]) -> UnreachableError:
-    hint = next((one.hint for one in silent if one.hint), None)
-    return UnreachableError("\n".join(one.message for one in silent), hint=hint)
+    hint = next((error.hint for error in silent if error.hint), None)
+    return UnreachableError("\n".join(error.message for error in silent), hint=hint)
 
 
-def check_one_cluster(found: FoundCluster) -> None:
-    """Raise an error unless its nodes are one whole cluster, as far as they say."""
-    nodes, silent = found.nodes, found.silent
+def check_one_cluster(cluster: FoundCluster) -> None:
+    """Raise an error unless the nodes' reported memberships describe one complete cluster."""
+    nodes, silent = cluster.nodes, cluster.silent
     clusters: dict[frozenset[str], list[str]] = {}
-    for one in nodes:
-        if one.voters:
-            clusters.setdefault(one.voters, []).append(one.name)
-    if len(clusters) > 1 or len({one.node.identity.id for one in nodes}) < len(nodes):
+    for member in nodes:
+        if member.voters:
+            clusters.setdefault(member.voters, []).append(member.name)
+    if len(clusters) > 1 or len({member.node.identity.id for member in nodes}) < len(nodes):
         views = "; ".join(
-            f"{', '.join(names)} see the voters {', '.join(sorted(voters))}"
+            f"{', '.join(names)} report the voters {', '.join(sorted(voters))}"
             for voters, names in clusters.items()
         )
         raise TaskError(
             f"these nodes are not one cluster: {views}",
-            hint="name only the hosts of one of them, or its unit: -e raft_service=NAME",
+            hint="pass only the hosts of one cluster, or select its systemd unit with -e raft_service=NAME",
         )
-    known = {one.node.identity.id for one in nodes}
+    known = {member.node.identity.id for member in nodes}
     voters = frozenset().union(*clusters)
     missing = sorted(voters - known)
     if silent and (missing or not clusters):
         raise _unreachable(silent)
     if missing:
-        hint = "name their hosts too: a drill has to know every member"
+        hint = "pass their hosts too, because a drill needs access to every member"
         if not voters & known:
-            hint = (
-                f"raft_node_id of the inventory ({', '.join(sorted(known))}) has to be their names"
-            )
-        elif found.without:
-            hint = f"no node runs on {', '.join(found.without)}: start it"
+            hint = f"raft_node_id in the inventory ({', '.join(sorted(known))}) must match the member names"
+        elif cluster.without:
+            hint = f"no node runs on {', '.join(cluster.without)}: start it"
         raise TaskError(
             f"the cluster has members that run on none of these hosts: {', '.join(missing)}",
             hint=hint,

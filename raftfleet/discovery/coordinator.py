@@ -1,4 +1,4 @@
-"""Find the store, or the watchers, that choose the leader of a cluster: `raftfleet init` writes them down too."""
+"""Discovers the coordinator that elects a cluster's leader, either a DCS or Sentinels."""
 
 from __future__ import annotations
 
@@ -28,60 +28,64 @@ if TYPE_CHECKING:
 __all__ = ["STORE", "FoundStore", "find_store", "with_watchers"]
 
 STORE: Final = "store"
-"""The group that drills take for the store."""
+"""The default name of the coordinator's inventory group."""
 _TIMEOUT: Final = 5.0
 
 
 class FoundStore(Record, frozen=True):
-    """What chooses the leader: its own ``cluster``, or in one line why an inventory lacks that."""
+    """The discovered coordinator ``cluster``, or one line of ``advice`` if it could not be added."""
 
     cluster: FoundCluster | None = None
     advice: str = ""
 
 
 def find_store(session: Session, cluster: FoundCluster) -> FoundStore:
-    """Find what chooses the leader of a cluster; nothing where its nodes do, or where a group names it."""
+    """Discover a cluster's coordinator.
+
+    The result is empty if the nodes elect their own leader, or if the inventory has a `store`
+    group.
+    """
     if not cluster.system.choosers or STORE in session.inventory.groups:
         return FoundStore()
     chosen_by = cluster.system.votes(cluster.nodes[0].node).chosen_by
-    what = "the store" if chosen_by is Chooser.STORE else "those"
+    what = "DCS" if chosen_by is Chooser.STORE else "coordinator"
     system, addresses = _chosen_on(cluster)
     if not addresses:
         return FoundStore(
-            advice=f"add {what} that choose the leader as a group `{STORE}`, with its raft_system, to "
-            "strike that too: no node told where it is"
+            advice=f"no node reported the address of its {what}. To inject faults into it too, "
+            f"add its hosts as the inventory group `{STORE}` and set their raft_system"
         )
     where = f"{system} on {', '.join(addresses)}"
     if system not in system_names(session.fleet.system_folders):
         return FoundStore(
-            advice=f"the leader is chosen by {where}: drills cut nodes off from it, and cannot stop it"
+            advice=f"the leader is chosen by {where}: drills can partition nodes from it, but cannot stop it"
         )
     hosts = [_host(session, cluster, address, system) for address in addresses]
-    taken = {one.host.name for one in cluster.nodes}
+    taken = {member.host.name for member in cluster.nodes}
     suffix = f"-{system}" if taken & {host.name for host in hosts} else ""
     try:
-        found = find_cluster(session, hosts, STORE, named=suffix)
-        return FoundStore(_with_connections(session, found, cluster.nodes[0].host))
+        coordinator = find_cluster(session, hosts, STORE, named=suffix)
+        return FoundStore(_with_connections(session, coordinator, cluster.nodes[0].host))
     except RaftfleetError as error:
         why = error.message.partition("\n")[0]
         return FoundStore(
-            advice=f"add {where} as a group `{STORE}` with raft_system: {system}, to strike that too: {why}"
+            advice=f"add {where} as the inventory group `{STORE}` with raft_system: {system} to inject faults into it too. Its discovery failed: {why}"
         )
 
 
 def _chosen_on(cluster: FoundCluster) -> tuple[str, tuple[str, ...]]:
-    """Return the system and the addresses that the first node tells which tells any."""
+    """Return the coordinator's system name and addresses, from the first node that reports them."""
     for access, _ in cluster.accesses().values():
-        told: Mapping[str, Sequence[str]] = {}
+        reported: Mapping[str, Sequence[str]] = {}
         with suppress(AccessError, RaftfleetError):
-            told = cluster.system.chosen_on(access, timeout=_TIMEOUT)
-        for system, addresses in told.items():
+            reported = cluster.system.chosen_on(access, timeout=_TIMEOUT)
+        for system, addresses in reported.items():
             return system, tuple(sorted(addresses))
     return "", ()
 
 
 def _host(session: Session, cluster: FoundCluster, address: str, system: str) -> Host:
-    """Return the host with this address, or one that is reached as the cluster's first."""
+    """Return the inventory host with this address, or a new host with the first node's login."""
     for host in session.inventory.hosts.values():
         known = session.fleet.variables(host)
         if address in {host.name, known.get("ansible_host")}:
@@ -89,40 +93,40 @@ def _host(session: Session, cluster: FoundCluster, address: str, system: str) ->
     else:
         host = Host(address)
         known = {**session.fleet.variables(cluster.nodes[0].host), "ansible_host": address}
-    # What else its variables say is about another node there.
+    # Keep only the connection variables. The others describe a different node on the same host.
     reached = {key: value for key, value in known.items() if key.startswith("ansible_")}
     return Host(host.name, {**reached, "raft_system": system}, own_variables=host.own_variables)
 
 
 def _with_connections(session: Session, store: FoundCluster, like: Host) -> FoundCluster:
-    """Add what the new inventory has to say of these nodes: their system, and how to reach new hosts."""
-    said = session.inventory.hosts[like.name].variables
+    """Add `raft_system` to the coordinator's nodes, and connection variables for new hosts."""
+    configured = session.inventory.hosts[like.name].variables
     how = {
         name: like.variables[name]
         for name in CONNECTION_VARIABLES
-        if name in said and name != "ansible_host"
+        if name in configured and name != "ansible_host"
     }
 
-    def complete(one: FoundNode) -> FoundNode:
-        new = {} if one.host.name in session.inventory.hosts else how
-        return replace(one, added={"raft_system": store.system.name, **new, **one.added})
+    def complete(member: FoundNode) -> FoundNode:
+        new = {} if member.host.name in session.inventory.hosts else how
+        return replace(member, added={"raft_system": store.system.name, **new, **member.added})
 
     return replace(store, nodes=tuple(map(complete, store.nodes)))
 
 
 def with_watchers(cluster: FoundCluster, store: FoundCluster) -> FoundCluster:
-    """Let nodes know their watchers, where these run on other hosts."""
+    """Add the Sentinels' addresses to each node's variables, if they run on other hosts."""
     variable = cluster.system.watchers_in
-    hosts = [one.node.identity.address for one in store.nodes]
-    if not variable or all(one.node.identity.address in hosts for one in cluster.nodes):
+    hosts = [member.node.identity.address for member in store.nodes]
+    if not variable or all(member.node.identity.address in hosts for member in cluster.nodes):
         return cluster
 
-    def knowing(one: FoundNode) -> FoundNode:
+    def with_addresses(member: FoundNode) -> FoundNode:
         known = {variable: hosts}
-        node = dataclasses.replace(one.node, variables={**one.node.variables, **known})
-        one = replace(one, added={**one.added, **known}, node=node)
-        with suppress(AccessError, RaftfleetError):  # they tell its timing
-            return asked(cluster.system, one)
-        return one
+        node = dataclasses.replace(member.node, variables={**member.node.variables, **known})
+        member = replace(member, added={**member.added, **known}, node=node)
+        with suppress(AccessError, RaftfleetError):  # the Sentinels report the failover timing
+            return asked(cluster.system, member)
+        return member
 
-    return replace(cluster, nodes=tuple(map(knowing, cluster.nodes)))
+    return replace(cluster, nodes=tuple(map(with_addresses, cluster.nodes)))

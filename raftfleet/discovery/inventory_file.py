@@ -1,4 +1,4 @@
-"""Write the inventory of a cluster that was found, for people to read and to change."""
+"""Renders a discovered cluster as a commented YAML inventory that users can edit."""
 
 from __future__ import annotations
 
@@ -19,17 +19,19 @@ if TYPE_CHECKING:
 __all__ = ["inventory_text"]
 
 _HEADING = """\
-# A cluster of {system} that others deployed; written by raftfleet init.
+# An externally managed {system} cluster, discovered by raftfleet init. To preview a drill:
 #
 #   raftfleet drill crash -e victim=leader --plan {options}
 #
-# Without --plan it is done. docs/attach.md says what raftfleet needs on the hosts.
+# Omit --plan to run it. docs/attach.md lists what raftfleet needs on the hosts.
 all:
   children:
 """
-_STORE = "# What chooses its leader: drills stop that too, and strike it instead with -e raft_group=store."
-_SETUP = "# Read from the running nodes each time. What you write here yourself counts more:"
-_PROMISE = "# With this timing another node leads {:.1f}-{:.1f} s after a leader is gone."
+_STORE = "# The coordinator that elects the leader. Some drills stop it. To drill it directly, pass -e raft_group=store."
+_SETUP = "# These values are read from the nodes on every run. Uncomment a line to override it:"
+_EXPECTED_RANGE = (
+    "# With these settings, a new leader is expected {:.1f}-{:.1f} s after the leader fails."
+)
 
 
 def inventory_text(
@@ -40,11 +42,12 @@ def inventory_text(
     with_hosts: bool,
     store: FoundCluster | None = None,
 ) -> str:
-    """Return an inventory in YAML that ``options`` of a command line use.
+    """Return the YAML inventory for a cluster. ``options`` appears in its example command.
 
-    ``with_hosts``: no other inventory says how the hosts are reached. ``store`` is what chooses the leader.
+    With ``with_hosts``, the connection variables are included, because no other inventory has them.
+    ``store`` is the coordinator (a DCS or Sentinels), if there is one.
     """
-    versions = sorted({one.version for one in cluster.nodes if one.version})
+    versions = sorted({member.version for member in cluster.nodes if member.version})
     system = " ".join([cluster.system.name, " and ".join(versions)]).rstrip()
     text = _HEADING.format(system=system, options=options)
     text += _group(cluster, group, with_hosts=with_hosts)
@@ -54,30 +57,30 @@ def inventory_text(
 
 
 def _group(cluster: FoundCluster, group: str, *, with_hosts: bool) -> str:
-    common = _common({one.name: one.added for one in cluster.nodes})
-    setups = {one.name: _without_secrets(one.setup) for one in cluster.nodes}
+    common = _common({member.name: member.added for member in cluster.nodes})
+    setups = {member.name: _without_secrets(member.setup) for member in cluster.nodes}
     setup = _common(setups)
     text = _line(f"{group}:", 4) + _line("vars:", 6) + _yaml(common, 8)
-    if promise := _promise(cluster):
-        text += _line(promise, 8)
+    if comment := _timing_comment(cluster):
+        text += _line(comment, 8)
     if setup:
         text += _line(_SETUP, 8) + _yaml(setup, 8, "# ")
     text += _line("hosts:", 6)
-    for one in cluster.nodes:
-        own = {**_connection(one, with_hosts=with_hosts), **_rest(one.added, common)}
-        text += _yaml({one.name: None}, 8).replace(": null\n", ":\n")
-        text += _yaml(own, 10) + _yaml(_rest(setups[one.name], setup), 10, "# ")
+    for member in cluster.nodes:
+        variables = {**_connection(member, with_hosts=with_hosts), **_rest(member.added, common)}
+        text += _yaml({member.name: None}, 8).replace(": null\n", ":\n")
+        text += _yaml(variables, 10) + _yaml(_rest(setups[member.name], setup), 10, "# ")
     return text
 
 
-def _connection(one: FoundNode, *, with_hosts: bool) -> dict[str, Any]:
-    """Return how a host is reached, where no other inventory has a host of this name."""
-    renamed = one.name != one.host.name
+def _connection(member: FoundNode, *, with_hosts: bool) -> dict[str, Any]:
+    """Return a node's connection variables, unless another inventory already defines its host."""
+    renamed = member.name != member.host.name
     if not (with_hosts or renamed):
         return {}
-    known = one.host.own_variables if with_hosts else one.host.variables
-    found = {name: known[name] for name in CONNECTION_VARIABLES if name in known}
-    return {"ansible_host": one.host.name, **found} if renamed else found
+    known = member.host.own_variables if with_hosts else member.host.variables
+    connection = {name: known[name] for name in CONNECTION_VARIABLES if name in known}
+    return {"ansible_host": member.host.name, **connection} if renamed else connection
 
 
 def _common(variables: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
@@ -102,22 +105,22 @@ def _rest(variables: Mapping[str, Any], common: Mapping[str, Any]) -> dict[str, 
     return {name: value for name, value in variables.items() if name not in common}
 
 
-def _promise(cluster: FoundCluster) -> str:
-    """Return what the configuration promises of a failover, or how to say it."""
+def _timing_comment(cluster: FoundCluster) -> str:
+    """Return a comment with the expected failover range, or with the reason why it is unknown."""
     timing = cluster.system.timing
-    node = next((one.node for one in cluster.nodes if not one.unsure), None)
+    node = next((member.node for member in cluster.nodes if not member.unsure), None)
     if node is None:
-        return "# What its timing promises is not known: no node tells its settings."
+        return "# The expected failover time is unknown, because no node reported its settings."
     elections = timing.elections(node) if timing else None
     if elections is None:
         unsaid = timing_unsaid(cluster.system, node)
         return unsaid and f"# {unsaid}"
     within = elections.predict()
-    return _PROMISE.format(within.lo, within.hi)
+    return _EXPECTED_RANGE.format(within.lo, within.hi)
 
 
 def _yaml(variables: Mapping[str, Any], indent: int, comment: str = "") -> str:
-    """Return variables as YAML; what a host said cannot leave its comment."""
+    """Render variables as YAML. Every line gets the ``comment`` prefix, even in multi-line values."""
     if not variables:
         return ""
     text = yaml.safe_dump(plain(dict(variables)), width=float("inf"), sort_keys=False)

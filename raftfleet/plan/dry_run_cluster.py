@@ -1,8 +1,8 @@
-"""A dry run of drills: what each step would do, how it is undone, and the longest it can take.
+"""An in-memory model of a cluster, which records each step of a dry run.
 
-The playbook runs against `DryRunCluster`, which stands in for the controls of a real cluster. Nodes
-go down when they are stopped, groups get new leaders when a failover is waited for, and every step
-is written down. No host is touched.
+`DryRunCluster` replaces the `Control` of a real cluster, so no host is contacted. Stopping a node
+marks it as down, and waiting for a failover elects new leaders. Each step is recorded with its undo
+and its worst-case duration.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ __all__ = [
 
 
 _MARGIN = 15.0
-"""Seconds on top of a grace for connecting and interpreters; see `cluster/stop.py`."""
+"""Seconds added to a grace period for connections and interpreter start-up (see `cluster/stop.py`)."""
 _STARTS = 1.5
 _WRITE = 16.0
 _COLLECT = 300.0
@@ -67,7 +67,7 @@ _BURST = 500
 """Writes per second that a burst usually reaches."""
 _FIRST_WRITES = 20.0
 _WIPE = 120.0
-_BY_HOST = "or by its host 15 s after the last sign of life from here"
+_BY_HOST = "or by its host 15 s after it loses contact with raftfleet"
 _HEAL = f"started again at the end, {_BY_HOST}"
 _STAYS = "none: it stays down until raftfleet up"
 _REQUESTS = {
@@ -78,12 +78,18 @@ _REQUESTS = {
 
 
 class PlanStep(Record, frozen=True):
-    """One step: where, what, how it is undone, the longest it can take in seconds.
+    """One step of a plan. All durations are in seconds.
 
-    ``margin`` is how many more nodes could be lost after it with a quorum left, below 0 without
-    one. ``usual`` is how many seconds it takes when all goes well. ``harm`` says in a word or two
-    what is done to the node, empty where nothing is; ``outage`` is how long clients may then wait for
-    another leader, and with ``mends`` the node is as before from here on.
+    Attributes:
+        host: The affected host, or "all".
+        does: The action or command.
+        undo: How the action is undone.
+        worst: The worst-case duration.
+        margin: How many more nodes can fail after this step. Negative if the quorum is lost.
+        usual: The typical duration.
+        harm: A short name for the fault that the step injects, or empty if there is none.
+        outage: How long clients may have to wait for a new leader.
+        mends: Whether the step restores the node.
     """
 
     host: str
@@ -98,7 +104,7 @@ class PlanStep(Record, frozen=True):
 
 
 def fresh_view(system: System, nodes: Sequence[Node]) -> RaftView:
-    """Return a cluster that was just started: every node is up, and the first leads all groups."""
+    """Return the default initial state: all nodes are up, and the first leads every Raft group."""
     names = tuple(node.name for node in nodes)
     return RaftView(
         nodes=names,
@@ -111,12 +117,15 @@ def fresh_view(system: System, nodes: Sequence[Node]) -> RaftView:
 
 
 class DryRunCluster:
-    """Stands in for `raftfleet.cluster.Control`; ``view`` is the state that the cluster begins in.
+    """Replaces `raftfleet.cluster.Control` in a dry run, and records steps instead of performing them.
 
-    ``seen`` is what its nodes say, where they were asked. ``refused`` is the first strike that the quorum
-    guard would refuse.
-    ``limit`` are the nodes that tasks may change, all if it is None. ``lacks`` is what hosts lack for
-    faults, by kind and node; ``given_up`` says why the drill would be inconclusive, whatever comes.
+    Attributes:
+        view: The predicted cluster state, which each step updates. The optional argument ``seen``
+            adds the status that the real nodes reported.
+        limit: The nodes that tasks are allowed to change, or None for all.
+        lacks: The reasons why faults cannot be injected, keyed by fault kind and node.
+        refused: The first fault that a safety check would refuse.
+        given_up: The reasons why the drill would be inconclusive regardless of its later steps.
     """
 
     def __init__(
@@ -157,9 +166,8 @@ class DryRunCluster:
         self.upgrades = DryRunUpgrades(
             self, {node.name: self._seen.node(node.name).version for node in self.nodes}
         )
-        self.moment: tuple[str, str] | None = (
-            None  # the node, and what it does while a fault strikes
-        )
+        # The node and condition that triggered the fault which is being injected, if any.
+        self.moment: tuple[str, str] | None = None
         self._isolated: dict[str, tuple[str, ...]] = {}
         self.traffic = SimpleNamespace(budget=SimpleNamespace(room=None))
         timing = system.timing.elections(self.nodes[0]) if system.timing else None
@@ -180,7 +188,7 @@ class DryRunCluster:
         usual: float = USUAL,
         **more: Any,
     ) -> None:
-        """Add a step; ``more`` are other fields of `PlanStep`."""
+        """Record a step. ``more`` holds further fields of `PlanStep`."""
         if self.moment and more.get("harm"):
             node, condition = self.moment
             more["harm"] += f" while {condition if host == node else f'{node} is {condition}'}"
@@ -189,7 +197,7 @@ class DryRunCluster:
 
     @property
     def margin(self) -> int:
-        """How many more nodes could be lost with a quorum left."""
+        """The number of additional nodes that can fail without losing the quorum."""
         voters = self._voters
         return len(voters & {*self.view.up}) - self._votes.to_go_on(len(voters))
 
@@ -202,11 +210,11 @@ class DryRunCluster:
         self.guarded = not drill.allow_quorum_loss
         self._verification = drill.verification
         self.heals = drill.leaves == "running"
-        self.note("all", "ask what runs, and wait until every node agrees", self.wait_timeout)
+        self.note("all", "query the nodes, and wait until they agree", self.wait_timeout)
         if drill.writes and self.system.writes:
             entries = drill.rates.entries or (self.system.writes.log_keeps or 0) // 2
             self.traffic.budget.room = entries or None
-            limit = f", {entries} entries at most while a node is away" if entries else ""
+            limit = f", at most {entries} entries while a node is down" if entries else ""
             does = f"write {drill.rates.total:g} times a second through every node{limit}"
             self.note("all", does, _FIRST_WRITES, "removed at the end, unless keep_data is set")
 
@@ -218,17 +226,17 @@ class DryRunCluster:
         if drill.leaves == "running":
             undo(cast("Control", self))
         watch = self.reaction if drill.watch is None else drill.watch
-        self.note("all", "watch for late effects", watch, usual=watch)
+        self.note("all", "observe the cluster for delayed effects", watch, usual=watch)
         if drill.writes and self.system.writes:
             self.note("all", "stop writing", _WRITE)
             self.read_back(None)
         self.note("all", "collect the logs", _COLLECT)
         if drill.writes and self.system.writes and not drill.keep_data:
-            self.note("all", "remove what was written", _WRITE)
+            self.note("all", "remove the test keys", _WRITE)
         self.guarded = self.heals = False
         self.traffic.budget.room = None
 
-    # --- looking -----------------------------------------------------------------------------
+    # --- queries -----------------------------------------------------------------------------
 
     @property
     def stopped(self) -> tuple[str, ...]:
@@ -237,19 +245,19 @@ class DryRunCluster:
 
     @property
     def removed(self) -> tuple[str, ...]:
-        """The nodes that were removed from the cluster and are no voters again."""
+        """The nodes that were removed from the cluster and have not become voters again."""
         return tuple(name for name in self._members if name in self._removed)
 
     def variables(self) -> dict[str, Any]:
-        """Return what templates see as ``raft``."""
+        """Return the value of the template variable ``raft``."""
         return {**self.view.variables(), "imagined": True}
 
     def look(self) -> RaftView:
-        """Return the cluster as the steps so far leave it."""
+        """Return the predicted cluster state after the steps so far."""
         return self.view
 
     def look_at_reachable(self) -> dict[str, RaftfleetError]:
-        """Assume that every host answers."""
+        """Return no errors, because a dry run assumes that every host is reachable."""
         return {}
 
     def node(self, name: str) -> Node:
@@ -257,22 +265,22 @@ class DryRunCluster:
         return next(node for node in self.nodes if node.name == name)
 
     def data_folder(self, name: str) -> str:
-        """Return what the settings say; a drill also asks the node."""
+        """Return the node's configured data directory. A real drill also queries the node."""
         return self.system.data_folder(self.node(name)) or "its data"
 
     def transport(self, name: str) -> Transport:
-        """Reach no host."""
-        raise UnreachableError(f"{name}: a dry run asks no host")
+        """Raise `UnreachableError`, because a dry run does not connect to hosts."""
+        raise UnreachableError(f"{name}: a dry run does not connect to hosts")
 
-    # --- acting ------------------------------------------------------------------------------
+    # --- actions -----------------------------------------------------------------------------
 
     def belonging_to_others(self, user: str) -> dict[str, str]:
-        """Assume that every node belongs to this user."""
+        """Return no nodes, because a dry run assumes that this user manages every node."""
         del user
         return {}
 
     def check_quorum(self, nodes: Sequence[str]) -> None:
-        """Refuse what the quorum guard would refuse."""
+        """Raise `TaskError` if the drill protects the quorum and losing these nodes would break it."""
         if self.guarded:
             with self._noting_refusal():
                 self.require_quorum(nodes)
@@ -291,7 +299,7 @@ class DryRunCluster:
             raise
 
     def check_watchdogs(self, fault: str, nodes: Sequence[str]) -> None:
-        """Refuse a fault after which one of the known ``watchdogs`` would reset its host."""
+        """Raise `TaskError` if the fault would make a known watchdog device reset a node's host."""
         try:
             refuse_host_reset(fault, map(self.watchdogs.get, nodes))
         except TaskError as error:
@@ -299,18 +307,18 @@ class DryRunCluster:
             raise
 
     def acquire_lock(self) -> None:
-        """Assume that nobody else has the cluster lock."""
+        """Do nothing: a dry run assumes that the cluster lock is free."""
 
     def stop(
         self, name: str, signal: str, grace: float, *, heals: bool, with_all: bool = False
     ) -> Stopped:
-        """Stop a node; ``with_all``: with the whole control plane of Kubernetes on its host."""
+        """Record stopping a node. ``with_all`` also stops the Kubernetes control plane on its host."""
         with self._noting_refusal():
             units = self.supervision.before_stop(name, signal, heals=heals)
         outage = self.take_away(name)
         undo = f"{name} is {_HEAL}" if heals else _STAYS
-        own = f"kill -{signal} its process"
-        does = self._by_others(name, "kill" if signal == "KILL" else "stop") or own
+        default = f"kill -{signal} its process"
+        does = self._external_command(name, "kill" if signal == "KILL" else "stop") or default
         if with_all:
             does = "kill the kubelet and all static pods of its host; with k3s, its server"
         if units:
@@ -324,11 +332,11 @@ class DryRunCluster:
         return Stopped(name, Ending.EXITED)
 
     def stop_store(self, members: int | None, seconds: float) -> tuple[str, ...]:
-        """Stop members of the store; without its quorum there are no writes for as long."""
-        who = f"{members} members" if members else "most members"
+        """Record stopping DCS members. Without a DCS quorum, writes fail for the whole duration."""
+        who = f"{members} members" if members else "a majority of the members"
         harm, outage = "stop", 0.0 if members else seconds + self.reaction
         undo = f"{who} are {_HEAL}"
-        does = f"stop {who} of the store for {seconds:g} s"
+        does = f"stop {who} of the DCS for {seconds:g} s"
         with self._noting_refusal(), self.supervision.stopping_store(members) as stops_nodes:
             outage = max(outage, self.reaction if stops_nodes else 0.0)
             self.note(
@@ -337,12 +345,12 @@ class DryRunCluster:
         return ()
 
     def keep_down(self, names: Collection[str]) -> bool:
-        """Assume that no dead run was going to start them."""
+        """Return False, because a dry run assumes that no restart of these nodes is pending."""
         del names
         return False
 
     def take_away(self, name: str) -> float:
-        """Let the others do without a node; return how long a new leader may take, if it needs one."""
+        """Mark a node as unavailable, and return the expected election time, or 0 if none is needed."""
         led = self.view.led_by(name)
         self._led |= dict.fromkeys(led, name)
         leaders = {g: None if n == name else n for g, n in self.view.leaders.items()}
@@ -351,12 +359,12 @@ class DryRunCluster:
         return self.reaction if led or self.margin < 0 else 0.0
 
     def lacking(self, plan: FaultPlan) -> str:
-        """Return what is known to be missing on the hosts."""
-        found = [self.lacks.get((plan.kind, node), "") for node in plan.targets]
-        return "; ".join(filter(None, found))
+        """Return the known reasons why the target hosts do not support this fault."""
+        reasons = [self.lacks.get((plan.kind, node), "") for node in plan.targets]
+        return "; ".join(filter(None, reasons))
 
     def inject(self, plan: FaultPlan) -> bool:
-        """Do something to nodes; without those that are paused or cut off the others go on."""
+        """Record a fault. A target that it pauses or partitions is marked as unavailable."""
         others = f" from {', '.join(plan.peers)}" if plan.peers else ""
         self.supervision.before_fault(plan.targets)
         for name in plan.targets:
@@ -370,41 +378,41 @@ class DryRunCluster:
         return True
 
     def nodes_with(self, kind: str) -> tuple[str, ...]:
-        """Return the nodes that have a fault."""
+        """Return the nodes on which a fault of this kind is active."""
         return self._isolated.get(kind, ())
 
     def undo(self, kind: str, nodes: Sequence[str]) -> None:
-        """Undo a fault."""
+        """Record undoing a fault on these nodes."""
         for name in set(self._isolated.get(kind, ())).intersection(nodes):
             self.bring_up(name)
             self.note(name, f"undo the {kind}", _MARGIN, mends=True)
         self._isolated.pop(kind, None)
 
     def start(self, names: Sequence[str], *, timeout: float | None = None) -> tuple[str, ...]:
-        """Start nodes one after another."""
+        """Record starting nodes one at a time."""
         for name in names:
             self.bring_up(name)
             self.supervision.after_start(name)
             worst = self.wait_timeout if timeout is None else timeout
-            self.note(name, self._line(name), worst, usual=_STARTS, mends=True)
+            self.note(name, self._start_command(name), worst, usual=_STARTS, mends=True)
         return tuple(names)
 
     def launch(self, name: str) -> None:
-        """Start a process without waiting until it is ready."""
+        """Record starting a node without waiting until it is ready."""
         self.start([name], timeout=_MARGIN)
 
     def bring_up(self, name: str) -> None:
-        """Bring a node up; back before another was elected, it leads what it led."""
+        """Mark a node as up. It resumes leadership of any Raft group that has not elected a new leader."""
         leaders = {
             group: name if leader is None and self._led.get(group) == name else leader
             for group, leader in self.view.leaders.items()
         }
-        down = tuple(one for one in self.view.down if one != name)
+        down = tuple(node for node in self.view.down if node != name)
         self.view = replace(self.view, down=down, leaders=leaders)
         self.elect()
 
     def elect(self) -> None:
-        """Elect leaders where there are none, if there is a quorum: the node that leads most groups wins."""
+        """Fill vacant leaderships if there is a quorum. The node that leads the most Raft groups wins."""
         if self.margin < 0:
             return
         terms = dict(self.view.terms)
@@ -415,58 +423,58 @@ class DryRunCluster:
                 terms[group] = (terms.get(group) or 0) + 1
         self.view = replace(self.view, leaders=leaders, terms=terms)
 
-    def _line(self, name: str) -> str:
-        if line := self._by_others(name, "start"):
+    def _start_command(self, name: str) -> str:
+        if line := self._external_command(name, "start"):
             return line
         if self.system.deploy is None:
             return "start it"
         command = self.system.deploy.command(self.node(name))
         return f"cd {command.cwd} && {command.line}" if command.cwd else command.line
 
-    def _by_others(self, name: str, use: str) -> str:
-        """Return how a node is stopped, killed or started that others deployed; nothing for ours."""
+    def _external_command(self, name: str, use: str) -> str:
+        """Return the start, stop or kill command of an externally managed node, or "" for other nodes."""
         supervisor = external_supervisor(self.system, self.node(name), "")
         if supervisor is None:
             return ""
         return supervisor.planned(use)
 
     def wipe(self, names: Sequence[str]) -> None:
-        """Empty data directories."""
+        """Record emptying the nodes' data directories."""
         for name in names:
             deploy = needed(self.system.deploy, "deploy", self.system)
             paths = ", ".join(map(str, deploy.data_paths(self.node(name))))
-            undo = "none: the others send it what it lacks"
-            does = f"empty {paths} (only with our marker in it)"
+            undo = "none: it recovers its data from the other nodes"
+            does = f"empty {paths} (only if it contains raftfleet's marker file)"
             self.note(name, does, _WIPE, undo, harm="empty its data")
 
     def state(self, name: str) -> MemberState | None:
-        """Return what a node is to its cluster, None without a leader."""
+        """Return a node's membership state, or None if the cluster has no leader."""
         return self._members[name] if self.view.leader else None
 
     def may_wipe(self, name: str) -> bool:
-        """Assume that the node's data directories are ours."""
+        """Return True, because a dry run assumes that raftfleet created the data directories."""
         del name
         return True
 
     def check_removal(self, name: str) -> None:
-        """Refuse what the quorum guard would refuse."""
-        left = [one for one, state in self._members.items() if state is MemberState.VOTER]
+        """Raise `TaskError` if removing this member would break the quorum."""
+        left = [node for node, state in self._members.items() if state is MemberState.VOTER]
         left.remove(name)
         if len(set(left).intersection(self.view.up)) < majority(len(left)):
             raise TaskError(f"removing {name} would cost the quorum")
 
     def has_old_data(self, name: str) -> bool:
-        """Assume that it was wiped."""
+        """Return False, because a dry run assumes that the node's data was wiped."""
         del name
         return False
 
     def lags(self, name: str) -> str:
-        """Assume that it has caught up."""
+        """Return no lag, because a dry run assumes that the node has caught up."""
         del name
         return ""
 
     def change_member(self, name: str, to: MemberState, timeout: float | None) -> None:
-        """Add a node to the cluster, or remove it."""
+        """Record a membership change: removing a node, or adding it as a learner or a voter."""
         self._members[name] = to
         if to is MemberState.ABSENT:
             self._removed.add(name)
@@ -475,7 +483,7 @@ class DryRunCluster:
         undo = harm = ""
         if to is MemberState.ABSENT:
             harm = "remove from the cluster"
-            undo = f"{name} is put back at the end, or when the run is interrupted"
+            undo = f"{name} is added again at the end, or when the run is interrupted"
             leaders = {g: None if n == name else n for g, n in self.view.leaders.items()}
             self.view = replace(self.view, leaders=leaders)
             if not self.heals:
@@ -485,20 +493,20 @@ class DryRunCluster:
         self.note(name, _REQUESTS[to].format(name), worst, undo, harm=harm, mends=mends)
 
     def put_back(self, name: str) -> None:
-        """Make a removed node a voter again."""
+        """Record the steps that make a removed node a voter again."""
         self.wipe([name])
         self.start([name])
         self.change_member(name, MemberState.VOTER, None)
 
     def recovery(self, node: str, timeout: float | None) -> None:
-        """Wait until a node serves new writes."""
+        """Record a wait until a node accepts writes again."""
         self.waits.until(f"{node} has recovered", timeout)
 
     def go_on_without(self, victim: str, timeout: float | None) -> None:
-        """Assume that writes go on."""
+        """Do nothing: a dry run assumes that writes continue without the target node."""
 
     def burst(self, kind: str, count: int, names: Sequence[str]) -> int:
-        """Write; with a quorum all writes are acknowledged, without one none."""
+        """Record a burst of writes, and return how many succeed: all with a quorum, otherwise none."""
         worst = _WRITE * -(-count // len(names))
         through = ", ".join(names)
         room = self.traffic.budget.room
@@ -521,11 +529,11 @@ class DryRunCluster:
         return dict.fromkeys(self.view.up, 0), None
 
     def without_quorum(self) -> list[str]:
-        """Return the nodes that are up while too few others are."""
+        """Return the nodes that are up if they are too few for a quorum, and otherwise no nodes."""
         return list(self.view.up) if self.margin < 0 else []
 
     def give_up(self, reason: str) -> bool:
-        """Add that the drill would be inconclusive from here on."""
+        """Record a reason why the drill would be inconclusive."""
         what, skipped, _ = reason.partition(" was skipped: ")
         self.given_up.append(reason)
         self.note("all", f"skip the {what}" if skipped else f"inconclusive: {reason}")
@@ -535,18 +543,18 @@ class DryRunCluster:
 _COMPUTING = frozenset(
     {"add_host", "assert", "debug", "fail", "group_by", "include_vars", "set_fact"}
 )
-"""Modules that only compute with variables and the inventory: they run in a dry run, too."""
+"""Modules that only use variables and the inventory, and therefore really run in a dry run."""
 
 
 def foretells(modules: Collection[str]) -> bool:
-    """Whether tasks with these modules do the same in a dry run: no host's answer decides what comes."""
+    """Return whether a dry run predicts these modules exactly, as none depends on a host's output."""
     return all(
         name.startswith("raft_") or name in {*_COMPUTING, "pause", "wait_for"} for name in modules
     )
 
 
 class DryRunExtension(DrillExtension):
-    """Adds the steps that come before and after the tasks, and runs no drill."""
+    """Handles the `drill:` keyword in a dry run, by recording the drill's setup and cleanup steps."""
 
     def __init__(
         self,
@@ -558,7 +566,7 @@ class DryRunExtension(DrillExtension):
         self._cluster = cluster
 
     def wrap(self, parsed: Declaration, play: PlayInfo, proceed: Callable[[], None]) -> None:
-        """Add the steps of the drill, with its tasks among them."""
+        """Record the drill's setup steps, run its tasks, and record its cleanup steps."""
         declaration = self._completed(parsed, play)
         self._cluster.begin(declaration)
         proceed()
@@ -566,7 +574,7 @@ class DryRunExtension(DrillExtension):
 
 
 class DryRunModules(Mapping[str, "Module"]):
-    """Modules that only add a step; those that only compute are not replaced."""
+    """Replaces each module that would act on a host with a stub that only records a step."""
 
     def __init__(self, modules: Mapping[str, Module], cluster: DryRunCluster) -> None:
         self._modules = modules
@@ -588,7 +596,7 @@ class DryRunModules(Mapping[str, "Module"]):
 
 
 class _DryRunModule:
-    """Stands in for a module that acts on a host."""
+    """A stub for a module that would act on a host."""
 
     local = True
 
@@ -601,7 +609,7 @@ class _DryRunModule:
         self._cluster = cluster
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Add a step; report success."""
+        """Record the task as a step and return success."""
         given = {
             name: value
             for name, value in arguments.items()
@@ -609,7 +617,7 @@ class _DryRunModule:
             and (name not in self.arguments or value != self.arguments[name].default)
         }
         shown = " ".join(f"{name}={value}" for name, value in given.items())
-        waits = self.name == "wait_for" and given.keys() == {"timeout"}  # for nothing but time
+        waits = self.name == "wait_for" and given.keys() == {"timeout"}  # a plain delay
         pauses = self.name == "pause" or waits
         lasts = given.get("timeout" if waits else "seconds", 0) or 0
         seconds = float(lasts) if pauses else context.deadline

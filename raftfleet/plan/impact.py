@@ -1,4 +1,4 @@
-"""What the steps of a plan come to: how long it takes, who is touched when, the worst outage."""
+"""Summarises a plan's impact: its duration, the affected nodes and the worst outage."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ __all__ = ["Harm", "Outlook", "outlook"]
 
 
 class Harm(Record, frozen=True):
-    """What is done to a node: how many seconds after the beginning, and until when.
+    """A fault on one node, with its start and end in seconds from the beginning of the plan.
 
-    ``until`` is None where no step of the plan undoes it; ``undo`` says what happens then.
+    ``until`` is None if no step of the plan undoes the fault. ``undo`` then describes what happens.
     """
 
     node: str
@@ -29,9 +29,9 @@ class Harm(Record, frozen=True):
 
 
 class Outlook(Record, frozen=True):
-    """A plan in short: seconds it usually takes, and the longest time without a write to expect.
+    """A plan's typical duration, its longest expected write outage, and its faults.
 
-    ``outage`` is infinite when the plan leaves too few nodes for a quorum.
+    ``outage`` is infinite if the plan ends without a quorum.
     """
 
     seconds: float
@@ -40,7 +40,7 @@ class Outlook(Record, frozen=True):
 
 
 def outlook(steps: Sequence[PlanStep]) -> Outlook:
-    """Return what these steps come to if each takes as long as it usually does."""
+    """Compute the impact of a plan, assuming that each step takes its typical time."""
     now, began = 0.0, []
     for step in steps:
         began.append(now)
@@ -49,20 +49,22 @@ def outlook(steps: Sequence[PlanStep]) -> Outlook:
     for number, step in enumerate(steps):
         if step.harm:
             later = range(number + 1, len(steps))
-            mended = next((n for n in later if steps[n].mends and steps[n].host == step.host), None)
-            until = None if mended is None else began[mended] + steps[mended].usual
+            restored = next(
+                (n for n in later if steps[n].mends and steps[n].host == step.host), None
+            )
+            until = None if restored is None else began[restored] + steps[restored].usual
             harms.append(Harm(step.host, step.harm, began[number], until, step.undo))
     return Outlook(now, _outage(steps, began), tuple(harms))
 
 
 def _outage(steps: Sequence[PlanStep], began: Sequence[float]) -> float:
-    """Return the longest wait for another leader, or for a quorum and then a leader."""
+    """Return the longest write outage: an election, or a loss of quorum followed by an election."""
     worst = max((step.outage for step in steps), default=0.0)
     lost = None
     for step, at in zip(steps, began, strict=True):
         if step.margin < 0 and lost is None:
             lost = at
         elif step.margin >= 0 and lost is not None:
-            outage = max((one.outage for one in steps), default=0.0)
+            outage = max((other.outage for other in steps), default=0.0)
             worst, lost = max(worst, at + step.usual - lost + outage), None
     return worst if lost is None else math.inf

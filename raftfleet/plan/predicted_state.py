@@ -1,4 +1,4 @@
-"""The cluster as a plan leaves it, as the picture by which the quorum guard decides."""
+"""Builds the predicted `ClusterState` that the quorum guard evaluates in a dry run."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ __all__ = ["healthy", "imagined"]
 
 
 def healthy(system: System, nodes: Sequence[Node]) -> ClusterState:
-    """Return a cluster of which nothing is known but how it votes."""
+    """Return a cluster state that contains only the nodes and voting rules, and no observations."""
     return ClusterState(
         cluster=ClusterDescribed(
             system=system.name,
@@ -38,10 +38,11 @@ def healthy(system: System, nodes: Sequence[Node]) -> ClusterState:
 
 
 def imagined(seen: ClusterState, view: RaftView, voters: Collection[str]) -> ClusterState:
-    """Return what would be seen if the cluster were as in ``view``, and these nodes had a vote.
+    """Return the cluster state that would be observed for ``view`` with these ``voters``.
 
-    Whatever else was ``seen`` of a node stays, such as why it could not lead. One that was down is taken to
-    be as good as the leader.
+    Other details of each node are copied from ``seen``, such as a reason why it cannot become
+    leader.
+    A node that was down in ``seen`` is assumed to have caught up with the leader.
     """
     were_down = {name for name in view.nodes if seen.node(name).process is ProcessState.DOWN}
     nodes = {}

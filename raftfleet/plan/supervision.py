@@ -1,4 +1,4 @@
-"""What a plan reports about supervisors: dependent units, watchdogs and start limits."""
+"""Predicts the side effects of supervisors in a plan: dependent units, watchdogs and start limits."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Triggers in a dry run: every condition comes, as soon as its fault is waited for."""
+"""Models conditional faults (`while:`) in a dry run, where every condition is assumed to occur."""
 
 from __future__ import annotations
 
@@ -34,26 +34,26 @@ class _Trigger:
         self._who = who
         self._within = within
         self.what = f"{in_words(who)} is {condition}"
-        self.missed = f"nobody is left of whom that could be seen: {self.what}"
+        self.missed = f"no running node can meet the condition: {self.what}"
 
     def wait(self) -> str:
-        """Return the node of which the condition would hold."""
+        """Record the wait, and return a node that could meet the condition."""
         self._cluster.note("all", f"wait until {self.what}", self._within)
         self._cluster.elect()
         view = self._cluster.view
         meant = possible(view, self._who)
-        node = next((one for one in view.leaders_last if one in meant and one in view.up), "")
+        node = next((name for name in view.leaders_last if name in meant and name in view.up), "")
         self._cluster.moment = (node, self._condition)
         return node
 
     def struck(self, nodes: Collection[str], reason: str = "") -> None:
-        """What follows is done at no such moment."""
+        """Mark the triggered fault as injected, so that later steps do not mention its condition."""
         del nodes, reason
         self._cluster.moment = None
 
 
 class DryRunTriggers:
-    """Stands in for `raftfleet.cluster.triggers.Triggers`."""
+    """Replaces `raftfleet.cluster.triggers.Triggers` in a dry run."""
 
     def __init__(self, cluster: _Cluster) -> None:
         self._cluster = cluster
@@ -62,32 +62,32 @@ class DryRunTriggers:
 
     @property
     def armed(self) -> bool:
-        """Whether a fault has waited: whom it strikes, and when, is seen only then."""
+        """Whether a conditional fault was armed. Its target and timing are known only in a real run."""
         return bool(self._armed)
 
     def arm(
         self, fault: str, condition: str, who: str | Sequence[str], within: float | None
     ) -> _Trigger:
-        """Return what waits for a condition; raise `TaskError` for an unknown name."""
+        """Return a trigger for a condition. Raises `TaskError` for an unknown node name."""
         possible(self._cluster.view, who)
         seconds = self._cluster.wait_timeout if within is None else within
         trigger = _Trigger(self._cluster, condition, who, seconds)
-        self._armed = f"{fault} strikes as soon as {trigger.what}, beside the next steps"
+        self._armed = f"{fault} is injected in the background as soon as {trigger.what}"
         return trigger
 
     def beside(self, work: Callable[[], Any]) -> None:
-        """Do it when it is waited for."""
+        """Record a background fault, and defer it until `results` is called."""
         self._cluster.note("all", self._armed)
         self._beside.append(work)
 
     def results(self) -> list[Any]:
-        """Do all that was left to wait."""
+        """Perform the deferred background faults and return their results."""
         waiting, self._beside = self._beside, []
         return [work() for work in waiting]
 
     def cancel(self) -> None:
-        """Add that what still waits does nothing."""
+        """Record that the remaining background faults are cancelled."""
         if self._beside:
-            does = "end the wait of faults that no raft_wait waited for: they do nothing"
+            does = "cancel the background faults that no raft_wait task waited for"
             self._cluster.note("all", does)
         self._beside = []

@@ -1,4 +1,4 @@
-"""Upgrades in a dry run: which node would go from which version to which."""
+"""Models upgrades in a dry run, by tracking the version of each node."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ if TYPE_CHECKING:
 
 __all__ = ["DryRunUpgrades"]
 
-_BRING = 3600.0
-_BRINGS = 2.0
-"""Seconds that it takes to bring a program, at worst and usually."""
+_INSTALL_WORST = 3600.0
+_INSTALL_USUAL = 2.0
+"""The worst-case and typical seconds for installing a binary."""
 
 
 class _Cluster(Protocol):
@@ -37,9 +37,10 @@ class _Cluster(Protocol):
 
 
 class DryRunUpgrades:
-    """Stands in for `raftfleet.cluster.upgrades.Upgrades`.
+    """Replaces `raftfleet.cluster.upgrades.Upgrades` in a dry run.
 
-    ``one_way`` says why there would be no way back, and how to accept that.
+    If the upgrade cannot be rolled back, ``one_way`` gives the reason and the variable that allows
+    it.
     """
 
     def __init__(self, cluster: _Cluster, versions: dict[str, str]) -> None:
@@ -50,35 +51,35 @@ class DryRunUpgrades:
         self.one_way = ""
 
     def foresee(self, names: Collection[str], *, one_way: bool, same_version: bool) -> None:
-        """Find out whether there is a way back; the steps are shown all the same."""
+        """Set ``one_way`` if the upgrade cannot be rolled back. The steps are still planned."""
         del same_version
         nodes = self._cluster.nodes
         new = self._cluster.system.version_to_deploy(nodes[0])
         why = no_way_back(self._cluster.system, self._versions, new)
         if why and {*names} >= {node.name for node in nodes}:
             accept = "" if one_way else "; it needs -e one_way=true"
-            self.one_way = f"there is no way back once every node runs {new}: {why}{accept}"
+            self.one_way = f"no rollback is possible once every node runs {new}: {why}{accept}"
 
     def begin(self, name: str) -> None:
-        """Remember to which version a node is about to go."""
+        """Record the version that a node is about to be upgraded to."""
         self._under_way[name] = self._cluster.system.version_to_deploy(self._cluster.node(name))
 
     def go_back(self, name: str) -> None:
-        """Let it go to the version that it had."""
+        """Record that a node is about to be rolled back to its original version."""
         self._under_way[name] = self._before.get(name, "")
 
     def harm(self, name: str) -> str:
-        """Return what is done to a node that is stopped, if that is an upgrade."""
+        """Describe the upgrade for which a node is being stopped, or return "" if there is none."""
         if name not in self._under_way:
             return ""
         old, new = self._versions.get(name, ""), self._under_way[name]
         return " ".join(["upgrade", *([old] if old else []), *(["to", new] if new else [])])
 
     def end(self, name: str, *, back: bool) -> str:
-        """Start the node with its new version."""
+        """Record installing and starting the node's target version, and return that version."""
         cluster = self._cluster
-        what = "what it ran before" if back else "its new program or settings"
-        cluster.note(name, f"bring {what}", _BRING, usual=_BRINGS)
+        what = "the previous binary or settings" if back else "the new binary or settings"
+        cluster.note(name, f"install {what}", _INSTALL_WORST, usual=_INSTALL_USUAL)
         cluster.start([name])
         cluster.waits.converged(None, [name])
         cluster.waits.agreement()

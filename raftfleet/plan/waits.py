@@ -1,4 +1,4 @@
-"""Waits in a dry run: whatever is waited for comes."""
+"""Models waits in a dry run, where every wait is assumed to succeed."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 __all__ = ["USUAL", "DryRunWaits"]
 
 USUAL = 0.5
-"""Seconds that most steps take."""
+"""The typical duration of a step, in seconds."""
 
 
 class _Cluster(Protocol):
@@ -27,47 +27,47 @@ class _Cluster(Protocol):
 
 
 class DryRunWaits:
-    """Stands in for `raftfleet.cluster.waits.Waits`."""
+    """Replaces `raftfleet.cluster.waits.Waits` in a dry run."""
 
     def __init__(self, cluster: _Cluster) -> None:
         self._cluster = cluster
 
     def until(self, what: str, timeout: float | None, *, usual: float = USUAL) -> None:
-        """Add the step."""
+        """Record a wait for the condition that ``what`` describes."""
         worst = self._cluster.wait_timeout if timeout is None else timeout
         self._cluster.note("all", f"wait until {what}", worst, usual=usual)
 
     def let_pass(self, seconds: float, what: str) -> None:
-        """Let a fault last."""
+        """Record a wait of fixed length, during which a fault stays active."""
         self._cluster.note("all", f"wait for {what}", seconds, usual=seconds)
 
     def failover(self, victim: str, timeout: float | None = None) -> None:
-        """Elect new leaders for what a node led; who would really win is unknown."""
+        """Record a wait for a failover from the target node. The new leaders are only an assumption."""
         cluster = self._cluster
         moving = [group for group, leader in cluster.view.leaders.items() if leader is None]
         cluster.elect()
         new = {leader for group in moving if (leader := cluster.view.leaders[group])}
         assumed = f" (assumed: {', '.join(sorted(new))})" if new else ""
-        what = f"all that {victim} led has another leader{assumed}"
+        what = f"a new leader has replaced {victim}{assumed}"
         self.until(what, timeout, usual=cluster.reaction if new else USUAL)
 
     def agreement(self, timeout: float | None = None) -> None:
-        """Wait until all nodes agree."""
+        """Record a wait until all nodes agree on the leader."""
         self.until("all agree", timeout)
 
     def converged(self, timeout: float | None = None, names: Sequence[str] | None = None) -> None:
-        """Wait until nodes have caught up."""
+        """Record a wait until the nodes have caught up."""
         self.until(f"{', '.join(names) if names else 'every node'} has caught up", timeout)
 
     def leaders(self, timeout: float | None = None) -> None:
-        """Wait until every group has a leader; who would win is unknown."""
+        """Record a wait until every Raft group has a leader. The winners are only an assumption."""
         self._cluster.elect()
         self.until("every group has a leader", timeout)
 
     def answers(self, names: Sequence[str], timeout: float | None = None) -> None:
-        """Wait until nodes answer."""
-        self.until(f"{', '.join(names)} answers", timeout)
+        """Record a wait until the nodes respond to status requests."""
+        self.until(f"{', '.join(names)} responds", timeout)
 
     def ready(self, timeout: float | None = None) -> None:
-        """Wait until every node is ready."""
+        """Record a wait until every node is ready."""
         self.until("every node is up", timeout)

@@ -1,4 +1,4 @@
-"""What every command and `serve` share, and the way in for Python programs.
+"""The Python API for running drills. Every command, including `serve`, is built on it.
 
     from pathlib import Path
 
@@ -9,7 +9,7 @@
         result = session.drill("a-remove")
     print(result.exit_code, result.folder)
 
-This does what `raftfleet drill a-remove -i hosts.yml -e victim=leader` does.
+This is equivalent to `raftfleet drill a-remove -i hosts.yml -e victim=leader`.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
-"""What `ansible.cfg` and the variables of the environment beside it (`ANSIBLE_...`) say.
+"""Reads Ansible's settings from `ansible.cfg` and the `ANSIBLE_*` environment variables.
 
-Settings that change what a playbook does, or how its hosts are reached, are followed. For those
-that would change it and are not supported there is a notice. All others, which are about Ansible's
-internals and its output, are ignored.
+Settings that affect a playbook's behaviour or its connections are applied if raftfleet supports
+them, and cause a warning otherwise. Settings for Ansible's internals and output are ignored.
 """
 
 from __future__ import annotations
@@ -36,7 +35,7 @@ _FALSE: Final = frozenset({"0", "off", "f", "false", "n", "no"})
 
 
 class _Value(Record, frozen=True):
-    """The text of one setting, and where it was set: a line of the file, or a variable's name."""
+    """The raw text of a setting, and its source: a position in the file or a variable name."""
 
     text: str
     source: Mark | str
@@ -89,7 +88,7 @@ def _words(value: _Value) -> tuple[str, ...]:
 
 
 def _path(text: str, value: _Value) -> Path:
-    """Return a path; in a file it counts from the file's folder."""
+    """Expand a path. A relative path in ansible.cfg is resolved against that file's directory."""
     text = text.strip().replace("{{CWD}}", str(Path.cwd()))
     return value.folder / Path(os.path.expandvars(text)).expanduser()
 
@@ -100,7 +99,7 @@ def _key_file(value: _Value) -> str:
 
 def _paths(separator: str) -> Callable[[_Value], tuple[Path, ...]]:
     def read(value: _Value) -> tuple[Path, ...]:
-        return tuple(_path(one, value) for one in _text(value).split(separator) if one.strip())
+        return tuple(_path(part, value) for part in _text(value).split(separator) if part.strip())
 
     return read
 
@@ -111,7 +110,10 @@ def _connection(value: _Value) -> str:
 
 
 class _Setting(Record, frozen=True):
-    """A setting: its keys in the file (`section key`), its environment variables; the last wins."""
+    """A setting's keys in the file (`section key`), environment variables and parser.
+
+    Environment variables take precedence over the file. Within each tuple, the last entry wins.
+    """
 
     keys: tuple[str, ...]
     variables: tuple[str, ...]
@@ -136,7 +138,7 @@ _PLUGIN_FOLDERS: Final[dict[str, _Setting]] = {
     kind: _setting(f"defaults {kind}_plugins", f"ANSIBLE_{kind.upper()}_PLUGINS", _paths(":"))
     for kind in ("action", "filter", "lookup", "test")
 }
-# How hosts are reached, by the variable of the inventory that says the same.
+# Connection settings, keyed by the equivalent inventory variable.
 _CONNECTION: Final[dict[str, _Setting]] = {
     "ansible_user": _setting("defaults remote_user", "ANSIBLE_REMOTE_USER", _text),
     "ansible_port": _setting("defaults remote_port", "ANSIBLE_REMOTE_PORT", _above_0),
@@ -164,7 +166,7 @@ _CONNECTION: Final[dict[str, _Setting]] = {
     ),
 }
 _SSH_ARGUMENTS: Final = ("ansible_ssh_args", "ansible_ssh_common_args", "ansible_ssh_extra_args")
-# What `raftfleet play` hands to the engine.
+# Settings that `raftfleet play` passes to the playbook engine.
 _PLAY: Final[dict[str, _Setting]] = {
     "become": _setting("privilege_escalation become", "ANSIBLE_BECOME", _flag),
     "become_user": _setting(
@@ -185,11 +187,17 @@ _PLAY: Final[dict[str, _Setting]] = {
 }
 
 _PLUGINS: Final = "plugins of this kind are not run"
-_SUDO: Final = "sudo is called as `sudo -n`, and never given a password"
-_LOGIN: Final = "nobody logs in with a password"
-# Key in the file, variable, the value that changes nothing, and what happens instead.
+_SUDO: Final = "raftfleet always runs `sudo -n`, without a password"
+_LOGIN: Final = "SSH password authentication is not supported"
+# Unsupported settings: the key in the file, the environment variable, the value that needs no
+# warning, and what raftfleet does instead.
 _NOT_FOLLOWED: Final[tuple[tuple[str, str, str, str], ...]] = (
-    ("privilege_escalation become_method", "ANSIBLE_BECOME_METHOD", "sudo", "it is sudo"),
+    (
+        "privilege_escalation become_method",
+        "ANSIBLE_BECOME_METHOD",
+        "sudo",
+        "raftfleet always uses sudo",
+    ),
     ("privilege_escalation become_ask_pass", "ANSIBLE_BECOME_ASK_PASS", "false", _SUDO),
     ("privilege_escalation become_exe", "ANSIBLE_BECOME_EXE", "sudo", _SUDO),
     ("privilege_escalation become_flags", "ANSIBLE_BECOME_FLAGS", "-H -S -n", _SUDO),
@@ -197,48 +205,78 @@ _NOT_FOLLOWED: Final[tuple[tuple[str, str, str, str], ...]] = (
     ("defaults ask_pass", "ANSIBLE_ASK_PASS", "false", _LOGIN),
     ("defaults connection_password_file", "ANSIBLE_CONNECTION_PASSWORD_FILE", "", _LOGIN),
     (
-        *("defaults strategy", "ANSIBLE_STRATEGY", "linear"),
+        "defaults strategy",
+        "ANSIBLE_STRATEGY",
+        "linear",
         "every task runs on all hosts before the next one begins",
     ),
     (
-        *("defaults fact_caching", "ANSIBLE_CACHE_PLUGIN", "memory"),
-        "facts last as long as the run",
+        "defaults fact_caching",
+        "ANSIBLE_CACHE_PLUGIN",
+        "memory",
+        "facts are cached only for the duration of a run",
     ),
     (
-        *("defaults private_role_vars", "ANSIBLE_PRIVATE_ROLE_VARS", "false"),
-        "the whole play sees the variables of its roles",
+        "defaults private_role_vars",
+        "ANSIBLE_PRIVATE_ROLE_VARS",
+        "false",
+        "role variables are always visible to the whole play",
     ),
     (
-        *("defaults inject_facts_as_vars", "ANSIBLE_INJECT_FACT_VARS", "true"),
-        "facts are variables too",
-    ),
-    ("defaults jinja2_extensions", "ANSIBLE_JINJA2_EXTENSIONS", "", "templates have no extensions"),
-    (
-        *("defaults allow_broken_conditionals", "ANSIBLE_ALLOW_BROKEN_CONDITIONALS", "false"),
-        "a condition is true or false",
+        "defaults inject_facts_as_vars",
+        "ANSIBLE_INJECT_FACT_VARS",
+        "true",
+        "facts are always available as top-level variables",
     ),
     (
-        *("defaults error_on_missing_handler", "ANSIBLE_ERROR_ON_MISSING_HANDLER", "true"),
-        "a handler that nobody has is an error",
-    ),
-    ("defaults precedence", "ANSIBLE_PRECEDENCE", "", "variables have their usual order"),
-    (
-        *("defaults vars_plugins_enabled", "ANSIBLE_VARS_ENABLED", "host_group_vars"),
-        "group_vars and host_vars are read, and nothing else",
+        "defaults jinja2_extensions",
+        "ANSIBLE_JINJA2_EXTENSIONS",
+        "",
+        "Jinja2 extensions are not loaded",
     ),
     (
-        *("defaults playbook_vars_root", "ANSIBLE_PLAYBOOK_VARS_ROOT", "top"),
-        "group_vars and host_vars are read beside the playbook that was named",
+        "defaults allow_broken_conditionals",
+        "ANSIBLE_ALLOW_BROKEN_CONDITIONALS",
+        "false",
+        "a condition must evaluate to a boolean",
     ),
     (
-        *("inventory ignore_patterns", "ANSIBLE_INVENTORY_IGNORE_REGEX", ""),
-        "all inventory files of a folder are read",
+        "defaults error_on_missing_handler",
+        "ANSIBLE_ERROR_ON_MISSING_HANDLER",
+        "true",
+        "notifying an undefined handler is always an error",
+    ),
+    ("defaults precedence", "ANSIBLE_PRECEDENCE", "", "the default variable precedence is used"),
+    (
+        "defaults vars_plugins_enabled",
+        "ANSIBLE_VARS_ENABLED",
+        "host_group_vars",
+        "only group_vars and host_vars are read",
     ),
     (
-        *("inventory ignore_extensions", "ANSIBLE_INVENTORY_IGNORE", ""),
-        "which files of an inventory folder are left out stands in docs/ansible.md",
+        "defaults playbook_vars_root",
+        "ANSIBLE_PLAYBOOK_VARS_ROOT",
+        "top",
+        "group_vars and host_vars are read from the top-level playbook's directory",
     ),
-    ("defaults enable_task_debugger", "ANSIBLE_ENABLE_TASK_DEBUGGER", "false", "there is none"),
+    (
+        "inventory ignore_patterns",
+        "ANSIBLE_INVENTORY_IGNORE_REGEX",
+        "",
+        "all inventory files in a directory are read",
+    ),
+    (
+        "inventory ignore_extensions",
+        "ANSIBLE_INVENTORY_IGNORE",
+        "",
+        "docs/ansible.md lists the files that are skipped in an inventory directory",
+    ),
+    (
+        "defaults enable_task_debugger",
+        "ANSIBLE_ENABLE_TASK_DEBUGGER",
+        "false",
+        "raftfleet has no task debugger",
+    ),
     ("defaults vars_plugins", "ANSIBLE_VARS_PLUGINS", "", _PLUGINS),
     ("defaults inventory_plugins", "ANSIBLE_INVENTORY_PLUGINS", "", _PLUGINS),
     ("defaults connection_plugins", "ANSIBLE_CONNECTION_PLUGINS", "", _PLUGINS),
@@ -247,11 +285,13 @@ _NOT_FOLLOWED: Final[tuple[tuple[str, str, str, str], ...]] = (
 
 
 class AnsibleSettings(Record, frozen=True, kw_only=True):
-    """The settings that are followed, as far as they are set; the command line outranks them.
+    """The supported Ansible settings. Command-line options take precedence over them.
 
-    ``plugin_folders`` are those of each kind of plugin that runs through the user's Ansible.
-    ``connection`` holds connection variables for hosts that set none themselves, ``play`` what
-    `raftfleet play` hands to the engine. ``notices`` are for the user, one line each.
+    Attributes:
+        plugin_folders: The directories of plugins that run through the installed Ansible, by type.
+        connection: Default connection variables, for hosts that do not set them.
+        play: The settings that `raftfleet play` passes to the playbook engine.
+        notices: One-line warnings about settings that are ignored.
     """
 
     inventories: tuple[Path, ...] = ()
@@ -266,26 +306,26 @@ class AnsibleSettings(Record, frozen=True, kw_only=True):
     notices: tuple[str, ...] = ()
 
     def complete(self, given: Options) -> Options:
-        """Return the options of `raftfleet play`, completed from ansible.cfg; tags add up."""
-        mine = Options.named(self.play)
+        """Merge these settings into the options of `raftfleet play`. Tag lists are concatenated."""
+        configured = Options.named(self.play)
         return replace(
             given,
-            tags=(*mine.tags, *given.tags),
-            skip_tags=(*mine.skip_tags, *given.skip_tags),
-            diff=given.diff or mine.diff,
-            force_handlers=given.force_handlers or mine.force_handlers,
-            gathering=mine.gathering,
-            defaults={**mine.defaults, **given.defaults},
+            tags=(*configured.tags, *given.tags),
+            skip_tags=(*configured.skip_tags, *given.skip_tags),
+            diff=given.diff or configured.diff,
+            force_handlers=given.force_handlers or configured.force_handlers,
+            gathering=configured.gathering,
+            defaults={**configured.defaults, **given.defaults},
         )
 
 
 def ansible_settings(environment: Mapping[str, str] = os.environ) -> AnsibleSettings:
-    """Return the settings of the file that Ansible would read here, and of the environment.
+    """Read the settings from the environment and from the ansible.cfg that Ansible would use.
 
-    Raises `SourceError` and `UsageError` for a value that is not valid.
+    Raises `SourceError` or `UsageError` for an invalid value.
     """
     notices: list[str] = []
-    path = _found(environment, notices)
+    path = _find_config_file(environment, notices)
     source = _Source(path, environment)
     settings = dict(source.all(_FOLLOWED))
     home = Path(environment.get("ANSIBLE_HOME") or "~/.ansible").expanduser()
@@ -313,8 +353,8 @@ def ansible_settings(environment: Mapping[str, str] = os.environ) -> AnsibleSett
     )
 
 
-def _found(environment: Mapping[str, str], notices: list[str]) -> Path | None:
-    """Return the first file that exists: `ANSIBLE_CONFIG`, ./ansible.cfg, ~/.ansible.cfg, /etc."""
+def _find_config_file(environment: Mapping[str, str], notices: list[str]) -> Path | None:
+    """Return the first readable file of `ANSIBLE_CONFIG`, ./ansible.cfg, ~/.ansible.cfg and /etc's."""
     here, usual = Path.cwd() / _FILE, Path("~/.ansible.cfg").expanduser()
     paths = [here, usual, Path("/etc/ansible") / _FILE]
     if environment.get("ANSIBLE_CONFIG"):
@@ -324,13 +364,13 @@ def _found(environment: Mapping[str, str], notices: list[str]) -> Path | None:
             return named
         notices.append(f"ANSIBLE_CONFIG names {named}, which cannot be read")
     if here.exists() and here.parent.stat().st_mode & stat.S_IWOTH:
-        notices.append(f"{here} is not read: everybody may write into that folder")
+        notices.append(f"{here} is not read: its directory is world-writable")
         paths.remove(here)
     return next((path for path in paths if os.access(path, os.R_OK)), None)
 
 
 def _ssh_arguments(name: str, connection: dict[str, Any]) -> Iterator[str]:
-    """Remove unsupported arguments for ssh, and yield a notice for each."""
+    """Remove unsupported ssh arguments from a variable, and yield a warning for each."""
     options: list[list[str]] = []
     try:
         for word in shlex.split(connection[name]):
@@ -338,13 +378,13 @@ def _ssh_arguments(name: str, connection: dict[str, Any]) -> Iterator[str]:
                 options.append([])
             options[-1].append(word)
     except ValueError as error:
-        yield f"{name} is not followed: {error}"
+        yield f"{name} is ignored: {error}"
     kept = []
     for option in map(shlex.join, options):
         try:
             read_arguments(name.removeprefix("ansible_"), option)
         except UsageError as error:
-            yield f"not followed: {error.message}"
+            yield f"ignored: {error.message}"
         else:
             kept.append(option)
     connection[name] = " ".join(kept)
@@ -360,31 +400,31 @@ class _Source:
         self._parser = _parsed(self._text, str(path))
 
     def all(self, settings: Mapping[str, _Setting]) -> Iterator[tuple[str, Any]]:
-        """Yield name and value of each of these settings that is set."""
+        """Yield the name and parsed value of each of these settings that is set."""
         for name, setting in settings.items():
             if value := self._find(setting.keys, setting.variables):
                 yield name, setting.read(value)
 
     def notices(self) -> Iterator[str]:
-        """Yield a notice for each setting that would change something and is not supported."""
+        """Yield warnings about unsupported settings, and about comments that became part of a value."""
         for setting, variable, usual, instead in _NOT_FOLLOWED:
             value = self._find((setting,), (variable,))
             if value and _text(value).lower() not in {usual, f"ansible.builtin.{usual}"}:
                 word = setting.rpartition(" ")[2]
                 at = value.source
                 where = f"{at.file}:{at.line}: {word}" if isinstance(at, Mark) else at
-                yield f"{where} is not followed: {instead}"
+                yield f"{where} is ignored: {instead}"
         for section in self._parser.sections():
             for key, text in self._parser.items(section):
                 if comment := re.search(r"\s(#.*)", text):
                     at = self._mark(section, key)
                     yield (
                         f"{at.file}:{at.line}: {comment[1]!r} is part of the value of {key}:"
-                        " a comment has a line of its own"
+                        " put the comment on a separate line"
                     )
 
     def _find(self, keys: tuple[str, ...], variables: tuple[str, ...]) -> _Value | None:
-        """Return a value from the environment, or else from the file; an empty text counts as unset."""
+        """Return a value from the environment, or else from the file. An empty value counts as unset."""
         for variable in reversed(variables):
             if text := self._environment.get(variable):
                 return _Value(text, variable, Path.cwd())
@@ -396,7 +436,7 @@ class _Source:
         return None
 
     def _mark(self, section: str, key: str) -> Mark:
-        """Return the position of a setting: the parser does not report it."""
+        """Find the position of a setting in the file, which configparser does not report."""
         mark = Mark(str(self._path), 1, 1, self._text)
         inside = ""
         for number, line in enumerate(mark.lines, start=1):
@@ -408,23 +448,27 @@ class _Source:
 
 
 def _parsed(text: str, file: str) -> configparser.ConfigParser:
-    """Read the file as Ansible does; raise `SourceError` for a line that is no setting."""
+    """Parse the file as Ansible does. Raises `SourceError` for a syntax error."""
     import configparser  # noqa: PLC0415 - few projects need it
 
     parser = configparser.ConfigParser(inline_comment_prefixes=(";",), interpolation=None)
     try:
-        parser.read_file(io.StringIO(text, newline=None), file)  # any line ends
+        parser.read_file(io.StringIO(text, newline=None), file)  # accept all line endings
     except configparser.MissingSectionHeaderError as error:
         mark = Mark(file, error.lineno, 1, text)
         raise SourceError(
-            "a setting before any section", mark, hint="write [defaults] above"
+            "this setting is outside any section", mark, hint="add a [defaults] line above it"
         ) from None
     except (configparser.DuplicateOptionError, configparser.DuplicateSectionError) as error:
         what = getattr(error, "option", None) or f"[{error.section}]"
-        raise SourceError(f"{what} stands twice", Mark(file, error.lineno or 1, 1, text)) from None
+        raise SourceError(
+            f"{what} is defined twice", Mark(file, error.lineno or 1, 1, text)
+        ) from None
     except configparser.ParsingError as error:
         line = error.errors[0][0]
         raise SourceError(
-            "this line means nothing", Mark(file, line, 1, text), hint="write `name = value`"
+            "this line is not a valid setting",
+            Mark(file, line, 1, text),
+            hint="write `name = value`",
         ) from None
     return parser

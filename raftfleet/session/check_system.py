@@ -1,4 +1,4 @@
-"""Try a system's description on its running cluster, part by part."""
+"""Tests each section of a system description against a running cluster."""
 
 from __future__ import annotations
 
@@ -30,27 +30,28 @@ __all__ = ["check_system"]
 
 
 def check_system(session: Session, name: str) -> Iterator[Tried]:
-    """Yield what comes of each part; keys that are written for that are removed again.
+    """Test each section of a system description, and yield the results. Test keys are deleted.
 
-    Raises `UsageError` when the inventory's system is another one, or has no description, and the
-    errors of the description itself.
+    Raises `UsageError` if the inventory uses another system, or a system without a description.
+    Errors
+    in the description itself are raised too.
     """
     control = session.control()
     system = control.system
     if system.name != name:
         raise UsageError(
-            f"the inventory says that its nodes are {system.name}, not {name}",
-            hint=f"raft_system: {name} in the inventory says so, or -e raft_system={name}",
+            f"the inventory's raft_system is {system.name}, not {name}",
+            hint=f"set raft_system: {name} in the inventory, or pass -e raft_system={name}",
         )
     if not isinstance(system, Described):
         raise UsageError(
-            f"{name} has an adapter in Python, and no description that could be tried",
-            hint="docs/adding-a-system.md says how adapters are tested",
+            f"{name} is implemented as a Python adapter, so it has no description to test",
+            hint="docs/adding-a-system.md explains how to test an adapter",
         )
-    lacking = [one for one in rights_lacking(control, ()) if one.use == "ask"]
-    for one in lacking:
-        yield Tried("hosts", problem=SourceError(str(one), None, hint=one.hint))
-    if not lacking:
+    missing = [privilege for privilege in rights_lacking(control, ()) if privilege.use == "ask"]
+    for privilege in missing:
+        yield Tried("hosts", problem=SourceError(str(privilege), None, hint=privilege.hint))
+    if not missing:
         yield from _parts(system, control.cluster)
 
 
@@ -64,7 +65,7 @@ def _parts(system: Described, cluster: Cluster) -> Iterator[Tried]:
         for name in cluster.names:
             yield _log_of(system, cluster, name)
     for name in cluster.names:
-        where = cluster.data_folder(name) or "a folder that nothing tells: `data` would name it"
+        where = cluster.data_folder(name) or "an unknown directory: set `data` in the description"
         yield Tried("data", f"{name} keeps its data in {where}")
     cluster.settings.compare()
     yield from try_timing(system, cluster.settings.nodes[0])

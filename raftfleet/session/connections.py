@@ -1,4 +1,4 @@
-"""The connections of a session: opened on first use, recorded in the journal, and kept."""
+"""Manages a session's connections, which are opened on first use and then reused."""
 
 from __future__ import annotations
 
@@ -35,12 +35,12 @@ if TYPE_CHECKING:
 
 __all__ = ["Connections"]
 
-_LOOKUP = 20.0  # seconds that ssh_config may take to evaluate the options
-_AT_MOST = 600.0  # seconds; a host's own limit (ConnectTimeout, 10 by default) is shorter
+_LOOKUP = 20.0  # seconds allowed for evaluating ssh_config
+_AT_MOST = 600.0  # upper bound in seconds; a host's ConnectTimeout (default 10) is usually shorter
 
 
 class _Attempts(Record, eq=False):
-    """The attempts to connect to one host: one at a time, how many so far, how the last one failed."""
+    """Serialises the connection attempts to one host, and stores their count and last error."""
 
     lock: threading.Lock = field(default_factory=threading.Lock)
     count: int = 0
@@ -48,10 +48,11 @@ class _Attempts(Record, eq=False):
 
 
 class Connections:
-    """The transports of a run, by host name and options.
+    """The transports of a run, cached by host name and connection options.
 
-    ``defaults`` are connection variables for hosts that set none themselves. ``given`` are transports
-    that are there already, by host name.
+    ``defaults`` are connection variables for hosts that do not set them. ``given`` provides
+    existing
+    transports by host name.
     """
 
     def __init__(
@@ -74,11 +75,11 @@ class Connections:
         self._read: dict[str, tuple[Mapping[str, object], SshOptions | LocalOptions]] = {}
 
     def connect(self, host: Host, *, timeout: float = math.inf) -> Transport:
-        """Return the transport of a host, connected; raise `UnreachableError` when that fails.
+        """Return a connected transport for a host. Raises `UnreachableError` on failure.
 
-        The host's variables must be templated already. The host's own connect timeout counts, or
-        ``timeout`` (seconds) where that is shorter. Threads that need a host that does not answer
-        wait for the same attempt.
+        The host's variables must already be templated. The shorter of ``timeout`` (in seconds) and
+        the
+        host's own connect timeout applies. Concurrent callers for one host share a single attempt.
         """
         transport, options = self._get(host)
         deadline = Deadline.after(timeout, self._clock)
@@ -86,7 +87,7 @@ class Connections:
             attempts = self._attempts.setdefault(host.name, _Attempts())
         before = attempts.count
         if not attempts.lock.acquire(timeout=min(deadline.left, threading.TIMEOUT_MAX)):
-            raise UnreachableError(f"{host.name}: the connection was still being made")
+            raise UnreachableError(f"{host.name}: timed out while waiting for the connection")
         try:
             if transport not in self._connected:
                 if attempts.count != before and attempts.error is not None:
@@ -116,30 +117,36 @@ class Connections:
     def connect_all(
         self, hosts: Sequence[Host], silent_timeout: float | None = None
     ) -> dict[str, Transport]:
-        """Connect to several hosts at once; one that does not answer is recorded.
+        """Connect to hosts in parallel and return their transports, also for unreachable hosts.
 
-        A later use of it tries again, except with ``silent_timeout`` (seconds; see `ask_all`): then
-        every use fails at once.
+        A failed connection is recorded in the journal and retried on the next use. With
+        ``silent_timeout`` (in seconds, see `ask_all`) it is not retried, and every use fails
+        immediately.
         """
         named = {host.name: host for host in hosts}
-        found = {name: self._get(host)[0] for name, host in named.items()}
+        transports = {name: self._get(host)[0] for name, host in named.items()}
         timeout = math.inf if silent_timeout is None else silent_timeout
         for name, result in ask_all(
-            *(list(named), lambda name: self.connect(named[name]), found.get, self._clock),
+            list(named),
+            lambda name: self.connect(named[name]),
+            transports.get,
+            self._clock,
             timeout=timeout,
         ):
             if isinstance(result, UnreachableError) and silent_timeout is not None:
-                found[name] = UnreachableTransport(found[name], _with_address(result, named[name]))
+                transports[name] = UnreachableTransport(
+                    transports[name], _with_address(result, named[name])
+                )
             elif isinstance(result, RaftfleetError) and not isinstance(result, UnreachableError):
                 raise result
-        return found
+        return transports
 
     def unconnected(self, host: Host) -> Transport:
         """Return the transport of a host without connecting it."""
         return self._get(host)[0]
 
     def jump_hosts(self, host: Host) -> tuple[str, ...]:
-        """Return the jump hosts on the way to a connected host, the nearest to us first."""
+        """Return the jump hosts through which a host is reached, nearest to the controller first."""
         options = self._get(host)[1]
         if isinstance(options, LocalOptions):
             return ()
@@ -149,7 +156,7 @@ class Connections:
         if host.name in self._given:
             return self._given[host.name], LocalOptions()
         variables, options = self._read.get(host.name, (None, None))
-        if options is None or variables != host.variables:  # a task may have set them anew
+        if options is None or variables != host.variables:  # a task may have changed them
             options = options_from_variables(
                 host.name,
                 add_defaults(host.variables, self._defaults),
@@ -171,7 +178,7 @@ class Connections:
             self._recorder.record(HostLost(host=transport.host, reason=error.message))
             raise
         if not isinstance(options, LocalOptions):
-            # ssh_config has evaluated the options by now.
+            # The connection has already evaluated ssh_config.
             reached = resolve(transport.host, options, Deadline.after(_LOOKUP, self._clock))
             self._recorder.record(
                 HostConnected(
@@ -182,9 +189,11 @@ class Connections:
             )
 
     def close(self) -> None:
-        """Close all connections at the same time; one still being made ends by itself."""
-        connecting = {host for host, one in self._attempts.items() if one.lock.locked()}
-        transports = [one for one in self._open.values() if one.host not in connecting]
+        """Close all connections in parallel. Attempts in progress are left to end by themselves."""
+        connecting = {host for host, attempts in self._attempts.items() if attempts.lock.locked()}
+        transports = [
+            transport for transport in self._open.values() if transport.host not in connecting
+        ]
         self._open = {}
         if transports:
             with ThreadPoolExecutor(len(transports)) as pool:
@@ -192,7 +201,7 @@ class Connections:
 
 
 def _with_address(error: UnreachableError, host: Host) -> UnreachableError:
-    """Return an error that names the host's address: it may be the address that is wrong."""
+    """Add the host's address to an error, because a wrong address is a likely cause."""
     address = str(host.variables.get("ansible_host", host.name))
     if address in error.message:
         return error

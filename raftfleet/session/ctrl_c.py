@@ -1,4 +1,4 @@
-"""Ctrl-C, SIGTERM and SIGHUP: the first signal ends the run in order, the second at once."""
+"""Handles Ctrl-C, SIGTERM and SIGHUP. The first signal stops a run cleanly, the second exits."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 @contextmanager
 def signals_as_ctrl_c() -> Iterator[None]:
-    """Let all these signals raise `KeyboardInterrupt` while no run handles them, as between two runs."""
+    """Make SIGINT, SIGTERM and SIGHUP raise `KeyboardInterrupt` between the runs of a series."""
     before = {number: signal.signal(number, signal.default_int_handler) for number in _SIGNALS}
     try:
         yield
@@ -35,29 +35,30 @@ def signals_as_ctrl_c() -> Iterator[None]:
 
 
 class SignalHandler:
-    """Sets ``stop`` on SIGINT, SIGTERM or SIGHUP; everything that waits checks it.
+    """Sets the ``stop`` event on SIGINT, SIGTERM or SIGHUP. Every wait checks that event.
 
-    ``handled`` may be set to fewer signals before `arm`. ``immediately``: the run changes nothing, so
-    the first signal ends it at once. Off the main thread no signals are handled: Python has none
-    there.
+    To handle fewer signals, set ``handled`` before calling `arm`. With ``immediately``, the first
+    signal raises `KeyboardInterrupt`, which is safe for read-only runs. Python supports signal
+    handlers
+    only on the main thread, so none are installed from other threads.
     """
 
     def __init__(self, recorder: Recorder, *, immediately: bool = False) -> None:
-        self._at_once = immediately
+        self._immediately = immediately
         self.stop = threading.Event()
         self.handled: Sequence[signal.Signals] = _SIGNALS
         self._recorder = recorder
         self._before: dict[int, Any] = {}
 
     def arm(self) -> None:
-        """Handle the signals from now on."""
+        """Install the signal handlers."""
         if threading.current_thread() is not threading.main_thread():
             return
         for number in self.handled:
             self._before[number] = signal.signal(number, self._received)
 
     def disarm(self) -> None:
-        """Restore the handlers that were there before."""
+        """Restore the previous signal handlers."""
         for number, handler in self._before.items():
             signal.signal(number, handler)
         self._before.clear()
@@ -68,26 +69,26 @@ class SignalHandler:
         if self.stop.is_set():
             self._exit_now(name)
         self.stop.set()
-        if self._at_once:
+        if self._immediately:
             raise KeyboardInterrupt(name)
         drill = self._recorder.cluster_state.drill
         heals = drill is not None and drill.leaves == "running"
-        more = "; what the drill stopped is started again first" if heals else ""
-        say(f"{name}: no new actions{more} (again to leave at once)")
+        more = "; restarting the nodes that the drill stopped" if heals else ""
+        say(f"{name}: no new actions{more} (repeat to exit immediately)")
         # The handler runs on the main thread, which may hold the journal's lock right now.
         threading.Thread(target=self._recorder.wake, daemon=True).start()
 
     def _exit_now(self, name: str) -> None:
-        """End the process, and say which nodes stay stopped."""
+        """Print which nodes remain stopped or removed, and exit the process without cleanup."""
         cluster_state = self._recorder.cluster_state
         stopped = cluster_state.stopped_by_us
         down = [node for node in stopped if cluster_state.node(node).process is ProcessState.DOWN]
         rest = [node for node in stopped if node not in down]
         stays = [f"still stopped: {', '.join(down)}"] if down else []
-        stays += [f"told to stop, and may be up: {', '.join(rest)}"] if rest else []
+        stays += [f"stop requested, but possibly still up: {', '.join(rest)}"] if rest else []
         if cluster_state.removed:
             stays += [f"removed from the cluster: {', '.join(cluster_state.removed)}"]
-        say(f"{name} again: leaving at once; {'; '.join(stays) or 'nothing was left stopped'}")
+        say(f"{name} again: exiting immediately; {'; '.join(stays) or 'nothing was left stopped'}")
         if stopped or cluster_state.removed:
-            say("hint: raftfleet heal -i INVENTORY starts them")
+            say("hint: run raftfleet heal -i INVENTORY to restore them")
         os._exit(ExitCode.INTERRUPTED)

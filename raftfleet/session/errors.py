@@ -1,4 +1,4 @@
-"""Errors as events of the journal."""
+"""Converts exceptions to journal events."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ __all__ = ["all_errors", "as_event"]
 
 
 def all_errors(error: RaftfleetError) -> tuple[RaftfleetError, ...]:
-    """Return an error and those that were found with it."""
+    """Return an error together with any further errors that were collected with it."""
     return (error, *error.more) if isinstance(error, SourceError) else (error,)
 
 
 def as_event(error: Exception) -> RunError:
-    """Return an error as an event; lines of a file that is wrong are not quoted in it."""
+    """Convert an exception to a `RunError` event, without quoting the lines of an invalid file."""
     if not isinstance(error, RaftfleetError):
         return RunError(message=f"{type(error).__name__}: {error}", exit_code=ExitCode.DEFECT)
     mark = error.mark if isinstance(error, SourceError) else None

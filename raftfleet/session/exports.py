@@ -1,4 +1,4 @@
-"""Where the outcome of a run goes: metrics to files, Pushgateway, Grafana and a port, JUnit XML, HTML."""
+"""Exports a run's results: metrics, Grafana annotations, JUnit XML and HTML reports."""
 
 from __future__ import annotations
 
@@ -41,9 +41,11 @@ T = TypeVar("T")
 class Exports:
     """Exports the metrics of one run.
 
-    The options are checked, and the port is opened, before anything is done: `UsageError` when
-    that fails. What fails when the run is over is a warning and never changes its verdict.
-    ``project`` is the folder in which figures accumulate.
+    The constructor validates the options and opens the metrics port, and raises `UsageError` if
+    that
+    fails. A failure after the run only causes a warning and never changes the verdict. ``project``
+    is
+    the directory that stores the cumulative metrics.
     """
 
     def __init__(self, options: ExportOptions, project: Path) -> None:
@@ -60,7 +62,7 @@ class Exports:
             self._listener = MetricsServer(options.metrics_port, self._now)
 
     def watch(self, recorder: Recorder, clock: Clock) -> None:
-        """Serve what is recorded from now on; counters exist from the start, at 0."""
+        """Start serving live metrics, and initialise each drill's counters to 0 when it starts."""
         if recorder.folder is not None:
             recorder.subscribe(lambda event: self._on_event(event, recorder))
         if self._listener is not None:
@@ -70,7 +72,7 @@ class Exports:
             say(f"metrics: {self._listener.start().url}")
 
     def _on_event(self, event: Event, recorder: Recorder) -> None:
-        """Start the counters of a drill at 0, in a thread: a slow Pushgateway must not hold it up."""
+        """Initialise a drill's counters in a thread, so that a slow Pushgateway cannot delay the drill."""
         from raftfleet.journal.events import DrillStarted  # noqa: PLC0415
 
         if isinstance(event, DrillStarted) and (described := recorder.cluster_state.cluster):
@@ -87,12 +89,12 @@ class Exports:
             _attempt(push)
 
     def close(self) -> None:
-        """Close the port."""
+        """Close the metrics port."""
         if self._listener is not None:
             self._listener.close()
 
     def deliver(self, judgement: Judgement, journal: Journal, folder: Path) -> None:
-        """Add the run to the counters and send its figures everywhere; a failure is a warning."""
+        """Add the run to the counters and export to all destinations. Failures only cause warnings."""
         from raftfleet.metrics import run_figures, write_figures  # noqa: PLC0415 - slow
         from raftfleet.metrics.backfill import write_openmetrics  # noqa: PLC0415
         from raftfleet.metrics.run_samples import cluster_of  # noqa: PLC0415
@@ -111,19 +113,19 @@ class Exports:
             _attempt(push)
 
     def count(self, judgement: Judgement, journal: Journal) -> Figures:
-        """Add a run to the counters, once, and return all figures of its cluster."""
+        """Add a run to the counters unless it was already counted, and return the cluster's metrics."""
         from raftfleet.metrics.run_samples import cluster_of  # noqa: PLC0415 - slow
 
         return self.state(cluster_of(journal)).absorb(judgement, journal)
 
     def state(self, cluster: str) -> MetricsState:
-        """Return where the figures of a cluster accumulate."""
+        """Return the persistent store of a cluster's cumulative metrics."""
         from raftfleet.metrics import MetricsState, state_path  # noqa: PLC0415 - slow
 
         return MetricsState(state_path(self._project, cluster))
 
     def pushes(self, figures: Figures, cluster: str) -> Iterator[Callable[[], str]]:
-        """Yield a function for each destination of figures: it sends them and returns where they went."""
+        """Yield one function per destination, which sends the metrics and returns its path or URL."""
         from raftfleet.metrics.textfile import write_shared  # noqa: PLC0415 - slow
 
         directory, gateway = self._directory, self._gateway
@@ -133,7 +135,7 @@ class Exports:
             yield lambda: gateway.push(figures, cluster)
 
     def annotations(self, judgement: Judgement, journal: Journal) -> Iterator[Callable[[], str]]:
-        """Yield a function that marks the run in Grafana, if one is named, and returns where that is."""
+        """If Grafana is configured, yield a function that annotates the run and returns the URL."""
         grafana = self._grafana
         if grafana is not None:
             from raftfleet.metrics.annotations import marks  # noqa: PLC0415 - slow
@@ -152,7 +154,7 @@ def _check_textfile_dir(directory: Path | None) -> Path | None:
     why = "is not a directory" if not directory.is_dir() else "cannot be written to"
     raise UsageError(
         f"--textfile-dir {directory} {why}",
-        hint="name the directory that node_exporter reads (--collector.textfile.directory)",
+        hint="use the directory that node_exporter reads (--collector.textfile.directory)",
     )
 
 
@@ -179,19 +181,19 @@ def _has_cluster(journal: Journal) -> bool:
 
 
 def _attempt(action: Callable[[], T], what: str = "metrics") -> T | None:
-    """Do what no run may fail for: an error becomes a warning."""
+    """Call ``action`` and turn any exception into a warning, so that it cannot fail the run."""
     try:
         return action()
     except RaftfleetError as error:
         warn(f"{what}: {error}")
-    except Exception as error:  # noqa: BLE001 - the verdict stands, whatever is wrong with its figures
+    except Exception as error:  # noqa: BLE001 - an export failure must not change the verdict
         defect = f"{type(error).__name__}: {error}"
         warn(f"{what}: internal error in raftfleet: {defect}; please report it")
     return None
 
 
 def write_report(judgement: Judgement, journal: Journal, folder: Path) -> None:
-    """Write `report.html` of a run; a failure is a warning."""
+    """Write a run's `report.html`. A failure only causes a warning."""
 
     def write() -> None:
         from raftfleet.report.page import run_page  # noqa: PLC0415 - only for a run with a drill
@@ -202,7 +204,7 @@ def write_report(judgement: Judgement, journal: Journal, folder: Path) -> None:
 
 
 def write_index(runs: Path) -> None:
-    """Write `index.html` of a folder of runs; a failure is a warning."""
+    """Write the `index.html` that lists all runs in a directory. A failure only causes a warning."""
 
     def write() -> None:
         from raftfleet.report.page import all_runs_page  # noqa: PLC0415 - as above
@@ -213,7 +215,7 @@ def write_index(runs: Path) -> None:
 
 
 def write_series_page(series: Series, folder: Path) -> None:
-    """Write `report.html` of a series; a failure is a warning."""
+    """Write the `report.html` of a series of runs. A failure only causes a warning."""
 
     def write() -> None:
         from raftfleet.report.page import series_page  # noqa: PLC0415 - as above
@@ -224,14 +226,14 @@ def write_series_page(series: Series, folder: Path) -> None:
 
 
 def write_junit(journal: Journal, path: Path) -> None:
-    """Write a run as JUnit XML; raise `UsageError` when the file cannot be written."""
+    """Write a run as JUnit XML. Raises `UsageError` if the file cannot be written."""
     from raftfleet.report import junit_xml  # noqa: PLC0415 - only where it is wanted
 
     _write_xml(junit_xml(journal), path)
 
 
 def write_series_junit(series: Series, path: Path) -> None:
-    """Write a series as JUnit XML; raise `UsageError` when the file cannot be written."""
+    """Write a series of runs as JUnit XML. Raises `UsageError` if the file cannot be written."""
     from raftfleet.report.junit import series_junit_xml  # noqa: PLC0415 - as above
 
     _write_xml(series_junit_xml(series), path)

@@ -1,4 +1,4 @@
-"""Variables from the command line: `-e`."""
+"""Parses the extra variables that are given with `-e`."""
 
 from __future__ import annotations
 
@@ -26,12 +26,11 @@ _ESCAPE: Final = re.compile(
 
 
 def extra_variables(texts: Sequence[str], *, merge: bool = False) -> dict[str, Any]:
-    """Return the variables of all ``-e``, later ones winning; raise `UsageError` for a wrong one.
+    """Parse and combine the values of all ``-e`` options. Later values take precedence.
 
-    ``merge``: mappings of one name are merged.
-
-    Each is `name=value` words, whose values are texts, or YAML or JSON that starts with a bracket,
-    or `@FILE` with either of these.
+    Each value is a list of `name=value` strings, inline YAML or JSON that starts with a bracket, or
+    `@FILE` for a YAML or JSON file. With ``merge``, mappings of the same name are merged instead of
+    replaced. Raises `UsageError` for an invalid value.
     """
     combine = merged if merge else replaced
     return functools.reduce(combine, map(_variables, texts), {})
@@ -54,7 +53,7 @@ def _variables(text: str) -> dict[str, Any]:
 
 
 def _pairs(text: str) -> dict[str, str]:
-    """Read `name=value` words; a value with blanks must be in quotes, or be a template."""
+    """Parse `name=value` pairs. A value that contains spaces must be quoted or be a template."""
     pairs = {}
     end = len(text.rstrip())
     at = 0
@@ -74,8 +73,8 @@ def _pairs(text: str) -> dict[str, str]:
     return pairs
 
 
-def _escaped(found: re.Match[str]) -> str:
+def _escaped(match: re.Match[str]) -> str:
     try:
-        return found[0].encode("ascii").decode("unicode-escape")
+        return match[0].encode("ascii").decode("unicode-escape")
     except UnicodeDecodeError:
-        return found[0]
+        return match[0]

@@ -1,4 +1,4 @@
-"""The fleet that an inventory describes: its hosts with their variables, and the cluster's nodes."""
+"""Builds the hosts, variables and cluster nodes of a run from its inventory."""
 
 from __future__ import annotations
 
@@ -34,21 +34,22 @@ __all__ = ["Fleet", "check_connection", "no_nodes", "odd_variables"]
 
 
 def no_nodes(group: str, known: Iterable[str] = ()) -> UsageError:
-    """Return the error for an inventory group without hosts; ``known`` are the groups that exist."""
+    """Return the error for an empty inventory group. ``known`` lists the existing groups."""
     close = nearest(group, set(known) - {group})
     return UsageError(
         f"the inventory has no hosts in group {group!r}, so there is no cluster",
         hint=f"did you mean -e raft_group={close}?"
         if close
-        else "put the nodes' hosts into a group raft, or name theirs: -e raft_group=NAME",
+        else "add the hosts to an inventory group named raft, or select their group with -e raft_group=NAME",
     )
 
 
 class Fleet:
-    """What the inventory and `-e` say.
+    """The hosts and cluster nodes that the inventory and the `-e` variables define.
 
-    No host is touched, except to ask how nodes are set up that others deployed: ``find_setups``
-    completes the variables of these nodes. Connection variables that cannot work are refused at once; odd ones get a warning.
+    Hosts are contacted only by ``find_setups``, which discovers the configuration of externally
+    managed
+    nodes. The constructor rejects invalid connection variables and warns about ineffective ones.
     """
 
     def __init__(
@@ -66,23 +67,24 @@ class Fleet:
         self._check_connections()
 
     def read_inventory(self) -> Inventory:
-        """Read the inventory as it is now."""
+        """Load the inventory from its files, without caching."""
         return load_inventory(self._options.inventories, merge=self._options.ansible.merge)
 
     def _join_sandbox(self) -> None:
-        """Enter the network of an ordinary user's sandbox, where its hosts can be reached."""
+        """Join the network namespace of a rootless sandbox, so that its hosts are reachable."""
         variables = [host.variables for host in self.inventory.hosts.values()]
-        if any("raftfleet_sandbox" in one for one in variables):
+        if any("raftfleet_sandbox" in host_variables for host_variables in variables):
             from raftfleet.sandbox import join  # noqa: PLC0415 - only for such hosts
 
             join(variables)
 
     @property
     def group(self) -> str:
-        """The inventory group whose hosts are the cluster's nodes.
+        """The inventory group that contains the cluster's nodes.
 
-        It is ``raft_group``, or ``raft``. Where neither is there, it is the one whose hosts are those
-        that have a ``raft_system``.
+        This is the value of ``raft_group``, or else ``raft``. If neither exists, it is the group
+        that
+        contains exactly the hosts which set ``raft_system``.
         """
         given, groups = self._options.extra_vars.get("raft_group"), self.inventory.groups
         if given is not None or "raft" in groups:
@@ -101,7 +103,7 @@ class Fleet:
 
     @cached_property
     def system(self) -> System:
-        """The adapter of the product under drill, `raft_system` of the first node."""
+        """The adapter for the product under test, selected by the first node's `raft_system`."""
         from raftfleet.systems import DEFAULT  # noqa: PLC0415 - only for a cluster
 
         if not self.hosts:
@@ -109,29 +111,29 @@ class Fleet:
         first = next(iter(self.hosts.values()))
         return self.find_system(self.variables(first).get(_SYSTEM, DEFAULT))
 
-    def find_system(self, said: object) -> System:
-        """Return the adapter for what ``raft_system`` says: a name, or a description."""
+    def find_system(self, value: object) -> System:
+        """Return the adapter for a value of ``raft_system``: a name or an inline description."""
         from raftfleet.systems import system_described, system_named  # noqa: PLC0415 - as above
 
-        if isinstance(said, dict):
-            return system_described(said)
-        return system_named(str(said), self.system_folders)
+        if isinstance(value, dict):
+            return system_described(value)
+        return system_named(str(value), self.system_folders)
 
     @property
     def system_folders(self) -> tuple[Path, ...]:
-        """The folders that may hold ``systems/NAME.yml``: those of the inventories, and this one."""
-        given = [one if one.is_dir() else one.parent for one in self._options.inventories]
+        """The directories to search for ``systems/NAME.yml``: the inventories' and the current one."""
+        given = [path if path.is_dir() else path.parent for path in self._options.inventories]
         return tuple(dict.fromkeys([*given, Path()]))
 
     @cached_property
     def nodes(self) -> tuple[Node, ...]:
-        """The nodes, their settings checked."""
+        """The cluster's nodes, with validated settings."""
         if not self.hosts:
             return ()
         from raftfleet.cluster import check_api_settings, is_foreign, make_nodes  # noqa: PLC0415 - only for a cluster
 
         variables = {name: self.variables(host) for name, host in self.hosts.items()}
-        if foreign := {name: one for name, one in variables.items() if is_foreign(one)}:
+        if foreign := {name: values for name, values in variables.items() if is_foreign(values)}:
             variables |= self._find_setups(self, foreign)
         nodes = make_nodes(self.system, variables)
         self.system.check(nodes)
@@ -141,29 +143,32 @@ class Fleet:
 
     @property
     def foreign(self) -> bool:
-        """Whether others deployed nodes of the cluster."""
+        """Whether any node is externally managed, meaning that raftfleet did not deploy it."""
         from raftfleet.cluster import is_foreign  # noqa: PLC0415 - as above
 
         return any(is_foreign(node.variables) for node in self.nodes)
 
     @property
     def set_up_by_role(self) -> bool:
-        """Whether the inventory names a role that sets up nodes which raftfleet does not deploy."""
+        """Whether the inventory sets `raft_role` to a role that sets up externally managed nodes."""
         from raftfleet.cluster import is_foreign  # noqa: PLC0415 - as above
 
         every = [self.variables(host) for host in self.hosts.values()]
-        return any("raft_role" in one and is_foreign(one) for one in every)
+        return any("raft_role" in values and is_foreign(values) for values in every)
 
     def variables(self, host: Host) -> dict[str, Any]:
-        """Return a host's inventory variables and `-e`, templated, marks kept where possible.
+        """Return a host's templated variables from the inventory and from `-e`.
 
-        Connection variables of the options count where nothing else sets them.
+        Values keep their source positions where possible. The run's connection options supply
+        defaults.
         """
         scope = self._scope(host)
-        found = {name: _value(scope, name) for name in sorted({*host.variables, *self._extra_vars})}
-        if "ansible_ssh_host" in found:
-            found["ansible_host"] = found["ansible_ssh_host"]
-        return add_defaults(found, self._options.connection)
+        values = {
+            name: _value(scope, name) for name in sorted({*host.variables, *self._extra_vars})
+        }
+        if "ansible_ssh_host" in values:
+            values["ansible_host"] = values["ansible_ssh_host"]
+        return add_defaults(values, self._options.connection)
 
     def _scope(self, host: Host) -> Scope:
         known = {
@@ -175,57 +180,63 @@ class Fleet:
         return Scope((known, combine(host.variables, self._extra_vars)))
 
     def _check_connections(self) -> None:
-        """Refuse connection variables that cannot work, before anything is done.
+        """Reject invalid connection variables before the run starts, and warn about ineffective ones.
 
-        A variable whose template needs more than the inventory is checked when it is used.
+        A template that needs more than the inventory's variables is validated when it is used.
         """
-        odd: dict[str, None] = {}
+        warnings: dict[str, None] = {}
         for host in self.inventory.hosts.values():
-            odd |= dict.fromkeys(odd_variables(host.variables))
+            warnings |= dict.fromkeys(odd_variables(host.variables))
             scope = self._scope(host)
             known: dict[str, object] = {}
-            for name in (one for one in scope if one.startswith("ansible_")):
+            for name in (key for key in scope if key.startswith("ansible_")):
                 with suppress(RaftfleetError):
                     known[name] = _value(scope, name)
             known = add_defaults(known, self._options.connection)
             check_connection(host, known, PROJECT / "knownhosts")
-        for warning in odd:
+        for warning in warnings:
             warn(warning)
 
 
 def _value(scope: Scope, name: str) -> Any:
     raw = scope.raw(name)
-    described = name == _SYSTEM and isinstance(raw, dict)  # its templates see other variables
+    described = name == _SYSTEM and isinstance(
+        raw, dict
+    )  # a description's templates are rendered later
     return scope.template(raw) if has_template(raw) and not described else raw
 
 
 _SYSTEM: Final = "raft_system"
 _METHOD: Final = "ansible_become_method"
 _UNUSED: Final = {
-    "ansible_become_pass": "sudo is never given a password",
-    "ansible_become_password": "sudo is never given a password",
-    "ansible_become_exe": "it is sudo that is called",
-    "ansible_become_flags": "sudo is called as `sudo -n`",
+    "ansible_become_pass": "sudo passwords are not supported",
+    "ansible_become_password": "sudo passwords are not supported",
+    "ansible_become_exe": "raftfleet always uses sudo",
+    "ansible_become_flags": "raftfleet always runs `sudo -n`",
 }
 _KNOWN: Final = (
     *CONNECTION_VARIABLES,
-    *("ansible_become", "ansible_become_user", _METHOD),
-    *("ansible_python_interpreter", "ansible_group_priority"),
+    "ansible_become",
+    "ansible_become_user",
+    _METHOD,
+    "ansible_python_interpreter",
+    "ansible_group_priority",
 )
 _SIMILARITY: Final = 0.9
 
 
 def check_connection(host: Host, variables: Mapping[str, object], known_hosts: Path) -> None:
-    """Refuse connection variables that cannot work; neither a host nor ssh is needed for that.
+    """Validate a host's templated connection variables, without connecting or calling ssh.
 
-    ``variables`` are the host's, templated. Raises `SourceError` with the place of the one that is
-    wrong, where it has one; of a line that may hold a secret nothing is shown.
+    Raises `SourceError` if the position of the invalid variable is known, and `UsageError`
+    otherwise. A
+    line that might contain a secret is not quoted.
     """
     try:
         _check_method(host, variables)
         options_from_variables(host.name, variables, project_known_hosts=known_hosts)
     except UsageError as error:
-        wrong = [one for one in variables if error.message.startswith(f"{host.name}: {one}:")]
+        wrong = [name for name in variables if error.message.startswith(f"{host.name}: {name}:")]
         mark = mark_of(host.variables.get(wrong[0])) if wrong else None
         if mark is None:
             raise
@@ -241,7 +252,7 @@ def _check_method(host: Host, variables: Mapping[str, object]) -> None:
 
 
 def odd_variables(variables: Mapping[str, object]) -> Iterator[str]:
-    """Yield a warning for each variable that changes nothing, though it looks as if it did."""
+    """Yield a warning for each `ansible_*` variable that is unsupported or probably misspelt."""
     for name, value in variables.items():
         if not name.startswith("ansible_") or name in _KNOWN:
             continue
@@ -250,4 +261,4 @@ def odd_variables(variables: Mapping[str, object]) -> Iterator[str]:
         if name in _UNUSED:
             yield f"{name} is not used: {_UNUSED[name]}{where}"
         elif close := difflib.get_close_matches(name, _KNOWN, n=1, cutoff=_SIMILARITY):
-            yield f"{name} means nothing; did you mean {close[0]}?{where}"
+            yield f"{name} is not a known variable; did you mean {close[0]}?{where}"

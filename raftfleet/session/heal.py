@@ -1,4 +1,4 @@
-"""Undo what killed runs left behind."""
+"""Undoes the changes that killed runs left on a cluster."""
 
 from __future__ import annotations
 
@@ -28,9 +28,9 @@ __all__ = ["heal"]
 
 
 def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
-    """Release a dead run's lock, undo what it did to nodes, remove what it wrote.
+    """Release a killed run's lock, undo its faults and delete its test keys.
 
-    Each step is reported.
+    Calls ``report`` with a description of each action, and returns the exit code.
     """
     control = session.control()
     control.cluster.describe()
@@ -39,22 +39,22 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
     if dead:
         report(f"released the cluster lock of {dead}")
     left, failed = control.cluster.leftovers()
-    for one in left:
-        report(one.describe())
+    for residue in left:
+        report(residue.describe())
     control.look_at_reachable()
     before = session.recorder.cluster_state
     undo_residue(control, left, report)
     for error in failed.values():
-        say(f"not looked at: {error.message}")
+        say(f"could not be checked: {error.message}")
     codes = [error.exit_code for error in failed.values()]
     nodes = [node.identity for node in session.fleet.nodes]
-    leftover_keys = list(find_residual_keys(session.options.runs, nodes))
-    codes += [_remove_keys(control, one, report) for one in leftover_keys]
+    residual_keys = list(find_residual_keys(session.options.runs, nodes))
+    codes += [_remove_keys(control, keys, report) for keys in residual_keys]
     control.waits.disagreement()
     stuck = list(advice_for_stuck_nodes(control, before, session.options))
     for line in stuck:
         report(line)
-    if not (dead or left or failed or leftover_keys or stuck):
+    if not (dead or left or failed or residual_keys or stuck):
         report("nothing to heal")
     cluster_state = session.recorder.cluster_state
     if cluster_state.live() and len(cluster_state.leaders()) < len(cluster_state.groups):
@@ -67,24 +67,24 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
 
 
 def _remove_keys(control: Control, run: ResidualKeys, report: Callable[[str], None]) -> ExitCode:
-    """Remove the keys that a dead run wrote, unless they may have been meant to stay."""
+    """Delete the keys that a killed run wrote, unless the run might have meant to keep them."""
     if run.unclear:
         report(
-            f"left alone: keys of run {run.run} that begin with {run.prefix}, as its journal "
-            "does not say whether they were to be kept"
+            f"not removed: the keys of run {run.run} with the prefix {run.prefix}, because its "
+            "journal does not record whether keep_data was set"
         )
         return ExitCode.PASSED
     try:
         accesses = {name: access for name, (access, _) in control.accesses().items()}
         done = control.recorder.record(remove(control.system, accesses, control.cluster.clock, run))
     except AccessError as error:
-        say(f"not looked at: what run {run.run} wrote: {error}")
+        say(f"could not remove the keys of run {run.run}: {error}")
         return ExitCode.UNREACHABLE
     if done.count:
         report(f"removed {done.count} keys that run {run.run} had written")
     elif not done.left.count:
-        report(f"nothing was left of what run {run.run} had written")
+        report(f"the keys of run {run.run} were already removed")
     if done.left.count:
-        say(f"not removed: {done.left.count} more, {done.left.examples[0]} is one")
+        say(f"not removed: {done.left.count} keys remain, for example {done.left.examples[0]}")
         return ExitCode.TASK_FAILED
     return ExitCode.PASSED

@@ -1,4 +1,4 @@
-"""What a session says beside its journal: lines on standard error."""
+"""Prints messages that are not journal events to standard error."""
 
 from __future__ import annotations
 
@@ -14,5 +14,5 @@ def say(text: str) -> None:
 
 
 def warn(text: str) -> None:
-    """Say what is odd and does not stop anything."""
+    """Print a warning to standard error."""
     say(f"warning: {text}")

@@ -1,4 +1,4 @@
-"""The options of a session: what the command line's options say, as Python values."""
+"""The options of a `Session`, which correspond to the command-line options."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ if TYPE_CHECKING:
 __all__ = ["PROJECT", "ExportOptions", "RunOptions"]
 
 PROJECT = Path(".raftfleet")
-"""The folder of what lasts from run to run: known host keys, the state of metrics."""
+"""The directory for state that persists between runs: known host keys and cumulative metrics."""
 
 _FORKS = 20
 
 
 class ExportOptions(Record, frozen=True, kw_only=True):
-    """Where metrics go, beside the files in the run folder."""
+    """The destinations for metrics, in addition to the files in the run directory."""
 
     textfile_dir: Path | None = None
     push_gateway: str | None = None
@@ -38,13 +38,13 @@ class ExportOptions(Record, frozen=True, kw_only=True):
 
 @dataclass(kw_only=True)
 class RunOptions:
-    """What a session works on, and how.
+    """The inventory, variables and other settings of a run.
 
-    Where nothing is given, the project's settings and ``ansible.cfg`` count.
+    Options that are not given default to the values in ``raftfleet.toml`` and ``ansible.cfg``.
     """
 
     name: str = "session"
-    """Part of the run folder's name."""
+    """Becomes part of the run directory's name."""
     inventories: Sequence[Path] = ()
     runs: Path = Path("runs")
     extra_vars: Mapping[str, Any] = field(default_factory=dict)
@@ -53,26 +53,26 @@ class RunOptions:
     forks: int = 0
     verbose: int = 0
     play: Options = field(default_factory=Options)
-    """Further options of the engine; a mapping with their names will do."""
+    """Options for the playbook engine. A mapping of option names to values is also accepted."""
     connection: Mapping[str, Any] = field(default_factory=dict)
-    """Connection variables that count where neither the inventory nor a play says otherwise."""
+    """Default connection variables, used where neither the inventory nor a play sets them."""
     keep: bool | None = None
-    """Whether the run folder stays: by default when the inventory holds a cluster."""
+    """Whether to store a run directory. By default it is stored if the inventory has a cluster."""
     read_only: bool = False
-    """The session changes nothing, so no silent host may hold it up and a signal ends it at once."""
+    """Whether the run only reads. It then gives up on slow hosts sooner, and exits on the first signal."""
     retry: bool = True
-    """Connecting to a host that cannot be reached is retried at every use."""
+    """Whether to retry the connection to an unreachable host each time it is needed."""
     exports: ExportOptions = field(default_factory=ExportOptions)
     limits: Mapping[str, TimeLimit] = field(default_factory=dict)
-    """What drills are held to, by the names of the variables that say the same."""
+    """Time limits for drills, keyed by variable name: `max_failover` and `max_outage`."""
     junit: Path | None = None
-    """The file that gets the outcome for a CI server."""
+    """The file that receives the result as JUnit XML."""
     ansible: AnsibleSettings = field(default_factory=ansible_settings)
     transports: Mapping[str, Transport] = field(default_factory=dict)
-    """By name, how to reach hosts that are not to be connected to."""
+    """Existing transports by host name, used instead of opening connections."""
 
     def __post_init__(self) -> None:
-        """Take from the project's settings and ansible.cfg what is not given."""
+        """Fill in unset options from raftfleet.toml and ansible.cfg."""
         if isinstance(self.play, Mapping):
             self.play = Options.named(self.play)
         self.inventories = self.inventories or default_inventories(self.ansible)

@@ -1,4 +1,4 @@
-"""Reach hosts and measure them: how fast they connect and answer, and what is odd about them."""
+"""Connects to hosts and measures their latency and their readiness for drills."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ __all__ = ["hosts_of", "ping_hosts"]
 
 
 def hosts_of(session: Session, pattern: str) -> Sequence[Host]:
-    """Return the hosts of a pattern; `UsageError` with the nearest name when there are none."""
+    """Return the hosts that match a pattern. Raises `UsageError` with a suggestion if none do."""
     limit = session.options.limit
     hosts = session.inventory.select(pattern, limit)
     if hosts:
@@ -47,9 +47,9 @@ def hosts_of(session: Session, pattern: str) -> Sequence[Host]:
 def ping_hosts(
     session: Session, hosts: Sequence[Host]
 ) -> Iterator[tuple[str, Health | UnreachableError]]:
-    """Connect to hosts, ``forks`` at a time, and yield what was measured as they answer.
+    """Probe hosts, ``forks`` at a time, and yield each host's result as soon as it is available.
 
-    A host that stays silent while others answer is given up.
+    A host that still does not respond after other hosts have responded is reported as unreachable.
     """
     named = {
         host.name: dataclasses.replace(host, variables=session.fleet.variables(host))
@@ -68,12 +68,15 @@ def ping_hosts(
         foreign = is_foreign(host.variables)
         health = probe(transport, become=None if foreign else user_to_become(host.variables))
         if foreign:
-            health = _with_rights(session, host, health, transport)
+            health = _with_privileges(session, host, health, transport)
         via = session.connections.jump_hosts(host)
         return replace(health, connect=connect_seconds[name], via=via)
 
     for name, result in ask_all(
-        *(list(named), connect, measure, session.clock),
+        list(named),
+        connect,
+        measure,
+        session.clock,
         timeout=session.silent_host_timeout(list(named.values())) or math.inf,
         max_parallel=session.options.forks,
     ):
@@ -82,8 +85,8 @@ def ping_hosts(
         yield name, result
 
 
-def _with_rights(session: Session, host: Host, health: Health, transport: Transport) -> Health:
-    """Add whether sudo allows what a drill needs, on a host whose node others deployed."""
+def _with_privileges(session: Session, host: Host, health: Health, transport: Transport) -> Health:
+    """Add the privileges that are missing for an externally managed node to its host's result."""
     system, group = session.fleet.system, session.fleet.group
     try:
         variables = find_setup(system, group, host.name, dict(host.variables), transport)
@@ -91,6 +94,8 @@ def _with_rights(session: Session, host: Host, health: Health, transport: Transp
         return replace(health, become="root", become_fails=error.message)
     node = Node(identity_of(host.name, variables, host.name), PurePosixPath("/"), variables)
     missing = missing_privileges(system, group, node, transport)
-    refused = [str(one) for one in missing if one.use in {"start", "stop", "kill"}]
-    lacks = tuple(one.message for one in missing if one.use == "ask")
+    refused = [
+        str(privilege) for privilege in missing if privilege.use in {"start", "stop", "kill"}
+    ]
+    lacks = tuple(privilege.message for privilege in missing if privilege.use == "ask")
     return replace(health, become="root", become_fails="; ".join(refused), lacks=lacks)

@@ -1,4 +1,4 @@
-"""Reading playbooks with all that raftfleet adds to them: its modules, `drill:`, shipped roles."""
+"""Loads playbooks with raftfleet's modules, the `drill:` keyword and the built-in roles."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from raftfleet.modules.raft import raft_modules
 from raftfleet.playbook import load_playbook
 from raftfleet.playbook.chain import chain
 from raftfleet.playbook.syntax.check_includes import Reached
-from raftfleet.playbook.syntax.problems import ErrorCollector
+from raftfleet.playbook.syntax.problems import MAY_BE_SKIPPED, ErrorCollector
 from raftfleet.playbook.templating.other_functions import use_others
 from raftfleet.shipped import shipped
 
@@ -38,27 +38,26 @@ if TYPE_CHECKING:
 __all__ = [
     "check_syntax",
     "explain",
-    "libraries",
-    "other_modules",
-    "project_modules",
     "read_playbook",
     "read_playbooks",
+    "read_stubbed_playbook",
     "role_folders",
     "task_modules",
 ]
 
 
 def task_modules(control: Callable[[], Control]) -> Mapping[str, Module]:
-    """Return all modules by name; raise `UsageError` for one of the project's that is wrong."""
+    """Return all task modules by name. Raises `UsageError` if a custom module is invalid."""
     return chain(project_modules(), raft_modules(control), ansible_modules())
 
 
 def libraries(
     known: Collection[str], connection: Mapping[str, object], plugins: PluginFolders
 ) -> Libraries:
-    """Return what loads modules from folders of the project; ``connection`` is as in `read_playbook`.
+    """Return the loader for Ansible modules in the project's library directories.
 
-    ``known`` are the names of all other modules. Of these only Ansible's own may be replaced.
+    ``known`` contains the names of all other modules. A library can override only the reimplemented
+    Ansible modules among them. ``connection`` holds the default connection variables.
     """
     return Libraries(
         ansible_connection(PROJECT / "known_hosts", connection),
@@ -69,56 +68,61 @@ def libraries(
 
 
 def other_modules(connection: Mapping[str, object], plugins: PluginFolders) -> OtherModules:
-    """Return the modules that only Ansible has; ``connection`` is as in `read_playbook`."""
+    """Return the modules that raftfleet does not implement and runs through the installed Ansible."""
     return OtherModules(ansible_connection(PROJECT / "known_hosts", connection), plugins)
 
 
 def project_modules() -> dict[str, Module]:
-    """Return the project's own task modules."""
+    """Return the custom task modules from the directories that raftfleet.toml lists."""
 
-    def nobody() -> Control:
+    def no_cluster() -> Control:
         raise RuntimeError("only the names of these modules are used")
 
-    shipped = {*ansible_modules(), *raft_modules(nobody)}
+    shipped = {*ansible_modules(), *raft_modules(no_cluster)}
     return load_custom_modules(project_settings(Path()).modules, shipped)
 
 
 def role_folders(playbook: Path, named: Sequence[Path]) -> list[Path]:
-    """Return the folders of roles: shipped ones first for shipped playbooks, last for others."""
+    """Return the role search path. Built-in roles come first only for built-in playbooks."""
     ships = playbook.resolve().is_relative_to(shipped("playbooks").resolve())
     return [shipped("roles"), *named] if ships else [*named, shipped("roles")]
 
 
 _NO_SETTINGS: Final = AnsibleSettings()
+_ERRORS_IGNORED: Final = "this is only a warning, because the task's errors are ignored"
 
 
 def check_syntax(paths: Sequence[Path], ansible: AnsibleSettings = _NO_SETTINGS) -> None:
-    """Read and check playbooks without any inventory; raise `SourceError` for what is wrong."""
+    """Validate playbooks without an inventory. Raises `SourceError` if any is invalid."""
 
-    def nobody() -> Control:
+    def no_cluster() -> Control:
         raise UsageError("there is no cluster in a syntax check")
 
-    for playbook in read_playbooks(paths, nobody, {"drill": DrillExtension(nobody)}, ansible):
+    for playbook in read_playbooks(
+        paths, no_cluster, {"drill": DrillExtension(no_cluster)}, ansible
+    ):
         for error in playbook.lacking:
             warn(f"{error.mark}: {error.message}: {error.hint}")
 
 
 def explain(paths: Sequence[Path], ansible: AnsibleSettings) -> Iterator[tuple[str, str]]:
-    """Yield for each task of playbooks who runs it, and its module or why it cannot run."""
+    """Yield a pair for each task: how it runs, and its module name or the reason it cannot run."""
 
-    def nobody() -> Control:
-        raise UsageError("a playbook is only explained")
+    def no_cluster() -> Control:
+        raise UsageError("there is no cluster with --explain")
 
     for path in paths:
         try:
-            playbook = read_playbook(path, nobody, {"drill": DrillExtension(nobody)}, ansible)
+            playbook = read_playbook(
+                path, no_cluster, {"drill": DrillExtension(no_cluster)}, ansible
+            )
         except SourceError as error:
-            for one in (error, *error.more):
-                yield "cannot run", f"{one.mark}: {one.message}"
+            for problem in (error, *error.more):
+                yield "cannot run", f"{problem.mark}: {problem.message}"
             continue
         for use in playbook.uses:
-            if lacking := use.lacking:
-                yield "cannot run", f"{lacking.mark}: {lacking.message}: {lacking.hint}"
+            if blocker := use.lacking:
+                yield "cannot run", f"{blocker.mark}: {blocker.message}: {blocker.hint}"
             else:
                 by = "through Ansible" if getattr(use.module, "through", "") else "by raftfleet"
                 yield by, use.module.name
@@ -131,7 +135,7 @@ def read_playbooks(
     ansible: AnsibleSettings = _NO_SETTINGS,
     connection: Mapping[str, object] = MappingProxyType({}),
 ) -> list[Playbook]:
-    """Read and check playbooks; what is wrong in any of them is raised together."""
+    """Load and validate playbooks. The errors of all playbooks are raised together."""
     errors = ErrorCollector()
     playbooks: list[Playbook] = []
     for path in paths:
@@ -148,10 +152,11 @@ def read_playbook(
     ansible: AnsibleSettings = _NO_SETTINGS,
     connection: Mapping[str, object] = MappingProxyType({}),
 ) -> Playbook:
-    """Read and check a playbook; warn about what is accepted in it and has no effect.
+    """Load and validate a playbook, and print its warnings.
 
-    ``ansible`` names folders of the project's roles and modules, ``connection`` holds connection
-    variables for hosts that set none themselves.
+    ``ansible`` supplies the directories of roles and modules. ``connection`` holds the default
+    connection
+    variables for hosts that do not set them.
     """
     modules = task_modules(control)
     plugins = PluginFolders(path.absolute().parent, ansible.plugin_folders)
@@ -169,11 +174,34 @@ def read_playbook(
     for warning in playbook.warnings:
         warn(warning)
     for use in playbook.uses:
-        if use.reached and (lacking := use.lacking):
-            why = (
-                "its errors are ignored"
-                if use.reached is Reached.MAY_FAIL
-                else "a condition may skip it"
-            )
-            warn(f"{lacking.mark}: {lacking.message}; {why}")
+        if use.reached and (error := use.lacking):
+            why = _ERRORS_IGNORED if use.reached is Reached.MAY_FAIL else MAY_BE_SKIPPED
+            warn(f"{error.mark}: {error.message}; {why}")
     return playbook
+
+
+def read_stubbed_playbook(
+    path: Path,
+    control: Callable[[], Control],
+    extensions: Mapping[str, PlayExtension],
+    ansible: AnsibleSettings,
+    connection: Mapping[str, object],
+    stub: Callable[[Mapping[str, Module]], Mapping[str, Module]],
+) -> Playbook:
+    """Load a playbook for a dry run, without printing its warnings.
+
+    ``stub`` replaces all modules except the `raft_*` modules, which act only through ``control``.
+    """
+    modules = {**stub({**ansible_modules(), **project_modules()}), **raft_modules(control)}
+    plugins = PluginFolders(path.absolute().parent, ansible.plugin_folders)
+    load_library = libraries(modules, connection, plugins)
+    return load_playbook(
+        path,
+        modules=modules,
+        extensions=extensions,
+        role_paths=role_folders(path, ansible.role_paths),
+        alternatives=ALTERNATIVES,
+        load_library=lambda folder: stub(load_library(folder)),
+        module_folders=ansible.module_folders,
+        other_modules=stub(other_modules(connection, plugins)),
+    )

@@ -1,4 +1,4 @@
-"""Whether the hosts let us do what playbooks are about to do to nodes that others deployed."""
+"""Checks that the hosts have the privileges and tools that the playbooks will need."""
 
 from __future__ import annotations
 
@@ -33,17 +33,18 @@ _USES: Final = {
 
 
 def rights_lacking(control: Control, playbooks: Sequence[Playbook]) -> list[MissingPrivilege]:
-    """Return the rights that these playbooks need and hosts do not give; no command is run as root.
+    """Return the privileges that these playbooks need but the login user is missing.
 
-    Hosts that do not answer are left out: the playbook will say so.
+    The check runs no command as root. Unreachable hosts are skipped, because the playbook reports
+    them.
     """
-    if any(map(_empties_nodes, playbooks)):
-        return _never_emptied(control)
+    if any(map(_wipes_nodes, playbooks)):
+        return _refuse_wipe(control)
     uses = {"ask", "read"}
     for playbook in playbooks:
-        own = set().union(*(_USES.get(name, ()) for name in playbook.modules))
-        heals = {"start"} if own and any(play.extensions for play in playbook.plays) else set()
-        uses |= own | heals
+        needed = set().union(*(_USES.get(name, ()) for name in playbook.modules))
+        heals = {"start"} if needed and any(play.extensions for play in playbook.plays) else set()
+        uses |= needed | heals
     missing = all_missing_privileges(control, skip_unreachable=True)
     return [privilege for privilege in missing if privilege.use in uses]
 
@@ -62,16 +63,18 @@ def all_missing_privileges(
             return missing_privileges(control.system, control.cluster.name, node, transport)
         return ()
 
-    with ThreadPoolExecutor(len(nodes) or 1, "rights") as pool:
+    with ThreadPoolExecutor(len(nodes) or 1, "privileges") as pool:
         return [privilege for missing in pool.map(ask, nodes) for privilege in missing]
 
 
 def faults_lacking(
     control: Callable[[], Control], playbooks: Sequence[Playbook]
 ) -> dict[tuple[str, str], str]:
-    """Return what hosts lack for the faults of drills, by the kind of fault and the node.
+    """Return the reasons why the drills' faults cannot be injected, keyed by fault kind and node.
 
-    A host that does not answer lacks an answer. ``control`` is called if there are such faults.
+    An unreachable host gets an entry with an empty kind. ``control`` is called only if the drills
+    inject
+    such faults.
     """
     drills = [book for book in playbooks if any(play.extensions for play in book.plays)]
     if not drills:
@@ -89,12 +92,14 @@ def faults_lacking(
                 (kind.kind, node.name): kind.why_unsupported(cluster, node.name) for kind in kinds
             }
         except UnreachableError as error:
-            return {("", node.name): f"not asked what its host lacks: {error.message}"}
+            return {
+                ("", node.name): f"cannot check which faults its host supports: {error.message}"
+            }
 
     limit = cluster.limit
     nodes = [node for node in cluster.nodes if limit is None or node.name in limit]
-    with ThreadPoolExecutor(len(nodes) or 1, "lacking") as pool:
-        return {key: why for found in pool.map(ask, nodes) for key, why in found.items() if why}
+    with ThreadPoolExecutor(len(nodes) or 1, "fault-support") as pool:
+        return {key: why for reasons in pool.map(ask, nodes) for key, why in reasons.items() if why}
 
 
 def find_watchdogs(control: Control) -> dict[str, Watchdog]:
@@ -109,32 +114,35 @@ def find_watchdogs(control: Control) -> dict[str, Watchdog]:
         return {watchdog.node: watchdog for watchdog in pool.map(query, control.nodes) if watchdog}
 
 
-def by_reason(lacks: Mapping[tuple[str, str], str]) -> list[str]:
-    """Return what hosts lack, once for all that lack the same."""
+def by_reason(unsupported: Mapping[tuple[str, str], str]) -> list[str]:
+    """Return one line per reason why a fault is unsupported, with the nodes that it applies to."""
     nodes: dict[str, dict[str, None]] = {}
-    for (_, node), why in lacks.items():
+    for (_, node), why in unsupported.items():
         nodes.setdefault(why.removeprefix(f"{node}: "), {})[node] = None
     return [f"{', '.join(names)}: {why}" for why, names in nodes.items()]
 
 
-def _empties_nodes(playbook: Playbook) -> bool:
-    """Whether a playbook stops nodes to empty their data; in a drill its variables decide about that."""
+def _wipes_nodes(playbook: Playbook) -> bool:
+    """Return whether a playbook stops nodes to wipe their data.
+
+    Drills are excluded, because their variables decide whether they wipe anything.
+    """
     drills = any(play.extensions for play in playbook.plays)
     return not drills and {"raft_stop", "raft_wipe"} <= playbook.modules
 
 
-def _never_emptied(control: Control) -> list[MissingPrivilege]:
-    """Refuse it before the first node is stopped: `raft_wipe` would refuse it only after that."""
+def _refuse_wipe(control: Control) -> list[MissingPrivilege]:
+    """Refuse to wipe externally managed nodes. `raft_wipe` would refuse only after stopping them."""
     from raftfleet.cluster import MissingPrivilege, external_supervisor  # noqa: PLC0415 - as above
 
-    found = [(node, external_supervisor(control.system, node, "")) for node in control.nodes]
+    supervisors = [(node, external_supervisor(control.system, node, "")) for node in control.nodes]
     return [
         MissingPrivilege(
             node.name,
             "wipe",
-            f"others deployed {node.name} ({supervisor}), so its data is never emptied",
-            "leave out --clean: such a cluster is drilled as it is",
+            f"{node.name} is externally managed ({supervisor}), so its data is never emptied",
+            "omit --clean to run the drill with the existing data",
         )
-        for node, supervisor in found
+        for node, supervisor in supervisors
         if supervisor is not None
     ]

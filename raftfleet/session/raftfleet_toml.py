@@ -1,4 +1,4 @@
-"""The project's settings: `raftfleet.toml` in the folder where raftfleet is run."""
+"""Reads the project's settings from `raftfleet.toml` in the current directory."""
 
 from __future__ import annotations
 
@@ -27,11 +27,14 @@ _AT: Final = re.compile(r" \(at (?:line (\d+), column (\d+)|end of document)\)$"
 
 
 class Settings(Record, frozen=True, kw_only=True):
-    """The settings of a project, for all its runs; paths are relative to its folder.
+    """The settings in `raftfleet.toml`. Paths are relative to the file's directory.
 
-    ``modules`` are folders with task modules of the project's own. The others count where the command
-    line says nothing: ``inventory``, ``runs`` (where run folders are kept), and ``max_failover`` and
-    ``max_outage``, the limits for drills, where an inventory sets none either.
+    Attributes:
+        modules: Directories that contain custom task modules.
+        inventory: The default for `-i`.
+        runs: The default for `--runs`.
+        max_failover: The failover limit, if neither the command line nor the inventory sets it.
+        max_outage: The write outage limit, if neither the command line nor the inventory sets it.
     """
 
     modules: tuple[Path, ...] = ()
@@ -44,33 +47,34 @@ class Settings(Record, frozen=True, kw_only=True):
     def limits(self) -> dict[str, TimeLimit]:
         """The limits that are set, by name."""
         limits = {name: getattr(self, name) for name in LIMITS.values()}
-        return {name: one for name, one in limits.items() if one is not None}
+        return {name: value for name, value in limits.items() if value is not None}
 
 
 def default_inventories(ansible: AnsibleSettings) -> tuple[Path, ...]:
-    """Return the inventories that count without `-i`: the project's, or those of ansible.cfg."""
+    """Return the inventories to use without `-i`, from raftfleet.toml or else from ansible.cfg."""
     return project_settings(Path()).inventory or ansible.inventories
 
 
 def project_settings(folder: Path) -> Settings:
-    """Return a project's settings, the default ones where there is no file.
+    """Read `raftfleet.toml` from a directory, or return the defaults if there is no such file.
 
-    Raises `SourceError` with the place of what is wrong, and `UsageError` for a file that others
-    may write: it names code that is run.
+    Raises `SourceError` for an invalid setting. Raises `UsageError` if other users can modify the
+    file,
+    because it can specify code to run.
     """
     path = folder / SETTINGS
     if not path.exists():
         return Settings()
     text = read_text(path, str(path))
     if "\n" not in text:
-        text = text.replace("\r", "\n")  # line ends of old Macs, which TOML does not allow
+        text = text.replace("\r", "\n")  # TOML does not allow classic Mac OS line endings
     _refuse_writable_by_others(path)
     import tomllib  # noqa: PLC0415 - most projects have no such file
 
     try:
         settings = tomllib.loads(text)
     except tomllib.TOMLDecodeError as error:
-        raise _broken(error, path, text) from None
+        raise _syntax_error(error, path, text) from None
     except RecursionError:
         raise SourceError("nested too deep", mark_at(str(path), text, 0)) from None
     known = list(Settings.__struct_fields__)
@@ -89,18 +93,18 @@ def project_settings(folder: Path) -> Settings:
 
 
 def _refuse_writable_by_others(path: Path) -> None:
-    """Refuse a file that anybody but root and this user can write."""
-    for one in (path, path.absolute().parent):
-        found = one.stat()
-        writable = found.st_mode & stat.S_IWOTH and not found.st_mode & stat.S_ISVTX
-        if writable or found.st_uid not in {0, os.geteuid()}:
+    """Reject a file if it or its directory is world-writable or belongs to another non-root user."""
+    for checked in (path, path.absolute().parent):
+        status = checked.stat()
+        writable = status.st_mode & stat.S_IWOTH and not status.st_mode & stat.S_ISVTX
+        if writable or status.st_uid not in {0, os.geteuid()}:
             raise UsageError(
-                f"{path} is not used: {one} is another's, or everybody may write it",
-                hint=f"it names code that is run here: chmod o-w {one}",
+                f"{path} is not used: {checked} is world-writable or belongs to another user",
+                hint=f"the file can specify code to run; check the owner and run chmod o-w {checked}",
             )
 
 
-def _broken(error: ValueError, path: Path, text: str) -> SourceError:
+def _syntax_error(error: ValueError, path: Path, text: str) -> SourceError:
     message = str(error)
     at = _AT.search(message)
     index = len(text.rstrip())
@@ -109,17 +113,17 @@ def _broken(error: ValueError, path: Path, text: str) -> SourceError:
         index = sum(len(line) + 1 for line in before) + int(at[2]) - 1
     what, hint = _AT.sub("", message), None
     if text.startswith("```", index):
-        what, hint = "this line is Markdown's, around a block of code", "remove it"
+        what, hint = "this line is a Markdown code fence", "remove it"
     elif not text[index : index + 1].isascii():
         what, hint = (
-            f"{name_character(text[index])} cannot stand here",
-            "type it again, on an English keyboard",
+            f"{name_character(text[index])} is not allowed here",
+            "replace it with the plain ASCII character",
         )
-    return SourceError(f"this is not TOML: {what}", mark_at(str(path), text, index), hint=hint)
+    return SourceError(f"invalid TOML: {what}", mark_at(str(path), text, index), hint=hint)
 
 
 def _mark(path: Path, text: str, word: str, value: str = "") -> Mark:
-    """Return the place of a setting, or of one of its values: the parser does not report it."""
+    """Find the position of a setting or one of its values, which tomllib does not report."""
     key = re.search(rf"^\s*\[?\[?\s*[\"']?({re.escape(word)})\b", text, re.MULTILINE)
     at = key.start(1) if key else 0
     if value:
@@ -138,41 +142,45 @@ def _limit(name: str, value: object, path: Path, text: str) -> TimeLimit:
 
 def _inventory(value: object, folder: Path, path: Path, text: str) -> tuple[Path, ...]:
     named = [value] if isinstance(value, str) else value
-    if not isinstance(named, list) or not all(isinstance(one, str) and one for one in named):
+    if not isinstance(named, list) or not all(isinstance(item, str) and item for item in named):
         raise SourceError(
             "inventory must be a file or a list of files",
             _mark(path, text, "inventory"),
             hint='inventory = "hosts.yml"',
         )
-    return tuple(Path(one) if "," in one else folder / one for one in named)  # `a,b` are hosts
+    return tuple(Path(item) if "," in item else folder / item for item in named)  # `a,b`: host list
 
 
 def _runs(value: object, folder: Path, path: Path, text: str) -> Path | None:
     if value is None:
         return None
     if not isinstance(value, str) or not value:
-        raise SourceError("runs must be a folder", _mark(path, text, "runs"), hint='runs = "runs"')
+        raise SourceError(
+            "runs must be a directory", _mark(path, text, "runs"), hint='runs = "runs"'
+        )
     return folder / value
 
 
 def _folders(value: object, folder: Path, path: Path, text: str) -> tuple[Path, ...]:
     if not isinstance(value, list) or not all(isinstance(part, str) for part in value):
         raise SourceError(
-            "modules must be a list of folders",
+            "modules must be a list of directories",
             _mark(path, text, "modules"),
             hint='modules = ["modules/"]',
         )
-    found = []
+    directories = []
     for part in value:
         named = folder / str(part)
         if not _is_folder(named):
-            raise SourceError(f"there is no folder {part}", _mark(path, text, "modules", str(part)))
-        found.append(named)
-    return tuple(found)
+            raise SourceError(
+                f"there is no directory {part}", _mark(path, text, "modules", str(part))
+            )
+        directories.append(named)
+    return tuple(directories)
 
 
 def _is_folder(path: Path) -> bool:
-    """Whether there is such a folder; False for a name that no file system can hold."""
+    """Like `Path.is_dir`, but return False for a name that the file system rejects."""
     try:
         return path.is_dir()
     except OSError:

@@ -1,8 +1,8 @@
-"""A series: the same drill again and again, each time as a run of its own, and one verdict for all.
+"""Runs a series: the same drills repeated as separate runs, with one overall verdict.
 
-The folder of a series holds the folders of its runs, `series.json` with what was asked for, and
-`summary.json` and `report.html` about all of them. What they say follows from the journals of the runs,
-so a series whose controller died goes on with the next run.
+A series directory contains the run directories, `series.json` with the request, and the overall
+`summary.json` and `report.html`. The results are derived from the runs' journals, so a series can
+be resumed after raftfleet was killed.
 """
 
 from __future__ import annotations
@@ -62,9 +62,9 @@ _UNPACKED = 20
 
 
 class Request(msgspec.Struct, frozen=True, kw_only=True):
-    """What was asked for: these drills ``times`` times.
+    """The request that started a series, as stored in `series.json`: run ``drills`` ``times`` times.
 
-    ``words`` are the options that all runs of a series have in common, by name.
+    ``words`` maps option names to the values that must be the same for all runs of the series.
     """
 
     drills: str
@@ -74,17 +74,18 @@ class Request(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def begin_series(runs: Path, request: Request, clock: Clock) -> Path:
-    """Make the folder of a new series and return it."""
+    """Create the directory of a new series and return its path."""
     folder = make_run_folder(runs, f"{request.drills}-series", clock)
     write_file(folder / SERIES, msgspec.json.encode(request))
     return folder
 
 
 def continue_series(runs: Path, request: Request, begin: str = "--repeat 50") -> Path:
-    """Return the folder of the latest series of these drills, which is to go on.
+    """Find the latest series of these drills, update its request, and return its directory.
 
-    It gets the limits of the request, and its number of runs unless that is 0. Raises `UsageError` when
-    there is none, which says how to ``begin`` one, or when its runs were made with other options.
+    The series takes the limits of ``request``, and its number of runs unless that is 0. Raises
+    `UsageError` if the series used other options, or if there is no series. In that case the hint
+    suggests the options in ``begin``.
     """
     for folder in reversed(list_runs(runs)):
         before = _request(folder) if is_series(folder) else None
@@ -94,15 +95,15 @@ def continue_series(runs: Path, request: Request, begin: str = "--repeat 50") ->
             was, now = before.words.get(name, ""), request.words.get(name, "")
             if was != now:
                 raise UsageError(
-                    f"{folder.name} was made {f'with {name} {was}' if was else f'without {name}'}",
-                    hint="go on with the same options, or begin anew: without --continue",
+                    f"{folder.name} was started {f'with {name} {was}' if was else f'without {name}'}",
+                    hint="use the same options, or omit --continue to start a new series",
                 )
         again = replace(request, times=request.times or before.times)
         write_file(folder / SERIES, msgspec.json.encode(again))
         return folder
     raise UsageError(
-        f"there is no series of {request.drills} in {runs} to go on with",
-        hint=f"begin one: {begin}",
+        f"there is no series of {request.drills} in {runs} to continue",
+        hint=f"start one with {begin}",
     )
 
 
@@ -111,7 +112,11 @@ def _request(folder: Path) -> Request:
 
 
 def read_series(folder: Path, *, brief: bool = False) -> Series:
-    """Judge the runs of a series by their journals; ``brief`` keeps little of each, also of later ones."""
+    """Evaluate the runs of a series from their journals.
+
+    With ``brief``, only a summary of each run is kept in memory, also for runs that are added
+    later.
+    """
     request = _request(folder)
     runs = list_runs(folder)
     judged = in_parallel(runs, _read_run) if can_fork() else map(_read_run, runs)
@@ -122,27 +127,27 @@ def read_series(folder: Path, *, brief: bool = False) -> Series:
 
 
 def make_runs(folder: Path, series: Series, run: Callable[[Series], RunResult]) -> Iterator[Series]:
-    """Call ``run`` until there are as many runs as were asked for; yield the series after each.
+    """Call ``run`` until the series has the requested number of runs, yielding it after each run.
 
-    It is told what there is so far. The series ends early, and says why, when a run was interrupted or did
-    nothing to the cluster, because then the next would not either.
+    ``run`` receives the series so far. The series stops early and records the reason if a run was
+    interrupted, or if it failed before injecting any fault, because the next run would fail too.
     """
     _write(series, folder)
     while len(series.runs) < series.wanted:
         result = run(series)
-        assert result.judgement is not None  # noqa: S101 - a kept run is judged
+        assert result.judgement is not None  # noqa: S101 - a stored run is always evaluated
         series = _with(series, _run_or_why_not(result.journal, result.judgement))
         _write(series, folder)
         set_latest(folder)
-        _pack_the_one_before(series, folder)
-        gc.collect()  # all that a run was made with is garbage in cycles, which Python rarely looks for
+        _pack_previous_run(series, folder)
+        gc.collect()  # a finished run leaves reference cycles, and automatic collection is rare
         yield series
         if series.stopped:
             return
 
 
 def make_one_more(folder: Path, series: Series, run: Callable[[Series], RunResult]) -> Series:
-    """Make a run beyond those that were asked for, and return the series with it."""
+    """Extend a series by one run beyond the requested number, and return the updated series."""
     request = replace(_request(folder), times=len(series.runs) + 1)
     write_file(folder / SERIES, msgspec.json.encode(request))
     (series,) = make_runs(folder, replace(series, wanted=request.times), run)
@@ -155,10 +160,10 @@ def _write(series: Series, folder: Path) -> None:
     write_index(folder.parent)
 
 
-def _pack_the_one_before(series: Series, folder: Path) -> None:
-    """Keep a long series small; the latest run stays as it is, and the first that did not pass."""
+def _pack_previous_run(series: Series, folder: Path) -> None:
+    """Compress the previous run to save space, unless it is among the first that did not pass."""
     earlier = [run.judgement for run in series.runs[:-1]]
-    not_passed = sum(one.verdict is not Verdict.PASS for one in earlier)
+    not_passed = sum(judgement.verdict is not Verdict.PASS for judgement in earlier)
     if earlier and (earlier[-1].verdict is Verdict.PASS or not_passed > _UNPACKED):
         pack(folder / earlier[-1].run)
 
@@ -168,7 +173,9 @@ def _with(series: Series, run: SeriesRun | str) -> Series:
         return replace(series, stopped=run)
     before = series.runs[-1].cluster if series.runs else None
     if before and run.cluster and _unstamped(before) == _unstamped(run.cluster):
-        run = replace(run, cluster=before)  # it is much of what is kept of a run
+        run = replace(
+            run, cluster=before
+        )  # share the description, which is a large part of each run's memory
     kept = run.in_brief() if series.brief else run
     return replace(series, runs=(*series.runs, kept), stopped="")
 
@@ -180,21 +187,21 @@ def _unstamped(event: ClusterDescribed) -> ClusterDescribed:
 def _read_run(folder: Path) -> SeriesRun | str:
     try:
         journal = read_journal(folder)
-    except JournalError as error:  # its controller died before it wrote anything, for example
+    except JournalError as error:  # for example, raftfleet was killed before it wrote the journal
         return error.message
     return _run_or_why_not(journal, judge(journal))
 
 
 def _run_or_why_not(journal: Journal, judgement: Judgement) -> SeriesRun | str:
-    """Return a run of a series, or why it does not count as one."""
+    """Return the run as an entry of a series, or the reason why it does not count."""
     if journal.cut_short:
-        return "the last was cut short"
+        return "the last run was cut short"
     if journal.of(RunEnded)[-1].exit_code == ExitCode.INTERRUPTED:
         return "interrupted"
-    errors = [one.aborted for one in journal.of(DrillEnded) if one.aborted]
-    errors += [one.message for one in journal.of(RunError)]
+    errors = [event.aborted for event in journal.of(DrillEnded) if event.aborted]
+    errors += [event.message for event in journal.of(RunError)]
     if errors and not any(drill.evidence["strikes"] for drill in judgement.drills):
-        return f"the next did not begin: {errors[0]}"
+        return f"the next run did not start: {errors[0]}"
     clusters, drills = journal.of(ClusterDescribed), journal.of(DrillStarted)
     return SeriesRun(
         judgement,

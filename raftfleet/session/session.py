@@ -1,6 +1,6 @@
-"""A session: inventory, connections, journal, cluster and playbooks of one run, put together.
+"""`Session`, which assembles the inventory, connections, journal, cluster and playbooks of a run.
 
-Everything is put together here and nowhere else; each part imports only packages below its own.
+This is the only place that wires these components together.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from raftfleet.errors import (
 )
 from raftfleet.journal import Recorder, make_run_folder, set_latest, write_summary
 from raftfleet.journal.events import DrillStarted, FindingMade, RunEnded, RunStarted, VerdictGiven
-from raftfleet.playbook import Engine, FactCache, undefined, which_starts
+from raftfleet.playbook import Engine, FactCache, Options, undefined, which_starts
 from raftfleet.playbook.syntax.problems import raise_together
 from raftfleet.playbook.templating.other_functions import close_others
 from raftfleet.shipped import shipped
@@ -48,14 +48,14 @@ from .exports import Exports, write_index, write_junit, write_report
 from .fleet import Fleet, no_nodes
 from .messages import say, warn
 from .options import PROJECT
-from .playbooks import read_playbook, read_playbooks
+from .playbooks import read_playbook, read_playbooks, read_stubbed_playbook
 from .privileges import by_reason, faults_lacking, find_watchdogs, rights_lacking
 from .raftfleet_toml import project_settings
 from .shipped_drills import steps_of
 from .template_view import current_view
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.checks import Judgement
     from raftfleet.cluster import Control, MissingPrivilege, RaftView
@@ -63,7 +63,8 @@ if TYPE_CHECKING:
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Host
     from raftfleet.journal import ClusterState, Journal
-    from raftfleet.playbook import Playbook
+    from raftfleet.playbook import Playbook, PlayExtension
+    from raftfleet.playbook.module import Module
     from raftfleet.systems import Node
 
     from .fleet import Variables
@@ -73,7 +74,7 @@ if TYPE_CHECKING:
 __all__ = ["RunResult", "Session", "without_secrets"]
 
 _STORE_PERIOD = 0.5
-"""Seconds between two looks at the store beside a cluster. Its hosts need not tell every change: only its leader matters."""
+"""Seconds between status polls of the DCS. Only its leader matters, so this can be coarse."""
 _PACKAGES = ("raftfleet", "fabric", "paramiko", "jinja2", "msgspec", "pyyaml")
 _SECRET = re.compile(
     r"(passw|secret|token|credential|private_key|api_key).*", re.IGNORECASE | re.DOTALL
@@ -85,8 +86,8 @@ _LOGIN = re.compile(r"(^|//|=)[^\s/@:=]+:[^\s/@]+@")
 class RunResult:
     """The result of a run.
 
-    ``judgement`` holds the verdict of every drill; it is None for a run without any drill that keeps
-    no run folder. ``folder`` is the run folder, if one is kept.
+    ``judgement`` holds the verdict of every drill. It is None if the run had no drill and no run
+    directory. ``folder`` is the run directory, or None if the run was not stored.
     """
 
     exit_code: ExitCode
@@ -96,9 +97,9 @@ class RunResult:
 
 
 class Session:
-    """One run, as a context manager: it begins the journal, and closes all that was opened.
+    """A context manager for one run. It opens the journal on entry and closes all connections on exit.
 
-    `drill` or `run` can be called once: each run has a journal and a run folder of its own.
+    Call `drill` or `run` only once, because each run has its own journal and run directory.
     """
 
     def __init__(self, options: RunOptions) -> None:
@@ -129,7 +130,7 @@ class Session:
 
     @property
     def run_name(self) -> str:
-        """What the run is called: the name of its folder, if it has one."""
+        """The name of the run directory, or the name from the options if the run is not stored."""
         return self.folder.name if self.folder else self.options.name
 
     def __enter__(self) -> Self:
@@ -151,8 +152,8 @@ class Session:
 
     def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         if isinstance(error, RaftfleetError):
-            for one in all_errors(error):
-                self.recorder.record(as_event(one))
+            for problem in all_errors(error):
+                self.recorder.record(as_event(problem))
             self.recorder.record(RunEnded(exit_code=error.exit_code, reason=error.message))
         self.signals.disarm()
         for control in {self.__dict__.get(name) for name in ("_control", "_store", "_neighbour")}:
@@ -164,30 +165,31 @@ class Session:
         self.exports.close()
         self.recorder.close()
         for defect in self.recorder.broken:
-            what = f"a view of the run ended early: {type(defect).__name__}: {defect}"
-            say(f"internal error in raftfleet: {what}; the run itself went on")
+            what = f"the live output stopped early: {type(defect).__name__}: {defect}"
+            say(f"internal error in raftfleet: {what}; the run itself was not affected")
         if self.options.junit is not None:
             write_junit(self.recorder.journal(), self.options.junit)
 
     # --- running playbooks and drills ----------------------------------------------------------
 
     def drill(self, *names: str, rounds: int | None = None, clean: bool = False) -> RunResult:
-        """Run drills by name, as `raftfleet drill` does, and judge them."""
+        """Run drills by name, as `raftfleet drill` does, and return the evaluated result."""
         steps = steps_of(names, rounds, clean=clean, given=self.options.extra_vars)
         return self.run(self.prepare(steps))
 
     def prepare(
         self, steps: Sequence[Step], *, installs: bool = False
     ) -> list[tuple[Step, Playbook]]:
-        """Read and check the playbooks of all steps before the first is run.
+        """Load and validate the playbooks of all steps, so that errors appear before anything runs.
 
-        The settings of all nodes are checked too, where a playbook acts on the cluster, and with
-        ``installs``, or for the drill `upgrade`, the binary that is to be installed.
+        If a playbook acts on the cluster, the nodes' settings are validated too. With ``installs``,
+        and for
+        the `upgrade` drill, so is the binary that will be installed.
         """
         playbooks = self.load_all([step.path for step in steps])
         raise_together([error for playbook in playbooks for error in playbook.lacking])
         nodes = self.fleet.nodes if any(map(_acts_on_cluster, playbooks)) else ()
-        if any(map(_is_shipped, playbooks)) and not self.fleet.hosts:  # else no play would fail
+        if any(map(_is_shipped, playbooks)) and not self.fleet.hosts:  # or it would pass vacuously
             raise no_nodes(self.fleet.group, self.inventory.groups)
         installs = installs or any(
             step.path == shipped("playbooks", "upgrade.yml") for step in steps
@@ -200,18 +202,22 @@ class Session:
     def run(
         self, prepared: Sequence[tuple[Step, Playbook]], *, remember: bool = False
     ) -> RunResult:
-        """Run playbooks one after another, up to the first that could not do its work, and judge.
+        """Run prepared playbooks in sequence until one fails, and return the evaluated result.
 
-        ``remember``: facts and added hosts last from one playbook to the next.
+        With ``remember``, facts and hosts from `add_host` carry over from one playbook to the next.
         """
         if self._codes:
-            raise UsageError("this session has run already", hint="open another: each is one run")
+            raise UsageError(
+                "this session has already run", hint="create a new Session for each run"
+            )
         memory = FactCache() if remember else None
         playbooks = [playbook for _, playbook in prepared]
         keeps_drills = self.folder is not None and any(map(_is_drill, playbooks))
         if keeps_drills:
             check_free_space(self.options.runs)
-        if missing := [one for one in self.rights_lacking(playbooks) if one.use != "read"]:
+        if missing := [
+            privilege for privilege in self.rights_lacking(playbooks) if privilege.use != "read"
+        ]:
             raise TaskError("\n".join(map(str, missing)), hint=missing[0].hint)
         if self.folder is not None and keeps_drills:
             set_latest(self.folder)
@@ -228,13 +234,13 @@ class Session:
         return self._finish()
 
     def rights_lacking(self, playbooks: Sequence[Playbook]) -> list[MissingPrivilege]:
-        """Return what playbooks need to do as root, to nodes that others deployed, and may not."""
+        """Return the privileges that the playbooks need on externally managed nodes but do not have."""
         if any(map(_acts_on_cluster, playbooks)) and self.fleet.foreign:
             return rights_lacking(self.control(), playbooks)
         return []
 
     def faults_lacking(self, playbooks: Sequence[Playbook]) -> Mapping[tuple[str, str], str]:
-        """Return what hosts lack for the faults of drills; see `rights.faults_lacking`."""
+        """Return the reasons why the drills' faults cannot be injected, keyed by fault kind and node."""
         return faults_lacking(self.control, playbooks)
 
     def check_watchdogs(self, playbooks: Sequence[Playbook]) -> list[str]:
@@ -252,9 +258,9 @@ class Session:
         ]
 
     def check_failover(self, playbooks: Sequence[Playbook]) -> ClusterState | None:
-        """Raise `TaskError` if drills would strike a cluster that says it would not fail over.
+        """Raise `TaskError` if the drills inject faults and the cluster reports that it cannot fail over.
 
-        Return what its nodes say, None where there was no need to ask them.
+        Returns the observed cluster state, or None if the check does not apply.
         """
         drills = list(filter(_is_drill, playbooks))
         if not (drills and self.fleet.system.says_when_stuck):
@@ -270,7 +276,7 @@ class Session:
         return self.recorder.cluster_state
 
     def refusals(self) -> list[RaftfleetError]:
-        """Return what the nodes would refuse a drill, such as a login."""
+        """Return the errors with which the nodes would reject a drill's requests, such as a failed login."""
         from raftfleet.cluster import refusals  # noqa: PLC0415 - only for a cluster
 
         control = self.control()
@@ -284,7 +290,7 @@ class Session:
         first: bool,
         memory: FactCache | None,
     ) -> ExitCode:
-        """Run a playbook and return its own exit code; only the ``first`` starts at a task."""
+        """Run one playbook and return its exit code. `--start-at-task` applies only to the ``first``."""
         options = self.options
         play = msgspec.structs.replace(
             options.play,
@@ -317,11 +323,11 @@ class Session:
         return code
 
     def _keywords(self) -> dict[str, Any]:
-        """Return the keywords that hold for all plays that do not set them."""
+        """Return the default play keywords, for plays that do not set them."""
         names = {"connection": "ansible_connection", "remote_user": "ansible_user"}
         connection = self.options.connection
-        said = {key: connection[name] for key, name in names.items() if name in connection}
-        return {**said, **self.options.play.defaults}
+        keywords = {key: connection[name] for key, name in names.items() if name in connection}
+        return {**keywords, **self.options.play.defaults}
 
     def _run_engine(self, engine: Engine) -> ExitCode:
         try:
@@ -339,7 +345,7 @@ class Session:
         return result.exit_code
 
     def _ask_person(self, question: str, *, echo: bool) -> str | None:
-        """Ask the person at the terminal, where there is one."""
+        """Prompt the user on the terminal, or return None if there is no terminal."""
         from raftfleet.modules.prompt import PromptOptions, ask, has_terminal  # noqa: PLC0415 - only for who asks
 
         if not has_terminal():
@@ -348,21 +354,21 @@ class Session:
         return ask(question, waiting, echo=echo)
 
     def _raft_variable(self) -> object:
-        """Return what templates see as ``raft``: one picture, frozen for a task.
+        """Return the template variable ``raft``, a snapshot of the cluster state for one task.
 
-        Without a cluster it is a variable that nobody defines.
+        The variable is undefined if the inventory has no cluster.
         """
         try:
             return current_view(self.control()).variables()
         except UsageError as error:
             return undefined(error)
 
-    # --- judging -------------------------------------------------------------------------------
+    # --- evaluation ----------------------------------------------------------------------------
 
     def _finish(self) -> RunResult:
-        """Judge what was recorded and write it down.
+        """Evaluate the journal, and write the summary, report and metrics of a stored run.
 
-        A run without a run folder and without a drill left nothing to judge.
+        A run that has no drill and no run directory is not evaluated.
         """
         journal = self.recorder.journal()
         judgement = None
@@ -409,20 +415,20 @@ class Session:
             self.recorder.record(VerdictGiven(drill=drill.drill, verdict=str(drill.verdict)))
 
     def export(self, judgement: Judgement) -> None:
-        """Export the metrics of what was recorded; a failure never fails the run."""
+        """Export the metrics of a stored run. A failure only causes a warning."""
         if self.folder is not None:
             self.exports.deliver(judgement, self.recorder.journal(), self.folder)
 
     # --- the cluster ---------------------------------------------------------------------------
 
     def control(self) -> Control:
-        """Return the controls of the inventory's cluster; `UsageError` when it has no node."""
+        """Return the `Control` for the inventory's cluster. Raises `UsageError` if it has no nodes."""
         with self._cluster_lock:
             return self._control
 
     @property
     def nodes_as_started(self) -> tuple[Node, ...]:
-        """The nodes with the settings that they run with, as far as they were asked."""
+        """The nodes with their running configuration if it was queried, or else as in the inventory."""
         asked = "_control" in self.__dict__
         return self._control.cluster.settings.nodes if asked else self.fleet.nodes
 
@@ -439,9 +445,9 @@ class Session:
         return control
 
     def _control_of(self, fleet: Fleet, recorder: Recorder, period: float = 0.0) -> Control:
-        """Return the controls of a fleet's cluster, which keep their events in this journal.
+        """Connect to a fleet's nodes and return a `Control` that records its events in ``recorder``.
 
-        ``period`` is how many seconds lie between two looks at a node, where that is not the usual.
+        ``period`` is the status poll interval in seconds, or 0 for the default.
         """
         from raftfleet.cluster import Cluster, Control, Holder  # noqa: PLC0415 - only for a cluster
         from raftfleet.cluster.watch.observer import PERIOD  # noqa: PLC0415
@@ -451,7 +457,12 @@ class Session:
         hosts = [replace(fleet.hosts[node.name], variables=node.variables) for node in fleet.nodes]
         transports = self.connections.connect_all(hosts, self.silent_host_timeout(hosts))
         cluster = Cluster(
-            *(fleet.group, fleet.system, fleet.nodes, transports, recorder, self.clock),
+            fleet.group,
+            fleet.system,
+            fleet.nodes,
+            transports,
+            recorder,
+            self.clock,
             holder=Holder.ourselves(f"run {self.run_name}", self.clock.wall()),
             period=period or PERIOD,
         )
@@ -459,15 +470,15 @@ class Session:
 
     @cached_property
     def _store(self) -> Control:
-        """The controls of the store beside the cluster: the group `store`, or `store_group`.
+        """The `Control` for the cluster's DCS, the inventory group named by `store_group` or `store`.
 
-        It is a cluster of its own, so its events are in no journal that is judged.
+        The DCS is a separate cluster, so its events are not part of this run's journal or verdict.
         """
         group = self._store_group
         if group not in self.inventory.groups:
             raise UsageError(
-                f"the inventory has no group {group!r}, so the store of {self.fleet.group} is not known",
-                hint="put the hosts of the store into a group store, or name theirs: store_group",
+                f"the inventory has no group {group!r}, so the DCS of {self.fleet.group} is unknown",
+                hint="add the DCS hosts to an inventory group named store, or set store_group to their group",
             )
         return self._related_cluster(group)
 
@@ -477,7 +488,7 @@ class Session:
 
     @cached_property
     def _neighbour(self) -> Control | None:
-        """The controls of the cluster's DCS or, in a drill of the DCS, of the cluster that uses it."""
+        """The `Control` for the cluster's DCS or, in a drill of the DCS, for the cluster that uses it."""
         if self.fleet.group == self._store_group:
             return self._related_cluster("raft") if "raft" in self.inventory.groups else None
         return self._store if self._store_group in self.inventory.groups else None
@@ -490,37 +501,37 @@ class Session:
         return control
 
     def _find_setups(self, fleet: Fleet, variables: Variables) -> Variables:
-        """Ask the hosts how their nodes are set up; what the inventory says counts more."""
+        """Discover the nodes' configuration on their hosts. Inventory variables take precedence."""
         from raftfleet.cluster import find_setup  # noqa: PLC0415 - only for a cluster
 
-        hosts = [replace(fleet.hosts[name], variables=one) for name, one in variables.items()]
+        hosts = [replace(fleet.hosts[name], variables=values) for name, values in variables.items()]
         transports = self.connections.connect_all(hosts, self.silent_host_timeout(hosts))
 
         def ask(name: str) -> dict[str, Any]:
             try:
                 return find_setup(
-                    *(fleet.system, fleet.group, name, variables[name], transports[name])
+                    fleet.system, fleet.group, name, variables[name], transports[name]
                 )
-            except UnreachableError:  # whoever needs the node will say so
+            except UnreachableError:  # reported later, when the node is needed
                 return variables[name]
 
         with ThreadPoolExecutor(len(variables), "setup") as pool:
             return dict(zip(variables, pool.map(ask, variables), strict=True))
 
     def silent_host_timeout(self, hosts: Sequence[Host]) -> float | None:
-        """Return how many seconds to wait for a host that is silent while others answer.
+        """Return how many seconds to wait for an unresponsive host after other hosts have responded.
 
-        None for a session that retries a host at every use.
+        Returns None if this session retries an unreachable host on every use.
         """
         if not self.options.read_only:
             return None if self.options.retry else math.inf
         variables = [add_defaults(host.variables, self.options.connection) for host in hosts]
         names = ("ansible_timeout", "ansible_ssh_timeout")
-        timeouts = [one.get(name) for one in variables for name in names]
+        timeouts = [values.get(name) for values in variables for name in names]
         return max([SILENT_HOST_TIMEOUT, *(float(str(seconds)) for seconds in timeouts if seconds)])
 
     def limited_nodes(self) -> tuple[str, ...] | None:
-        """Return the nodes that `--limit` leaves; None without it."""
+        """Return the names of the nodes that `--limit` selects, or None if there is no limit."""
         if self.options.limit is None:
             return None
         chosen = {host.name for host in self.inventory.select("all", self.options.limit)}
@@ -529,14 +540,14 @@ class Session:
     # --- reading playbooks ---------------------------------------------------------------------
 
     def load(self, path: Path) -> Playbook:
-        """Read and check a playbook."""
+        """Load and validate a playbook."""
         options = self.options
         return read_playbook(
             path, self.control, self._extensions, options.ansible, options.connection
         )
 
     def load_all(self, paths: Sequence[Path]) -> list[Playbook]:
-        """Read and check playbooks; what is wrong in any of them is raised together."""
+        """Load and validate playbooks. The errors of all playbooks are raised together."""
         options = self.options
         playbooks = read_playbooks(
             paths, self.control, self._extensions, options.ansible, options.connection
@@ -544,8 +555,32 @@ class Session:
         self.check_variables(options.extra_vars, playbooks)
         return playbooks
 
+    def load_stubbed(
+        self,
+        path: Path,
+        control: Callable[[], Control],
+        extensions: Mapping[str, PlayExtension],
+        stub: Callable[[Mapping[str, Module]], Mapping[str, Module]],
+    ) -> Playbook:
+        """Load a playbook for a dry run, with ``stub`` replacing the modules that act on hosts."""
+        options = self.options
+        return read_stubbed_playbook(
+            path, control, extensions, options.ansible, options.connection, stub
+        )
+
+    def dry_run_options(self, extra_vars: Mapping[str, Any], raft: Callable[[], object]) -> Options:
+        """Return the engine options for a dry run. ``raft`` provides the template variable `raft`."""
+        options = self.options
+        return Options(
+            extra_vars={**options.extra_vars, **extra_vars},
+            limit=options.limit,
+            merge=options.ansible.merge,
+            providers={"raft": raft},
+            inventory_file=options.inventories[0],
+        )
+
     def check_variables(self, given: Mapping[str, Any], playbooks: Sequence[Playbook]) -> None:
-        """Refuse or warn about misspelt variables, if the playbooks act on the cluster."""
+        """Reject or warn about misspelt variable names, if the playbooks act on the cluster."""
         if not any(map(_acts_on_cluster, playbooks)):
             return
         folders = [*self.options.ansible.role_paths, *project_settings(Path()).modules]
@@ -572,23 +607,28 @@ class Session:
         return {"drill": DrillExtension(self.control, *self.limits, self._foresee)}
 
     def _foresee(self, view: RaftView) -> None:
-        """Stop a drill before its first write if one of its faults would be refused, or all skipped."""
-        from raftfleet.cluster.watchdogs import HostResetError  # noqa: PLC0415 - only for drills
-        from raftfleet.plan.dry_run_cluster import foretells  # noqa: PLC0415 - only for drills
+        """Dry-run the current drill before its first write, to fail early.
 
-        from .dry_run import dry_run  # noqa: PLC0415 - as above
+        Raises the error if a safety check would refuse one of its faults. Marks the drill
+        inconclusive if
+        all of its faults would be skipped.
+        """
+        from raftfleet.cluster.watchdogs import HostResetError  # noqa: PLC0415 - only for drills
+        from raftfleet.plan.dry_run import dry_run  # noqa: PLC0415 - as above
+        from raftfleet.plan.dry_run_cluster import foretells  # noqa: PLC0415 - only for drills
 
         if self._playing is None:
             return
         step, playbook = self._playing
-        predictable = foretells(
-            playbook.modules - {"import_tasks"}
-        )  # imported tasks are listed too
+        # The tasks of `import_tasks` are already included in `modules`.
+        predictable = foretells(playbook.modules - {"import_tasks"})
         if not (predictable or (self.watchdogs and _is_shipped(playbook))):
             return
-        # Earlier playbooks of this run may have provided what the hosts lacked.
-        lacks = self.faults_lacking([playbook]) if self._lacks and predictable else {}
-        (plan,) = dry_run(self, [step], view, lacks, self.recorder.cluster_state, supervised=True)
+        # Check again, because an earlier playbook of this run may have installed the missing tools.
+        unsupported = self.faults_lacking([playbook]) if self._lacks and predictable else {}
+        (plan,) = dry_run(
+            self, [step], view, unsupported, self.recorder.cluster_state, supervised=True
+        )
         if plan.refused and (predictable or isinstance(plan.refused, HostResetError)):
             raise plan.refused
         if predictable and plan.skipped and not any(action.harm for action in plan.actions):
@@ -597,7 +637,7 @@ class Session:
 
     @cached_property
     def limits(self) -> tuple[Mapping[str, TimeLimit], Mapping[str, TimeLimit]]:
-        """The limits of the options, and those of the project, for where nobody else states any."""
+        """The time limits from the command line, and the fallback limits from raftfleet.toml."""
         extra_vars = self.options.extra_vars
         stated = {
             n: limit(extra_vars[n], f"-e {n}={extra_vars[n]}")
@@ -616,10 +656,13 @@ def _is_drill(playbook: Playbook) -> bool:
 
 
 def _acts_on_cluster(playbook: Playbook) -> bool:
-    """Whether a playbook drills, or has a task of the cluster's; a group may be called raft anyway."""
+    """Return whether a playbook is a drill or uses a `raft_*` module.
+
+    An inventory group named `raft` does not prove that, because unrelated playbooks can use it.
+    """
     return _is_drill(playbook) or any(name.startswith("raft_") for name in playbook.modules)
 
 
 def without_secrets(argv: Sequence[str]) -> tuple[str, ...]:
-    """Return a command line as it may be recorded: words that may hold a secret are cut short."""
+    """Return a command line with possible secrets masked, so that it is safe to record."""
     return tuple(_LOGIN.sub(r"\1***@", _SECRET.sub(r"\1***", word)) for word in argv)

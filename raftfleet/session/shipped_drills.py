@@ -1,4 +1,4 @@
-"""The drills that ship with raftfleet, by name, and the order in which a full run takes them."""
+"""Looks up the built-in drills by name, and turns drill names into a sequence of playbooks."""
 
 from __future__ import annotations
 
@@ -24,20 +24,20 @@ _DECLARES = re.compile(r"^  drill:", re.MULTILINE)
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """A playbook to run, with extra variables of its own."""
+    """A playbook to run, with extra variables that apply only to this playbook."""
 
     path: Path
     extra_vars: Mapping[str, Any] = field(default_factory=dict)
 
 
 def drills() -> dict[str, str]:
-    """Return every drill that ships, with the line that says what it does."""
-    found = {}
+    """Return the one-line description of every built-in drill, by name."""
+    descriptions = {}
     for path in sorted(shipped("playbooks").glob("*.yml")):
         text = path.read_text(encoding="utf-8")
         if _DECLARES.search(text):
-            found[path.stem] = _summary(text)
-    return found
+            descriptions[path.stem] = _summary(text)
+    return descriptions
 
 
 def _summary(playbook: str) -> str:
@@ -47,7 +47,10 @@ def _summary(playbook: str) -> str:
 
 
 def playbook_of(name: str) -> Path:
-    """Return the playbook of a drill by name, or by its path; `UsageError` with the nearest name."""
+    """Return the playbook for a drill name or a YAML path.
+
+    Raises `UsageError` with the closest name if there is no such drill.
+    """
     path = Path(name)
     if path.suffix in {".yml", ".yaml"}:
         return path
@@ -63,7 +66,10 @@ def playbook_of(name: str) -> Path:
 
 
 def full_run(rounds: int | None = None) -> list[Step]:
-    """Return the whole set in its traditional order A B D E C F; C leaves all down, so F starts them."""
+    """Return the steps of `drill full`: the drills A, B, D, E, C and F.
+
+    Drill C leaves the cluster down, so the nodes are started again before F.
+    """
     more = {} if rounds is None else {"rounds": rounds}
     return [
         Step(playbook_of("a-remove"), {"victim": "follower"}),
@@ -84,23 +90,25 @@ def steps_of(
     clean: bool,
     given: Mapping[str, Any] = MappingProxyType({}),
 ) -> list[Step]:
-    """Return what to run for these names; ``clean``: starting with empty data.
+    """Return the steps for a list of drill names. With ``clean``, the nodes' data is wiped first.
 
-    ``given`` are the variables of `-e`: with ``then`` an upgrade has another drill half-way.
+    ``given`` holds the `-e` variables. If ``then`` names a drill, the `upgrade` drill runs it
+    halfway
+    through, while the cluster has mixed versions.
     """
     more = {} if rounds is None else {"rounds": rounds}
-    found: list[Step] = []
+    steps: list[Step] = []
     if clean:
-        found = [Step(shipped("playbooks", one)) for one in ("clean.yml", "start.yml")]
+        steps = [Step(shipped("playbooks", playbook)) for playbook in ("clean.yml", "start.yml")]
     elif FULL in names:
-        found = [Step(shipped("playbooks", "start.yml"))]
+        steps = [Step(shipped("playbooks", "start.yml"))]
     for name in names:
         if name == UPGRADE and given.get("then"):
-            found += [
+            steps += [
                 Step(playbook_of(name), {"part": "first"}),
                 Step(playbook_of(str(given["then"])), more),
                 Step(playbook_of(name), {"part": "rest"}),
             ]
         else:
-            found += full_run(rounds) if name == FULL else [Step(playbook_of(name), more)]
-    return found
+            steps += full_run(rounds) if name == FULL else [Step(playbook_of(name), more)]
+    return steps

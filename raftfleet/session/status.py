@@ -1,4 +1,4 @@
-"""Look at a cluster once: every node's own view, who holds the lock, what dead runs left."""
+"""Collects a cluster's status: each node's state, the lock holder and the residue of killed runs."""
 
 from __future__ import annotations
 
@@ -26,10 +26,11 @@ __all__ = ["ClusterStatus", "advice_for_stuck_nodes", "look_at_cluster"]
 
 
 class ClusterStatus(Record, frozen=True):
-    """What one look showed.
+    """The result of querying a cluster once.
 
-    ``cluster_state`` is None when no node answered. ``errors`` are those of nodes that could not be asked,
-    ``notes`` lines about the lock, dead runs and nodes that need help.
+    ``cluster_state`` is None if no node responded. ``errors`` explains why nodes could not be
+    queried.
+    ``notes`` contains lines about the cluster lock, killed runs and nodes that need attention.
     """
 
     cluster_state: ClusterState | None
@@ -39,7 +40,7 @@ class ClusterStatus(Record, frozen=True):
 
 
 def look_at_cluster(session: Session) -> ClusterStatus:
-    """Ask every node and host once."""
+    """Query every node and host once, and return the cluster's status."""
     control = session.control()
     control.cluster.describe()
     silent = control.look_at_reachable()
@@ -49,10 +50,13 @@ def look_at_cluster(session: Session) -> ClusterStatus:
     names = control.cluster.names
     notes = []
     if len(before.nodes_in_state(ProcessState.DOWN)) == len(names):
-        notes.append(f"no node is up: {_command('up', session.options)} starts them")
+        notes.append(f"no node is up: start them with {_command('up', session.options)}")
     else:
         notes += failover_obstacles(session.recorder.cluster_state)
-    notes += [*_leftovers(control), *advice_for_stuck_nodes(control, before, session.options)]
+    notes += [
+        *_lock_and_residue(control),
+        *advice_for_stuck_nodes(control, before, session.options),
+    ]
     answered = len(silent) < len(names) and len(before.nodes_in_state(ProcessState.DOWN)) < len(
         names
     )
@@ -67,32 +71,36 @@ def look_at_cluster(session: Session) -> ClusterStatus:
 def advice_for_stuck_nodes(
     control: Control, before: ClusterState, options: RunOptions
 ) -> Iterator[str]:
-    """Yield what to do about nodes that have stopped applying what the others have."""
+    """Yield restart advice for each replica that lags and has stopped applying entries."""
     for name in stalled_replicas(before, control.recorder.cluster_state, control.cluster.names):
-        restart = " && ".join(_command(one, options, "--limit", name) for one in ("down", "up"))
-        yield f"{name} lags and applies nothing more; a restart may help: {restart}"
+        restart = " && ".join(
+            _command(action, options, "--limit", name) for action in ("down", "up")
+        )
+        yield f"{name} lags and has stopped applying entries; a restart may help: {restart}"
 
 
 def _command(name: str, options: RunOptions, *more: str) -> str:
-    """Return a command line of ours for this cluster."""
+    """Return a raftfleet command line that uses this run's inventories."""
     inventories = [word for path in options.inventories for word in ("-i", str(path))]
     return shlex.join(["raftfleet", name, *inventories, *more])
 
 
-def _leftovers(control: Control) -> Iterator[str]:
-    """Yield who holds the cluster lock, and what dead runs left stopped."""
+def _lock_and_residue(control: Control) -> Iterator[str]:
+    """Yield the holder of the cluster lock, and the changes that killed runs did not undo."""
     lock = control.cluster.lock
     seen = lock.look().values() if lock else ()
     holders = {
-        one.token: one.describe() for one in seen if isinstance(one, LockStatus) and one.token
+        status.token: status.describe()
+        for status in seen
+        if isinstance(status, LockStatus) and status.token
     }
     yield from (f"cluster lock: {holder}" for holder in holders.values())
-    for one in control.cluster.leftovers()[0]:
-        down = control.recorder.cluster_state.node(one.node).process is ProcessState.DOWN
+    for residue in control.cluster.leftovers()[0]:
+        down = control.recorder.cluster_state.node(residue.node).process is ProcessState.DOWN
         now = "raftfleet heal starts it" if down else "it is up again"
-        if one.fault:
+        if residue.fault:
             now = "raftfleet heal undoes it"
-        if one.removed:
-            back = control.members.state(one.node) is MemberState.VOTER
-            now = "it is a voter again" if back else "raftfleet heal puts it back"
-        yield f"{one.describe()} ({now})"
+        if residue.removed:
+            back = control.members.state(residue.node) is MemberState.VOTER
+            now = "it is a voter again" if back else "raftfleet heal adds it again"
+        yield f"{residue.describe()} ({now})"

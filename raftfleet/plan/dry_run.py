@@ -1,0 +1,256 @@
+"""Runs a drill's playbook against an in-memory model of the cluster, without changing any host."""
+
+from __future__ import annotations
+
+from functools import cache, partial
+from typing import TYPE_CHECKING, Any, Protocol, cast
+
+from raftfleet.cluster import supervisor_of, timing_unsaid
+from raftfleet.cluster.supervision import is_supervised
+from raftfleet.errors import ExitCode, TaskError, worst
+from raftfleet.journal.events import Event, TaskResult, TaskStarted
+from raftfleet.modules.raft.check import check_cluster
+from raftfleet.playbook import Engine, Options
+from raftfleet.playbook.engine.transports import NoTransport
+from raftfleet.record import Record
+
+from .dry_run_cluster import (
+    DryRunCluster,
+    DryRunExtension,
+    DryRunModules,
+    PlanStep,
+    fresh_view,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from pathlib import Path
+
+    from raftfleet.clock import SystemClock
+    from raftfleet.cluster import Control, RaftView
+    from raftfleet.cluster.watchdogs import Watchdog
+    from raftfleet.drills.time_limits import TimeLimit
+    from raftfleet.inventory import Inventory
+    from raftfleet.journal import ClusterState
+    from raftfleet.playbook import Playbook, PlayExtension
+    from raftfleet.playbook.module import Module
+    from raftfleet.systems.protocol import Node, System
+    from raftfleet.transport.protocol import Transport
+
+
+__all__ = ["DryRun", "ask_timing", "dry_run", "look_first"]
+
+
+class Step(Protocol):
+    """A playbook with its extra variables, such as a `raftfleet.session.Step`."""
+
+    @property
+    def path(self) -> Path: ...
+
+    @property
+    def extra_vars(self) -> Mapping[str, Any]: ...
+
+
+class Fleet(Protocol):
+    """The part of a session's `Fleet` that a dry run uses."""
+
+    @property
+    def system(self) -> System: ...
+
+    @property
+    def nodes(self) -> Sequence[Node]: ...
+
+    @property
+    def foreign(self) -> bool: ...
+
+
+class Session(Protocol):
+    """The part of `raftfleet.session.Session` that a dry run uses."""
+
+    inventory: Inventory
+    clock: SystemClock
+
+    @property
+    def fleet(self) -> Fleet: ...
+
+    @property
+    def limits(self) -> tuple[Mapping[str, TimeLimit], Mapping[str, TimeLimit]]: ...
+
+    @property
+    def nodes_as_started(self) -> Sequence[Node]: ...
+
+    @property
+    def watchdogs(self) -> Mapping[str, Watchdog]: ...
+
+    def control(self) -> Control: ...
+
+    def limited_nodes(self) -> tuple[str, ...] | None: ...
+
+    def load_stubbed(
+        self,
+        path: Path,
+        control: Callable[[], Control],
+        extensions: Mapping[str, PlayExtension],
+        stub: Callable[[Mapping[str, Module]], Mapping[str, Module]],
+    ) -> Playbook: ...
+
+    def dry_run_options(
+        self, extra_vars: Mapping[str, Any], raft: Callable[[], object]
+    ) -> Options: ...
+
+
+class DryRun(Record, frozen=True):
+    """The predicted steps and outcome of one playbook.
+
+    Attributes:
+        failures: The messages of the tasks that would fail.
+        skipped: The reason for each task that would be skipped as unsupported, by task name.
+        refused: The first fault that the quorum guard or the watchdog check would refuse.
+        one_way: The reason why an upgrade could not be rolled back.
+        given_up: The reasons why the drill would be inconclusive.
+        side_effects: What the nodes' supervisors, such as systemd, would do in response.
+        hashing: Whether and how the nodes' data would be hashed. Empty if the product cannot do it.
+    """
+
+    step: Step
+    actions: Sequence[PlanStep]
+    failures: Sequence[str]
+    exit_code: ExitCode
+    skipped: Mapping[str, str] = {}
+    refused: TaskError | None = None
+    one_way: str = ""
+    given_up: Sequence[str] = ()
+    side_effects: Sequence[str] = ()
+    hashing: str = ""
+
+
+def look_first(session: Session, report: Callable[[str], None]) -> tuple[RaftView, list[ExitCode]]:
+    """Query every node, and ``report`` its state and anything that would block a drill.
+
+    Returns the observed cluster state and an exit code for each problem.
+    """
+    codes = []
+    control = session.control()
+    for text in control.cluster.settings.compare():
+        report(f"warning: {text}")
+    control.cluster.describe()
+    view = control.look()
+    for node in view.nodes:
+        state = "down" if node in view.down else f"up, leads {', '.join(view.led_by(node)) or '-'}"
+        report(f"observed: {node}: {state}")
+    trouble = control.waits.disagreement()
+    if trouble:
+        report(f"no steady state: {trouble}")
+        codes.append(ExitCode.INCONCLUSIVE)
+    try:
+        if not session.fleet.foreign:
+            check_cluster(control)
+    except TaskError as error:
+        report(f"blocker: {error}")
+        codes.append(ExitCode.TASK_FAILED)
+    return view, codes
+
+
+def ask_timing(session: Session) -> str:
+    """Query the nodes for their election timing if the inventory does not specify it.
+
+    Returns a hint on how to specify the timing if it is still unknown, and an empty string
+    otherwise.
+    """
+    if not timing_unsaid(session.fleet.system, session.fleet.nodes[0]):
+        return ""
+    settings = session.control().cluster.settings
+    settings.compare_running()
+    return settings.timing_unsaid
+
+
+def dry_run(
+    session: Session,
+    steps: Sequence[Step],
+    view: RaftView | None = None,
+    lacks: Mapping[tuple[str, str], str] | None = None,
+    seen: ClusterState | None = None,
+    *,
+    supervised: bool = False,
+) -> Iterator[DryRun]:
+    """Dry-run playbooks in sequence, and yield the prediction for each. Nothing is changed.
+
+    ``view`` is the initial cluster state. By default all nodes are up and the first node leads
+    every
+    Raft group. ``lacks`` is the result of `Session.unsupported_faults`, and ``seen`` is the nodes'
+    observed
+    status, if available. Hosts are queried only with ``supervised``, for their supervisors'
+    settings.
+    """
+    system, nodes = session.fleet.system, session.nodes_as_started
+    view = view or fresh_view(system, nodes)
+    cluster = DryRunCluster(system, nodes, view, session.limited_nodes(), lacks, seen)
+    cluster.watchdogs = session.watchdogs
+    if supervised and any(is_supervised(supervisor_of(system, node, "")) for node in nodes):
+        _add_supervision(cluster, session.control())
+    for step in steps:
+        yield _dry_run_step(session, step, cluster)
+
+
+def _add_supervision(cluster: DryRunCluster, control: Control) -> None:
+    """Give a dry run the supervisors' settings. The related cluster is queried only on demand."""
+
+    @cache
+    def neighbour() -> DryRunCluster | None:
+        other = control.dependent_nodes.neighbour()
+        if other is None:
+            return None
+        system, nodes = other.cluster.system, other.cluster.nodes
+        planned = DryRunCluster(system, nodes, fresh_view(system, nodes))
+        planned.supervision.nodes = other.cluster.supervision()
+        planned.supervision.neighbour = lambda: cluster
+        return planned
+
+    cluster.supervision.nodes = control.cluster.supervision()
+    cluster.supervision.neighbour = neighbour
+
+
+def _dry_run_step(session: Session, step: Step, cluster: DryRunCluster) -> DryRun:
+    before = len(cluster.steps)
+    failures: list[str] = []
+    names: dict[int, str] = {}
+    skipped: dict[str, str] = {}
+    cluster.given_up, cluster.refused, cluster.upgrades.one_way = [], None, ""
+
+    def record(event: Event) -> None:
+        if isinstance(event, TaskStarted):
+            names[event.task] = event.name
+        elif isinstance(event, TaskResult) and event.status == "skipped":
+            why = str(event.result.get("msg", ""))
+            if any(given.endswith(f": {why}") for given in cluster.given_up):
+                skipped[names[event.task]] = why
+        elif isinstance(event, TaskResult) and event.status == "failed" and not event.ignored:
+            failures.append(str(event.result.get("msg", "")))
+
+    control = cast("Control", cluster)
+    extensions = {"drill": DryRunExtension(cluster, *session.limits)}
+    stub = partial(DryRunModules, cluster=cluster)
+    engine = Engine(
+        session.load_stubbed(step.path, lambda: control, extensions, stub),
+        session.inventory,
+        session.dry_run_options(step.extra_vars, cluster.variables),
+        transports=lambda host, **_: cast("Transport", NoTransport(host.name)),
+        record=record,
+        clock=session.clock,
+        extensions=extensions,
+    )
+    code = engine.run().exit_code
+    if cluster.given_up:
+        code = worst([code, ExitCode.INCONCLUSIVE])
+    return DryRun(
+        step=step,
+        actions=cluster.steps[before:],
+        failures=failures,
+        exit_code=code,
+        skipped=skipped,
+        refused=cluster.refused if failures else None,
+        one_way=cluster.upgrades.one_way,
+        given_up=cluster.given_up,
+        side_effects=cluster.supervision.take_effects(),
+        hashing=cluster.hashing,
+    )
