@@ -167,7 +167,7 @@ def series_options(options: RunOptions) -> dict[str, str]:
 
 
 def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) -> int:
-    from raftfleet.plan.dry_run import ask_timing, dry_run, look_first
+    from raftfleet.plan.dry_run import dry_run, inspect_cluster, query_timing
     from raftfleet.session import Session
     from raftfleet.session.privileges import by_reason
 
@@ -183,7 +183,7 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
         playbooks = [playbook for _, playbook in session.prepare(steps)]
         view, codes, seen = None, [ExitCode.PASSED], None
         if rehearse:
-            view, codes = look_first(session, say)
+            view, codes = inspect_cluster(session, say)
         try:
             seen = session.check_failover(playbooks)
         except TaskError as error:
@@ -193,13 +193,13 @@ def _show_plan(options: RunOptions, steps: Sequence[Step], *, rehearse: bool) ->
             if seen and all(session.control().view.leaders.values()):
                 view = session.control().view
             say(_initial_state(session, view))
-            if unknown_timing := ask_timing(session):
+            if unknown_timing := query_timing(session):
                 say(f"warning: {unknown_timing}")
         codes += _report_privileges(session, playbooks, say)
         for refusal in session.refusals() if rehearse or session.fleet.foreign else ():
             say(f"blocker: {refusal}")
             codes.append(refusal.exit_code)
-        unavailable = session.faults_lacking(playbooks)
+        unavailable = session.unsupported_faults(playbooks)
         for why in [*by_reason(unavailable), *session.check_watchdogs(playbooks)]:
             say(f"warning: {why}")
         codes += _disk_full(options.runs, say)
@@ -214,7 +214,7 @@ def _report_privileges(
     session: Session, playbooks: Sequence[Playbook], say: Callable[[str], None]
 ) -> Iterator[ExitCode]:
     """Report each privilege that is missing on the hosts, and yield an exit code for it."""
-    missing = session.rights_lacking(playbooks)
+    missing = session.privileges_missing_for(playbooks)
     for privilege in missing:
         reading = privilege.use == "read"
         say(f"{'warning' if reading else 'blocker'}: {privilege}")

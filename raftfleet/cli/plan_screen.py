@@ -6,14 +6,14 @@ import math
 from itertools import groupby
 from typing import TYPE_CHECKING
 
-from raftfleet.plan.impact import outlook
+from raftfleet.plan.impact import impact_of
 from raftfleet.report.text import aligned, cells, one_line, shortened
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from raftfleet.plan.dry_run import DryRun
-    from raftfleet.plan.impact import Harm, Outlook
+    from raftfleet.plan.impact import Impact, PlannedFault
 
 __all__ = ["step_table", "summary_lines"]
 
@@ -26,7 +26,7 @@ def summary_lines(plans: Sequence[DryRun], above: Sequence[str] = ()) -> Iterato
 
     ``above`` contains the lines that were already printed, which reduce the available height.
     """
-    impacts = [outlook(plan.actions) for plan in plans]
+    impacts = [impact_of(plan.actions) for plan in plans]
     rows = [list(_impact_rows(impact.harms)) for impact in impacts]
     failures = [line for plan in plans for line in _caveats(plan)]
     by_host = any("by its host" in harm.undo for impact in impacts for harm in impact.harms)
@@ -56,7 +56,7 @@ def _title(plan: DryRun) -> str:
     return f"PLAN [{plan.step.path.stem}] {variables}".rstrip()
 
 
-def _length(impact: Outlook) -> str:
+def _length(impact: Impact) -> str:
     if not impact.harms:
         outage = "nothing is stopped or broken"
     elif math.isinf(impact.outage):
@@ -72,7 +72,7 @@ def _time(seconds: float) -> str:
     return f"{seconds:.0f} s" if seconds < 90 else f"{seconds / 60:.0f} min"
 
 
-def _impact_rows(harms: Sequence[Harm]) -> Iterator[tuple[str, str, str, str]]:
+def _impact_rows(harms: Sequence[PlannedFault]) -> Iterator[tuple[str, str, str, str]]:
     """Yield rows of time, nodes, fault and undo. Consecutive identical faults share a row."""
     for what, several in groupby(harms, key=lambda harm: harm.what.partition(" from ")[0]):
         same = list(several)
@@ -82,7 +82,7 @@ def _impact_rows(harms: Sequence[Harm]) -> Iterator[tuple[str, str, str, str]]:
         yield f"after {_time(first.after)}", nodes, times, _undo(same)
 
 
-def _undo(same: Sequence[Harm]) -> str:
+def _undo(same: Sequence[PlannedFault]) -> str:
     lasting = [harm.until - harm.after for harm in same if harm.until is not None]
     if len(lasting) < len(same):
         return same[0].undo.removeprefix("none: it ").partition(", or ")[0]

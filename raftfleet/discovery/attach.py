@@ -21,7 +21,7 @@ from raftfleet.session.session import Session
 from raftfleet.transport import add_defaults, destination
 
 from .cluster import find_cluster
-from .coordinator import FoundStore, find_store, with_watchers
+from .coordinator import FoundCoordinator, find_coordinator, with_watchers
 from .inventory_file import inventory_text
 
 if TYPE_CHECKING:
@@ -57,7 +57,7 @@ class Attached(Record, frozen=True):
     options: str
     missing: tuple[MissingPrivilege, ...]
     refused: tuple[RaftfleetError, ...]
-    store: FoundStore
+    store: FoundCoordinator
 
 
 def attach(
@@ -82,11 +82,13 @@ def attach(
         ]
         group = _free_group(session.inventory, options)
         cluster = find_cluster(session, hosts, group)
-        store = find_store(session, cluster)
+        store = find_coordinator(session, cluster)
         if store.cluster:
             cluster = with_watchers(cluster, store.cluster)
             login = {k: v for k, v in options.extra_vars.items() if k.startswith("ansible_")}
-            store = FoundStore(_with_variables(login, given, store.cluster, session.inventory))
+            store = FoundCoordinator(
+                _with_variables(login, given, store.cluster, session.inventory)
+            )
         cluster = _with_variables(options.extra_vars, given, cluster, session.inventory)
         missing = tuple(
             privilege

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Access
     from raftfleet.transport import Transport
 
-__all__ = ["FoundCluster", "FoundNode", "asked", "check_one_cluster", "find_cluster"]
+__all__ = ["FoundCluster", "FoundNode", "check_one_cluster", "find_cluster", "query_node"]
 
 _STATUS_TIMEOUT: Final = 5.0
 Item = TypeVar("Item")
@@ -233,7 +233,7 @@ def found_node(
         str(supervisor_of(system, node, group)),
     )
     try:
-        return asked(system, member)
+        return query_node(system, member)
     except (AccessError, RaftfleetError) as error:
         silent = replace(_with_settings(system, member), silence=str(error))
     if "api_via" in setup:
@@ -242,11 +242,11 @@ def found_node(
     through = {"api_via": "ssh"}
     with suppress(AccessError, RaftfleetError):
         node = dataclasses.replace(node, variables={**node.variables, **through})
-        return asked(system, replace(member, added={**member.added, **through}, node=node))
+        return query_node(system, replace(member, added={**member.added, **through}, node=node))
     return silent
 
 
-def asked(system: System, member: FoundNode) -> FoundNode:
+def query_node(system: System, member: FoundNode) -> FoundNode:
     """Query a node for its voters, version and settings, and return a copy that includes them."""
     access = access_to(member.node, system.ports(member.node), member.transport)
     try:

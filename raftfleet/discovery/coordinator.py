@@ -16,7 +16,7 @@ from raftfleet.systems import system_names
 from raftfleet.systems.protocol import AccessError
 from raftfleet.transport import CONNECTION_VARIABLES
 
-from .cluster import asked, find_cluster
+from .cluster import find_cluster, query_node
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -25,39 +25,39 @@ if TYPE_CHECKING:
 
     from .cluster import FoundCluster, FoundNode
 
-__all__ = ["STORE", "FoundStore", "find_store", "with_watchers"]
+__all__ = ["STORE", "FoundCoordinator", "find_coordinator", "with_watchers"]
 
 STORE: Final = "store"
 """The default name of the coordinator's inventory group."""
 _TIMEOUT: Final = 5.0
 
 
-class FoundStore(Record, frozen=True):
+class FoundCoordinator(Record, frozen=True):
     """The discovered coordinator ``cluster``, or one line of ``advice`` if it could not be added."""
 
     cluster: FoundCluster | None = None
     advice: str = ""
 
 
-def find_store(session: Session, cluster: FoundCluster) -> FoundStore:
+def find_coordinator(session: Session, cluster: FoundCluster) -> FoundCoordinator:
     """Discover a cluster's coordinator.
 
     The result is empty if the nodes elect their own leader, or if the inventory has a `store`
     group.
     """
     if not cluster.system.choosers or STORE in session.inventory.groups:
-        return FoundStore()
+        return FoundCoordinator()
     chosen_by = cluster.system.votes(cluster.nodes[0].node).chosen_by
     what = "DCS" if chosen_by is Chooser.STORE else "coordinator"
     system, addresses = _chosen_on(cluster)
     if not addresses:
-        return FoundStore(
+        return FoundCoordinator(
             advice=f"no node reported the address of its {what}. To inject faults into it too, "
             f"add its hosts as the inventory group `{STORE}` and set their raft_system"
         )
     where = f"{system} on {', '.join(addresses)}"
     if system not in system_names(session.fleet.system_folders):
-        return FoundStore(
+        return FoundCoordinator(
             advice=f"the leader is chosen by {where}: drills can partition nodes from it, but cannot stop it"
         )
     hosts = [_host(session, cluster, address, system) for address in addresses]
@@ -65,10 +65,10 @@ def find_store(session: Session, cluster: FoundCluster) -> FoundStore:
     suffix = f"-{system}" if taken & {host.name for host in hosts} else ""
     try:
         coordinator = find_cluster(session, hosts, STORE, named=suffix)
-        return FoundStore(_with_connections(session, coordinator, cluster.nodes[0].host))
+        return FoundCoordinator(_with_connections(session, coordinator, cluster.nodes[0].host))
     except RaftfleetError as error:
         why = error.message.partition("\n")[0]
-        return FoundStore(
+        return FoundCoordinator(
             advice=f"add {where} as the inventory group `{STORE}` with raft_system: {system} to inject faults into it too. Its discovery failed: {why}"
         )
 
@@ -126,7 +126,7 @@ def with_watchers(cluster: FoundCluster, store: FoundCluster) -> FoundCluster:
         node = dataclasses.replace(member.node, variables={**member.node.variables, **known})
         member = replace(member, added={**member.added, **known}, node=node)
         with suppress(AccessError, RaftfleetError):  # the Sentinels report the failover timing
-            return asked(cluster.system, member)
+            return query_node(cluster.system, member)
         return member
 
     return replace(cluster, nodes=tuple(map(with_addresses, cluster.nodes)))

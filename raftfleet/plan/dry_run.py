@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from raftfleet.transport.protocol import Transport
 
 
-__all__ = ["DryRun", "ask_timing", "dry_run", "look_first"]
+__all__ = ["DryRun", "dry_run", "inspect_cluster", "query_timing"]
 
 
 class Step(Protocol):
@@ -124,7 +124,9 @@ class DryRun(Record, frozen=True):
     hashing: str = ""
 
 
-def look_first(session: Session, report: Callable[[str], None]) -> tuple[RaftView, list[ExitCode]]:
+def inspect_cluster(
+    session: Session, report: Callable[[str], None]
+) -> tuple[RaftView, list[ExitCode]]:
     """Query every node, and ``report`` its state and anything that would block a drill.
 
     Returns the observed cluster state and an exit code for each problem.
@@ -151,7 +153,7 @@ def look_first(session: Session, report: Callable[[str], None]) -> tuple[RaftVie
     return view, codes
 
 
-def ask_timing(session: Session) -> str:
+def query_timing(session: Session) -> str:
     """Query the nodes for their election timing if the inventory does not specify it.
 
     Returns a hint on how to specify the timing if it is still unknown, and an empty string
@@ -168,7 +170,7 @@ def dry_run(
     session: Session,
     steps: Sequence[Step],
     view: RaftView | None = None,
-    lacks: Mapping[tuple[str, str], str] | None = None,
+    unsupported: Mapping[tuple[str, str], str] | None = None,
     seen: ClusterState | None = None,
     *,
     supervised: bool = False,
@@ -177,14 +179,14 @@ def dry_run(
 
     ``view`` is the initial cluster state. By default all nodes are up and the first node leads
     every
-    Raft group. ``lacks`` is the result of `Session.unsupported_faults`, and ``seen`` is the nodes'
+    Raft group. ``unsupported`` is the result of `Session.unsupported_faults`, and ``seen`` is the nodes'
     observed
     status, if available. Hosts are queried only with ``supervised``, for their supervisors'
     settings.
     """
     system, nodes = session.fleet.system, session.nodes_as_started
     view = view or fresh_view(system, nodes)
-    cluster = DryRunCluster(system, nodes, view, session.limited_nodes(), lacks, seen)
+    cluster = DryRunCluster(system, nodes, view, session.limited_nodes(), unsupported, seen)
     cluster.watchdogs = session.watchdogs
     if supervised and any(is_supervised(supervisor_of(system, node, "")) for node in nodes):
         _add_supervision(cluster, session.control())

@@ -27,7 +27,7 @@ from raftfleet.record import Record
 from raftfleet.systems import needed
 from raftfleet.workload.verification import REQUEST_TIMEOUT, Verification
 
-from .predicted_state import healthy, imagined
+from .predicted_state import healthy, predict_state
 from .supervision import DryRunSupervision
 from .triggers import DryRunTriggers
 from .upgrades import DryRunUpgrades
@@ -53,8 +53,8 @@ __all__ = [
     "DryRunExtension",
     "DryRunModules",
     "PlanStep",
-    "foretells",
     "fresh_view",
+    "is_predictable",
 ]
 
 
@@ -89,7 +89,7 @@ class PlanStep(Record, frozen=True):
         usual: The typical duration.
         harm: A short name for the fault that the step injects, or empty if there is none.
         outage: How long clients may have to wait for a new leader.
-        mends: Whether the step restores the node.
+        restores: Whether the step restores the node.
     """
 
     host: str
@@ -100,7 +100,7 @@ class PlanStep(Record, frozen=True):
     usual: float = 0.0
     harm: str = ""
     outage: float = 0.0
-    mends: bool = False
+    restores: bool = False
 
 
 def fresh_view(system: System, nodes: Sequence[Node]) -> RaftView:
@@ -123,7 +123,7 @@ class DryRunCluster:
         view: The predicted cluster state, which each step updates. The optional argument ``seen``
             adds the status that the real nodes reported.
         limit: The nodes that tasks are allowed to change, or None for all.
-        lacks: The reasons why faults cannot be injected, keyed by fault kind and node.
+        unsupported: The reasons why faults cannot be injected, keyed by fault kind and node.
         refused: The first fault that a safety check would refuse.
         given_up: The reasons why the drill would be inconclusive regardless of its later steps.
     """
@@ -134,7 +134,7 @@ class DryRunCluster:
         nodes: Sequence[Node],
         view: RaftView,
         limit: tuple[str, ...] | None = None,
-        lacks: Mapping[tuple[str, str], str] | None = None,
+        unsupported: Mapping[tuple[str, str], str] | None = None,
         seen: ClusterState | None = None,
     ) -> None:
         self.system = system
@@ -144,7 +144,7 @@ class DryRunCluster:
         self.hashing = ""
         self._verification = Verification()
         self.limit = limit
-        self.lacks = lacks or {}
+        self.unsupported = unsupported or {}
         self.watchdogs: Mapping[str, Watchdog] = {}
         self.given_up: list[str] = []
         self.refused: TaskError | None = None
@@ -287,7 +287,7 @@ class DryRunCluster:
 
     def require_quorum(self, nodes: Sequence[str]) -> None:
         """Like `check_quorum`, but also outside a guarded drill."""
-        check_fault_allowed(imagined(self._seen, self.view, self._voters), nodes)
+        check_fault_allowed(predict_state(self._seen, self.view, self._voters), nodes)
 
     @contextmanager
     def _noting_refusal(self) -> Iterator[None]:
@@ -360,7 +360,7 @@ class DryRunCluster:
 
     def lacking(self, plan: FaultPlan) -> str:
         """Return the known reasons why the target hosts do not support this fault."""
-        reasons = [self.lacks.get((plan.kind, node), "") for node in plan.targets]
+        reasons = [self.unsupported.get((plan.kind, node), "") for node in plan.targets]
         return "; ".join(filter(None, reasons))
 
     def inject(self, plan: FaultPlan) -> bool:
@@ -385,7 +385,7 @@ class DryRunCluster:
         """Record undoing a fault on these nodes."""
         for name in set(self._isolated.get(kind, ())).intersection(nodes):
             self.bring_up(name)
-            self.note(name, f"undo the {kind}", _MARGIN, mends=True)
+            self.note(name, f"undo the {kind}", _MARGIN, restores=True)
         self._isolated.pop(kind, None)
 
     def start(self, names: Sequence[str], *, timeout: float | None = None) -> tuple[str, ...]:
@@ -394,7 +394,7 @@ class DryRunCluster:
             self.bring_up(name)
             self.supervision.after_start(name)
             worst = self.wait_timeout if timeout is None else timeout
-            self.note(name, self._start_command(name), worst, usual=_STARTS, mends=True)
+            self.note(name, self._start_command(name), worst, usual=_STARTS, restores=True)
         return tuple(names)
 
     def launch(self, name: str) -> None:
@@ -489,8 +489,8 @@ class DryRunCluster:
             if not self.heals:
                 undo = "none: it stays out of the cluster"
         worst = self.wait_timeout if timeout is None else timeout
-        mends = to is MemberState.VOTER
-        self.note(name, _REQUESTS[to].format(name), worst, undo, harm=harm, mends=mends)
+        restores = to is MemberState.VOTER
+        self.note(name, _REQUESTS[to].format(name), worst, undo, harm=harm, restores=restores)
 
     def put_back(self, name: str) -> None:
         """Record the steps that make a removed node a voter again."""
@@ -546,7 +546,7 @@ _COMPUTING = frozenset(
 """Modules that only use variables and the inventory, and therefore really run in a dry run."""
 
 
-def foretells(modules: Collection[str]) -> bool:
+def is_predictable(modules: Collection[str]) -> bool:
     """Return whether a dry run predicts these modules exactly, as none depends on a host's output."""
     return all(
         name.startswith("raft_") or name in {*_COMPUTING, "pause", "wait_for"} for name in modules

@@ -12,10 +12,10 @@ if TYPE_CHECKING:
 
     from .dry_run_cluster import PlanStep
 
-__all__ = ["Harm", "Outlook", "outlook"]
+__all__ = ["Impact", "PlannedFault", "impact_of"]
 
 
-class Harm(Record, frozen=True):
+class PlannedFault(Record, frozen=True):
     """A fault on one node, with its start and end in seconds from the beginning of the plan.
 
     ``until`` is None if no step of the plan undoes the fault. ``undo`` then describes what happens.
@@ -28,7 +28,7 @@ class Harm(Record, frozen=True):
     undo: str
 
 
-class Outlook(Record, frozen=True):
+class Impact(Record, frozen=True):
     """A plan's typical duration, its longest expected write outage, and its faults.
 
     ``outage`` is infinite if the plan ends without a quorum.
@@ -36,10 +36,10 @@ class Outlook(Record, frozen=True):
 
     seconds: float
     outage: float
-    harms: tuple[Harm, ...]
+    harms: tuple[PlannedFault, ...]
 
 
-def outlook(steps: Sequence[PlanStep]) -> Outlook:
+def impact_of(steps: Sequence[PlanStep]) -> Impact:
     """Compute the impact of a plan, assuming that each step takes its typical time."""
     now, began = 0.0, []
     for step in steps:
@@ -50,11 +50,11 @@ def outlook(steps: Sequence[PlanStep]) -> Outlook:
         if step.harm:
             later = range(number + 1, len(steps))
             restored = next(
-                (n for n in later if steps[n].mends and steps[n].host == step.host), None
+                (n for n in later if steps[n].restores and steps[n].host == step.host), None
             )
             until = None if restored is None else began[restored] + steps[restored].usual
-            harms.append(Harm(step.host, step.harm, began[number], until, step.undo))
-    return Outlook(now, _outage(steps, began), tuple(harms))
+            harms.append(PlannedFault(step.host, step.harm, began[number], until, step.undo))
+    return Impact(now, _outage(steps, began), tuple(harms))
 
 
 def _outage(steps: Sequence[PlanStep], began: Sequence[float]) -> float:

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from raftfleet.cluster import RaftView
     from raftfleet.systems import Node, System
 
-__all__ = ["healthy", "imagined"]
+__all__ = ["healthy", "predict_state"]
 
 
 def healthy(system: System, nodes: Sequence[Node]) -> ClusterState:
@@ -37,7 +37,7 @@ def healthy(system: System, nodes: Sequence[Node]) -> ClusterState:
     )
 
 
-def imagined(seen: ClusterState, view: RaftView, voters: Collection[str]) -> ClusterState:
+def predict_state(seen: ClusterState, view: RaftView, voters: Collection[str]) -> ClusterState:
     """Return the cluster state that would be observed for ``view`` with these ``voters``.
 
     Other details of each node are copied from ``seen``, such as a reason why it cannot become

@@ -17,7 +17,7 @@ from raftfleet.systems.described.trial import (
     try_writes,
 )
 
-from .privileges import rights_lacking
+from .privileges import privileges_missing_for
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -48,7 +48,9 @@ def check_system(session: Session, name: str) -> Iterator[Tried]:
             f"{name} is implemented as a Python adapter, so it has no description to test",
             hint="docs/adding-a-system.md explains how to test an adapter",
         )
-    missing = [privilege for privilege in rights_lacking(control, ()) if privilege.use == "ask"]
+    missing = [
+        privilege for privilege in privileges_missing_for(control, ()) if privilege.use == "ask"
+    ]
     for privilege in missing:
         yield Tried("hosts", problem=SourceError(str(privilege), None, hint=privilege.hint))
     if not missing:

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 Variables: TypeAlias = "dict[str, dict[str, Any]]"
 """Templated variables by host."""
 
-__all__ = ["Fleet", "check_connection", "no_nodes", "odd_variables"]
+__all__ = ["Fleet", "check_connection", "no_nodes", "variable_warnings"]
 
 
 def no_nodes(group: str, known: Iterable[str] = ()) -> UsageError:
@@ -186,7 +186,7 @@ class Fleet:
         """
         warnings: dict[str, None] = {}
         for host in self.inventory.hosts.values():
-            warnings |= dict.fromkeys(odd_variables(host.variables))
+            warnings |= dict.fromkeys(variable_warnings(host.variables))
             scope = self._scope(host)
             known: dict[str, object] = {}
             for name in (key for key in scope if key.startswith("ansible_")):
@@ -251,7 +251,7 @@ def _check_method(host: Host, variables: Mapping[str, object]) -> None:
         raise UsageError(f"{host.name}: {_METHOD}: {method} is not supported", hint="use sudo")
 
 
-def odd_variables(variables: Mapping[str, object]) -> Iterator[str]:
+def variable_warnings(variables: Mapping[str, object]) -> Iterator[str]:
     """Yield a warning for each `ansible_*` variable that is unsupported or probably misspelt."""
     for name, value in variables.items():
         if not name.startswith("ansible_") or name in _KNOWN:

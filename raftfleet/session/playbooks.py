@@ -101,7 +101,7 @@ def check_syntax(paths: Sequence[Path], ansible: AnsibleSettings = _NO_SETTINGS)
     for playbook in read_playbooks(
         paths, no_cluster, {"drill": DrillExtension(no_cluster)}, ansible
     ):
-        for error in playbook.lacking:
+        for error in playbook.blocking_errors:
             warn(f"{error.mark}: {error.message}: {error.hint}")
 
 
@@ -121,7 +121,7 @@ def explain(paths: Sequence[Path], ansible: AnsibleSettings) -> Iterator[tuple[s
                 yield "cannot run", f"{problem.mark}: {problem.message}"
             continue
         for use in playbook.uses:
-            if blocker := use.lacking:
+            if blocker := use.blocking_error:
                 yield "cannot run", f"{blocker.mark}: {blocker.message}: {blocker.hint}"
             else:
                 by = "through Ansible" if getattr(use.module, "through", "") else "by raftfleet"
@@ -174,7 +174,7 @@ def read_playbook(
     for warning in playbook.warnings:
         warn(warning)
     for use in playbook.uses:
-        if use.reached and (error := use.lacking):
+        if use.reached and (error := use.blocking_error):
             why = _ERRORS_IGNORED if use.reached is Reached.MAY_FAIL else MAY_BE_SKIPPED
             warn(f"{error.mark}: {error.message}; {why}")
     return playbook

@@ -19,9 +19,9 @@ if TYPE_CHECKING:
 __all__ = [
     "all_missing_privileges",
     "by_reason",
-    "faults_lacking",
     "find_watchdogs",
-    "rights_lacking",
+    "privileges_missing_for",
+    "unsupported_faults",
 ]
 
 _USES: Final = {
@@ -32,7 +32,9 @@ _USES: Final = {
 }
 
 
-def rights_lacking(control: Control, playbooks: Sequence[Playbook]) -> list[MissingPrivilege]:
+def privileges_missing_for(
+    control: Control, playbooks: Sequence[Playbook]
+) -> list[MissingPrivilege]:
     """Return the privileges that these playbooks need but the login user is missing.
 
     The check runs no command as root. Unreachable hosts are skipped, because the playbook reports
@@ -67,7 +69,7 @@ def all_missing_privileges(
         return [privilege for missing in pool.map(ask, nodes) for privilege in missing]
 
 
-def faults_lacking(
+def unsupported_faults(
     control: Callable[[], Control], playbooks: Sequence[Playbook]
 ) -> dict[tuple[str, str], str]:
     """Return the reasons why the drills' faults cannot be injected, keyed by fault kind and node.

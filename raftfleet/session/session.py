@@ -49,7 +49,7 @@ from .fleet import Fleet, no_nodes
 from .messages import say, warn
 from .options import PROJECT
 from .playbooks import read_playbook, read_playbooks, read_stubbed_playbook
-from .privileges import by_reason, faults_lacking, find_watchdogs, rights_lacking
+from .privileges import by_reason, find_watchdogs, privileges_missing_for, unsupported_faults
 from .raftfleet_toml import project_settings
 from .shipped_drills import steps_of
 from .template_view import current_view
@@ -126,7 +126,7 @@ class Session:
         self._playing: tuple[Step, Playbook] | None = None
         self._cluster_lock = threading.Lock()
         self.watchdogs: Mapping[str, Watchdog] = {}
-        self._lacks: Mapping[tuple[str, str], str] = {}
+        self._unsupported: Mapping[tuple[str, str], str] = {}
 
     @property
     def run_name(self) -> str:
@@ -187,7 +187,7 @@ class Session:
         the `upgrade` drill, so is the binary that will be installed.
         """
         playbooks = self.load_all([step.path for step in steps])
-        raise_together([error for playbook in playbooks for error in playbook.lacking])
+        raise_together([error for playbook in playbooks for error in playbook.blocking_errors])
         nodes = self.fleet.nodes if any(map(_acts_on_cluster, playbooks)) else ()
         if any(map(_is_shipped, playbooks)) and not self.fleet.hosts:  # or it would pass vacuously
             raise no_nodes(self.fleet.group, self.inventory.groups)
@@ -216,13 +216,15 @@ class Session:
         if keeps_drills:
             check_free_space(self.options.runs)
         if missing := [
-            privilege for privilege in self.rights_lacking(playbooks) if privilege.use != "read"
+            privilege
+            for privilege in self.privileges_missing_for(playbooks)
+            if privilege.use != "read"
         ]:
             raise TaskError("\n".join(map(str, missing)), hint=missing[0].hint)
         if self.folder is not None and keeps_drills:
             set_latest(self.folder)
-        self._lacks = self.faults_lacking(playbooks)
-        for why in [*by_reason(self._lacks), *self.check_watchdogs(playbooks)]:
+        self._unsupported = self.unsupported_faults(playbooks)
+        for why in [*by_reason(self._unsupported), *self.check_watchdogs(playbooks)]:
             warn(why)
         self.check_failover(playbooks)
         start = which_starts(playbooks, self.options.play.start_at_task)
@@ -233,15 +235,15 @@ class Session:
                 break
         return self._finish()
 
-    def rights_lacking(self, playbooks: Sequence[Playbook]) -> list[MissingPrivilege]:
+    def privileges_missing_for(self, playbooks: Sequence[Playbook]) -> list[MissingPrivilege]:
         """Return the privileges that the playbooks need on externally managed nodes but do not have."""
         if any(map(_acts_on_cluster, playbooks)) and self.fleet.foreign:
-            return rights_lacking(self.control(), playbooks)
+            return privileges_missing_for(self.control(), playbooks)
         return []
 
-    def faults_lacking(self, playbooks: Sequence[Playbook]) -> Mapping[tuple[str, str], str]:
+    def unsupported_faults(self, playbooks: Sequence[Playbook]) -> Mapping[tuple[str, str], str]:
         """Return the reasons why the drills' faults cannot be injected, keyed by fault kind and node."""
-        return faults_lacking(self.control, playbooks)
+        return unsupported_faults(self.control, playbooks)
 
     def check_watchdogs(self, playbooks: Sequence[Playbook]) -> list[str]:
         """Look up ``watchdogs`` before these playbooks inject faults, and return warnings about them."""
@@ -604,9 +606,9 @@ class Session:
 
     @cached_property
     def _extensions(self) -> dict[str, DrillExtension]:
-        return {"drill": DrillExtension(self.control, *self.limits, self._foresee)}
+        return {"drill": DrillExtension(self.control, *self.limits, self._fail_early)}
 
-    def _foresee(self, view: RaftView) -> None:
+    def _fail_early(self, view: RaftView) -> None:
         """Dry-run the current drill before its first write, to fail early.
 
         Raises the error if a safety check would refuse one of its faults. Marks the drill
@@ -615,17 +617,19 @@ class Session:
         """
         from raftfleet.cluster.watchdogs import HostResetError  # noqa: PLC0415 - only for drills
         from raftfleet.plan.dry_run import dry_run  # noqa: PLC0415 - as above
-        from raftfleet.plan.dry_run_cluster import foretells  # noqa: PLC0415 - only for drills
+        from raftfleet.plan.dry_run_cluster import is_predictable  # noqa: PLC0415 - only for drills
 
         if self._playing is None:
             return
         step, playbook = self._playing
         # The tasks of `import_tasks` are already included in `modules`.
-        predictable = foretells(playbook.modules - {"import_tasks"})
+        predictable = is_predictable(playbook.modules - {"import_tasks"})
         if not (predictable or (self.watchdogs and _is_shipped(playbook))):
             return
         # Check again, because an earlier playbook of this run may have installed the missing tools.
-        unsupported = self.faults_lacking([playbook]) if self._lacks and predictable else {}
+        unsupported = (
+            self.unsupported_faults([playbook]) if self._unsupported and predictable else {}
+        )
         (plan,) = dry_run(
             self, [step], view, unsupported, self.recorder.cluster_state, supervised=True
         )

@@ -55,7 +55,7 @@ def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.chdir(tmp_path)
     path = tmp_path / "hosts.yml"
     path.write_text(INVENTORY)
-    monkeypatch.setattr("raftfleet.session.session.faults_lacking", lambda *_: LACKS)
+    monkeypatch.setattr("raftfleet.session.session.unsupported_faults", lambda *_: LACKS)
     return path
 
 
@@ -94,7 +94,7 @@ def test_a_dry_run_says_what_it_assumes(hosts: Path, capsys: pytest.CaptureFixtu
     assert run(words) == 0
     said = capsys.readouterr().out
     assert "assumed: every node is up, and n1 is leader of " in said
-    assert "until all that n1 led has another leader (assumed: n2)" in said
+    assert "until a new leader has replaced n1 (assumed: n2)" in said
     assert "observed: " not in said
 
 
@@ -163,7 +163,7 @@ def test_each_step_tells_host_command_undo_worst_case_and_quorum_margin(
         if does.startswith("write "):
             assert undo == "removed at the end, unless keep_data is set"
         if " times a second" in does:
-            assert "500 entries at most while a node is away" in does
+            assert "at most 500 entries while a node is down" in does
         assert margin == f"{1 - len(down):+d}"
     assert acts
     assert down == ({"n1", "n2", "n3"} if name == "c-shutdown" else set())
@@ -198,7 +198,7 @@ def test_a_plan_names_the_steps_that_a_host_cannot_do_and_what_to_install(
         ("partition", name): f"{name}: its host lacks nft: apt-get install it"
         for name in ("n1", "n2")
     }
-    monkeypatch.setattr("raftfleet.session.session.faults_lacking", lambda *_: lacks)
+    monkeypatch.setattr("raftfleet.session.session.unsupported_faults", lambda *_: lacks)
     words = ["drill", "isolate-leader", "--plan", "-i", str(hosts)]
     assert run(words) == 6
     said = capsys.readouterr().out
@@ -244,7 +244,7 @@ def test_a_dry_run_shows_writes_past_the_entry_budget(
     rows = planned(hosts, capsys, "snapshot-rejoin", "-e", "wiped=true", "-e", "count=900")
     acts = [(row[1], row[2]) for row in rows if re.match(r"kill|empty|write 9|cd", row[2])]
     assert [host for host, _ in acts] == ["n3", "n3", "n1, n2", "n3"]
-    assert "only with our marker in it" in acts[1][1]
+    assert "marker file" in acts[1][1]
     assert acts[2][1] == "write 900 of kind create, past the entry budget"
 
 

@@ -467,4 +467,4 @@ def test_a_defect_in_a_view_is_reported_and_the_run_goes_on(
     monkeypatch.setattr("raftfleet.report.console.result_lines", broken)
     assert run(["play", "play.yml", "-i", "hosts.yml"]) == 0
     said = capsys.readouterr().err
-    assert "internal error in raftfleet: a view of the run ended early: TypeError: no order" in said
+    assert "internal error in raftfleet: the live output stopped early: TypeError: no order" in said

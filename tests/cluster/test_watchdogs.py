@@ -135,9 +135,9 @@ def test_the_plan_refuses_only_faults_that_would_reset_the_host(
 ) -> None:
     watchdog = Watchdog("n1", "holds the watchdog device", allowed="allow_host_reset" in words)
     monkeypatch.setattr("raftfleet.session.session.find_watchdogs", lambda _: {"n1": watchdog})
-    for check in ("refusals", "rights_lacking", "faults_lacking"):
+    for check in ("refusals", "privileges_missing_for", "unsupported_faults"):
         monkeypatch.setattr(f"raftfleet.session.Session.{check}", lambda *_: {})
-    monkeypatch.setattr("raftfleet.plan.dry_run.ask_timing", lambda _: "")
+    monkeypatch.setattr("raftfleet.plan.dry_run.query_timing", lambda _: "")
     project = fleet_project({"hosts.yml": INVENTORY})
     for host in ("n1", "n2", "n3"):
         project.fake(host)

@@ -41,7 +41,11 @@ def test_a_whole_cluster_is_accepted_also_beside_a_host_that_is_silent() -> None
 @pytest.mark.parametrize(
     ("nodes", "silent", "message"),
     [
-        ([node("a", "a"), node("b", "b")], [], "not one cluster: a see the voters a; b see the"),
+        (
+            [node("a", "a"), node("b", "b")],
+            [],
+            "not one cluster: a report the voters a; b report the",
+        ),
         ([node("a", "a b"), node("a", "a b")], [], "not one cluster"),
         ([node("a", "a b c"), node("b", "a b c")], [], "run on none of these hosts: c"),
         ([node("a", "a b c"), node("b", "a b c")], [SILENT], "n3 does not answer"),
@@ -68,7 +72,7 @@ def test_what_a_node_says_of_itself_stays_a_comment() -> None:
     assert common == {"raft_service": "x"}
     assert hosts == {"a": None, "b": None}
     assert "        # etcd_client_port: 2379\n" in text
-    assert "another node leads 0.8-2.1 s after" in text
+    assert "expected 0.8-2.1 s after" in text
 
 
 def test_nodes_of_one_host_get_names_of_their_own_and_its_address() -> None:

@@ -253,7 +253,10 @@ def test_clean_is_refused_before_a_node_is_stopped(attached: Fleet) -> None:
     before = [on(attached, host, "systemctl show -P MainPID etcd") for host in HOSTS]
     output = attached.run("drill", "a-remove", "--clean", "-i", attached.inventory)
     assert output.code == 2, output.text
-    assert "others deployed n1 (the unit etcd.service), so its data is never emptied" in output.text
+    assert (
+        "n1 is externally managed (the unit etcd.service), so its data is never emptied"
+        in output.text
+    )
     assert [on(attached, host, "systemctl show -P MainPID etcd") for host in HOSTS] == before
 
 

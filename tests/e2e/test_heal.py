@@ -187,7 +187,7 @@ def test_heal_leaves_what_a_killed_drill_was_to_keep(cluster: Fleet) -> None:
     assert output.code == 0, output.text
     assert " started" in output.text
     assert "removed " not in output.text
-    assert "left alone" not in output.text
+    assert "not removed" not in output.text
 
 
 def test_what_somebody_started_meanwhile_is_not_started_again(cluster: Fleet) -> None:

@@ -86,8 +86,8 @@ def test_every_step_says_who_what_undo_and_how_long(cluster: DryRunCluster) -> N
     assert (stopped.host, stopped.worst, stopped.margin) == ("n3", 40.0, 0)
     assert "started again" in stopped.undo
     assert steps["cd /opt/3 && exec ./toy_node"].host == "n3"
-    assert steps["watch for late effects"].worst == 3.0
-    assert "remove what was written" in steps
+    assert steps["observe the cluster for delayed effects"].worst == 3.0
+    assert "remove the test keys" in steps
     assert cluster.view.down == ()
 
 
@@ -112,7 +112,7 @@ def test_a_removed_member_no_longer_counts_and_is_put_back_at_the_end(
     cluster.finish(DRILL)
     assert cluster.state("n1") is MemberState.VOTER
     removal = next(step for step in cluster.steps if step.does.startswith("remove n1"))
-    assert removal.undo == "n1 is put back at the end, or when the run is interrupted"
+    assert removal.undo == "n1 is added again at the end, or when the run is interrupted"
     assert cluster.steps[-1].margin == 1
 
 

@@ -57,9 +57,9 @@ def test_it_means_the_same_however_it_was_saved(tmp_path: Path, content: bytes) 
         ("[defaults]\nforks = 0\n", 2, "must be a number above 0"),
         ("[defaults]\n\nhost_key_checking = maybe\n", 3, "must be true or false"),
         ("[defaults]\nhash_behaviour = merged\n", 2, "must be one of replace, merge"),
-        ("forks = 5\n", 1, "before any section"),
-        ("[defaults]\nforks = 5\nforks = 6\n", 3, "stands twice"),
-        ("[defaults]\nforks\n", 2, "means nothing"),
+        ("forks = 5\n", 1, "outside any section"),
+        ("[defaults]\nforks = 5\nforks = 6\n", 3, "is defined twice"),
+        ("[defaults]\nforks\n", 2, "not a valid setting"),
         (b"[defaults]\n# Z\xfcrich\n", 2, "not UTF-8"),
     ],
 )
@@ -77,10 +77,10 @@ def test_an_unreadable_line_is_refused_with_its_number(
 @pytest.mark.parametrize(
     ("text", "notice"),
     [
-        ("[defaults]\nstrategy = free\n", "cfg:2: strategy is not followed"),
+        ("[defaults]\nstrategy = free\n", "cfg:2: strategy is ignored"),
         ("[defaults]\nstrategy = linear\nstdout_callback = yaml\n", None),
         ("[defaults]\nvars_plugins = here\n", "plugins of this kind are not run"),
-        ("[privilege_escalation]\nbecome_method = su\n", "it is sudo"),
+        ("[privilege_escalation]\nbecome_method = su\n", "always uses sudo"),
         ("[defaults]\nroles_path = a # ours\n", "cfg:2: '# ours' is part of the value"),
         ("[ssh_connection]\nssh_args = -o ControlMaster=auto -o ControlPersist=60s\n", None),
         ("[ssh_connection]\nssh_args = -o Nonsense=1 -o ServerAliveInterval=5\n", "Nonsense"),
@@ -113,7 +113,7 @@ def test_a_file_in_a_world_writable_folder_is_not_read(tmp_path: Path) -> None:
     tmp_path.chmod(0o777)
     said = ansible_settings({})
     assert said.forks is None
-    assert "everybody may write" in said.notices[0]
+    assert "world-writable" in said.notices[0]
 
 
 def test_playbooks_that_ship_use_the_roles_that_ship(tmp_path: Path) -> None:

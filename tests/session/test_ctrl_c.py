@@ -39,6 +39,6 @@ def test_a_node_that_may_still_be_up_is_not_called_stopped(
     finally:
         handler.disarm()
     first, second, hint = capsys.readouterr().err.splitlines()
-    assert first == "SIGTERM: no new actions (again to leave at once)"
-    assert second.endswith("; still stopped: n2; told to stop, and may be up: n1")
+    assert first == "SIGTERM: no new actions (repeat to exit immediately)"
+    assert second.endswith("; still stopped: n2; stop requested, but possibly still up: n1")
     assert "raftfleet heal" in hint

@@ -10,7 +10,7 @@ from raftfleet.cli import run
 from raftfleet.errors import ExitCode, SourceError
 from raftfleet.journal.values import Port
 from raftfleet.session import RunOptions, Session
-from raftfleet.session.fleet import odd_variables
+from raftfleet.session.fleet import variable_warnings
 from raftfleet.systems import Ack
 from tests.systems.described.examples import STORE, node, saying
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 @pytest.mark.parametrize(
     ("name", "warning"),
     [
-        ("ansible_become_pass", "sudo is never given a password"),
+        ("ansible_become_pass", "sudo passwords are not supported"),
         ("ansible_become_flags", "`sudo -n`"),
         ("ansible_conection", "did you mean ansible_connection?"),
         ("ansible_hosts", "did you mean ansible_host?"),
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     ],
 )
 def test_variables_without_effect_get_a_warning(name: str, warning: str) -> None:
-    (found,) = odd_variables({name: "x"})
+    (found,) = variable_warnings({name: "x"})
     assert name in found
     assert warning in found
 
@@ -47,7 +47,7 @@ def test_variables_without_effect_get_a_warning(name: str, warning: str) -> None
     ],
 )
 def test_what_means_something_or_is_a_variable_of_ones_own_is_left_alone(name: str) -> None:
-    assert list(odd_variables({name: "x"})) == []
+    assert list(variable_warnings({name: "x"})) == []
 
 
 def test_each_odd_variable_gets_one_warning_with_its_place(

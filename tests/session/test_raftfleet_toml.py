@@ -37,17 +37,29 @@ def test_the_inventory_and_the_folder_of_runs_count_where_none_is_given(
     [
         ("\nmodule = []\n", 2, 1, "unknown setting 'module'", "did you mean modules?"),
         ("[zzz]\na = 1\n", 1, 2, "unknown setting 'zzz'", "settings: modules, inv"),
-        ("modules = 'm'\n", 1, 1, "modules must be a list of folders", 'modules = ["modules/"]'),
-        ("modules = [1]\n", 1, 1, "modules must be a list of folders", 'modules = ["modules/"]'),
-        ('modules = [\n  "gone",\n]\n', 2, 4, "there is no folder gone", None),
-        ("modules = [\n", 1, 12, "this is not TOML", None),
+        (
+            "modules = 'm'\n",
+            1,
+            1,
+            "modules must be a list of directories",
+            'modules = ["modules/"]',
+        ),
+        (
+            "modules = [1]\n",
+            1,
+            1,
+            "modules must be a list of directories",
+            'modules = ["modules/"]',
+        ),
+        ('modules = [\n  "gone",\n]\n', 2, 4, "there is no directory gone", None),
+        ("modules = [\n", 1, 12, "invalid TOML", None),
         (f"modules = {'[' * 5000}{']' * 5000}\n", 1, 1, "nested too deep", None),
-        (f"modules = ['{'x' * 300}']\n", 1, 13, "there is no folder xxx", None),
-        ("a = 1\nb == 2\n", 2, 4, "this is not TOML", None),
+        (f"modules = ['{'x' * 300}']\n", 1, 13, "there is no directory xxx", None),
+        ("a = 1\nb == 2\n", 2, 4, "invalid TOML", None),
         ("\nmax_outage = 'soon'\n", 2, 1, "max_outage must be a duration above 0", "40s, 1m30s"),
         ("inventory = 3\n", 1, 1, "inventory must be a file or a list of files", "inventory = "),
         ("a = 1\nruns = []\n", 1, 1, "unknown setting", "settings: modules"),
-        ("runs = []\n", 1, 1, "runs must be a folder", 'runs = "runs"'),
+        ("runs = []\n", 1, 1, "runs must be a directory", 'runs = "runs"'),
         ("max_outages = 3\n", 1, 1, "unknown setting", "did you mean max_outage?"),
     ],
 )
@@ -67,11 +79,11 @@ def test_a_world_writable_file_is_refused(tmp_path: Path) -> None:
     path = tmp_path / "raftfleet.toml"
     path.write_text("modules = []\n")
     path.chmod(0o666)
-    with pytest.raises(UsageError, match="everybody may write it"):
+    with pytest.raises(UsageError, match="world-writable"):
         project_settings(tmp_path)
     path.chmod(0o644)
     tmp_path.chmod(0o777)
-    with pytest.raises(UsageError, match="everybody may write it"):
+    with pytest.raises(UsageError, match="world-writable"):
         project_settings(tmp_path)
 
 

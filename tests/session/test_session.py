@@ -52,7 +52,7 @@ def test_a_playbook_run_from_python_leaves_the_same_journal(fleet_project: Make)
         with Session(options) as session:
             prepared = session.prepare([Step(project.folder / "play.yml")])
             result = session.run(prepared)
-            with pytest.raises(UsageError, match="has run already"):
+            with pytest.raises(UsageError, match="has already run"):
                 session.run(prepared)
         assert result.folder is not None
         events = read_journal(result.folder).events

@@ -57,7 +57,7 @@ class ModuleUse(Record, frozen=True):
     reached: Reached
 
     @property
-    def lacking(self) -> SourceError | None:
+    def blocking_error(self) -> SourceError | None:
         """The error that would prevent the task from running, or None.
 
         The cause is either invalid arguments or a dependency that is missing on the controller.

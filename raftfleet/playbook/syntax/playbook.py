@@ -58,9 +58,9 @@ class Playbook(Record, frozen=True):
         return self.path.parent
 
     @property
-    def lacking(self) -> list[SourceError]:
+    def blocking_errors(self) -> list[SourceError]:
         """The errors of all tasks that are certain to be reached but cannot run on this controller."""
-        return [error for use in self.uses if not use.reached and (error := use.lacking)]
+        return [error for use in self.uses if not use.reached and (error := use.blocking_error)]
 
     @property
     def modules(self) -> frozenset[str]:

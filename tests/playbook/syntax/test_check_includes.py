@@ -135,8 +135,8 @@ def test_wrong_arguments_behind_a_condition_are_no_error(stage: Stage, play: str
     stage.write("old.yml", f"- {_OUTDATED}\n")
     stage.write("roles/r/tasks/main.yml", f"- {_OUTDATED}\n")
     text = f"- {{hosts: e1, {play}}}"
-    (lacking,) = filter(None, (use.lacking for use in stage.load(text).uses))
-    assert lacking.message == "typed has no argument 'warn'"
+    (error,) = filter(None, (use.blocking_error for use in stage.load(text).uses))
+    assert error.message == "typed has no argument 'warn'"
     assert stage.run(text).of("e1") == ["x"]
 
 
