@@ -170,7 +170,7 @@ def dry_run(
     session: Session,
     steps: Sequence[Step],
     view: RaftView | None = None,
-    unsupported: Mapping[tuple[str, str], str] | None = None,
+    lacks: Mapping[tuple[str, str], str] | None = None,
     seen: ClusterState | None = None,
     *,
     supervised: bool = False,
@@ -179,14 +179,14 @@ def dry_run(
 
     ``view`` is the initial cluster state. By default all nodes are up and the first node leads
     every
-    Raft group. ``unsupported`` is the result of `Session.unsupported_faults`, and ``seen`` is the nodes'
+    Raft group. ``lacks`` is the result of `Session.unsupported_faults`, and ``seen`` is the nodes'
     observed
     status, if available. Hosts are queried only with ``supervised``, for their supervisors'
     settings.
     """
     system, nodes = session.fleet.system, session.nodes_as_started
     view = view or fresh_view(system, nodes)
-    cluster = DryRunCluster(system, nodes, view, session.limited_nodes(), unsupported, seen)
+    cluster = DryRunCluster(system, nodes, view, session.limited_nodes(), lacks, seen)
     cluster.watchdogs = session.watchdogs
     if supervised and any(is_supervised(supervisor_of(system, node, "")) for node in nodes):
         _add_supervision(cluster, session.control())

@@ -92,7 +92,7 @@ def test_an_api_that_only_its_host_reaches_is_asked_through_ssh(
         return replace(one, voters=frozenset({"a"}))
 
     monkeypatch.setattr(discovered, "find_setup", lambda *given: given[3])
-    monkeypatch.setattr(discovered, "asked", asked)
+    monkeypatch.setattr(discovered, "query_node", asked)
     running = RunningNode("etcd", "db", {"raft_service": "db.service"}, "")
     found = discovered.found_node(SYSTEM, "raft", Host("a"), "a", running, FakeTransport("a"))
     assert found.voters == {"a"}

@@ -130,7 +130,7 @@ def test_a_plan_shows_what_a_fault_waits_for(cluster: DryRunCluster) -> None:
     (waits,) = [step for step in cluster.steps if step.does == "wait until n3 is rejoining"]
     assert waits.worst == 60.0
     cluster.finish(DRILL)
-    assert any("no raft_wait waited for" in step.does for step in cluster.steps)
+    assert any("no raft_wait task waited for" in step.does for step in cluster.steps)
 
 
 NODES = ("n1", "n2", "n3")

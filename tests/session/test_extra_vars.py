@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from raftfleet.discovery.attach import _from_anywhere
+from raftfleet.discovery.attach import _absolute_if_file
 from raftfleet.errors import UsageError
 from raftfleet.session.extra_vars import extra_variables
 
@@ -70,6 +70,6 @@ def test_paths_that_init_writes_hold_in_any_folder(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     (tmp_path / "ca.pem").touch()
-    assert _from_anywhere("api_ca_file", "ca.pem") == str(tmp_path / "ca.pem")
-    assert _from_anywhere("api_ca_file", "none.pem") == "none.pem"
-    assert _from_anywhere("raft_service", "ca.pem") == "ca.pem"
+    assert _absolute_if_file("api_ca_file", "ca.pem") == str(tmp_path / "ca.pem")
+    assert _absolute_if_file("api_ca_file", "none.pem") == "none.pem"
+    assert _absolute_if_file("raft_service", "ca.pem") == "ca.pem"

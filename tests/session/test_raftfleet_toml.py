@@ -56,7 +56,7 @@ def test_the_inventory_and_the_folder_of_runs_count_where_none_is_given(
         (f"modules = {'[' * 5000}{']' * 5000}\n", 1, 1, "nested too deep", None),
         (f"modules = ['{'x' * 300}']\n", 1, 13, "there is no directory xxx", None),
         ("a = 1\nb == 2\n", 2, 4, "invalid TOML", None),
-        ("\nmax_outage = 'soon'\n", 2, 1, "max_outage must be a duration above 0", "40s, 1m30s"),
+        ("\nmax_outage = 'soon'\n", 2, 1, "max_outage must be a duration above 0", "for example 40s"),
         ("inventory = 3\n", 1, 1, "inventory must be a file or a list of files", "inventory = "),
         ("a = 1\nruns = []\n", 1, 1, "unknown setting", "settings: modules"),
         ("runs = []\n", 1, 1, "runs must be a directory", 'runs = "runs"'),

@@ -149,7 +149,7 @@ def test_a_run_without_a_journal_does_not_count(runs: Runs) -> None:
 def test_only_the_same_drill_with_the_same_options_goes_on(runs: Runs) -> None:
     folder = runs.folder.parent
     other = Request(drills="crash", times=0, words={**ASKED.words, "-e": "victim=follower"})
-    with pytest.raises(UsageError, match="made with -e victim=leader") as refused:
+    with pytest.raises(UsageError, match="started with -e victim=leader") as refused:
         continue_series(folder, other)
     assert "--continue" in str(refused.value.hint)
     with pytest.raises(UsageError, match="there is no series of a-remove"):
