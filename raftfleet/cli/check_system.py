@@ -22,8 +22,7 @@ def command(shared: SharedOptions, name: str) -> int:
 
     Shows the values that each section extracted. A few test keys are written and deleted again. No
     node is stopped. The exit code is 0 if all sections work. Otherwise it is 2, and the failing
-    line
-    of the file is shown.
+    line of the file is shown.
     """
     from raftfleet.report import Terminal
     from raftfleet.session import Session

@@ -24,11 +24,9 @@ def command(old: str, new: str, runs: Path) -> int:
     """Show what got worse or better from OLD to NEW, for the drills that both contain.
 
     OLD and NEW are runs, or series of runs from `drill --repeat`. Both are evaluated with the
-    current
-    checks. A difference in duration is reported only if neither measurement error nor chance
-    explains
-    it, which requires at least three samples on each side. Runs of different products cannot be
-    compared, and neither can a simulated cluster and a real cluster.
+    current checks. A difference in duration is reported only if neither measurement error nor
+    chance explains it, which requires at least three samples on each side. Runs of different
+    products cannot be compared, and neither can a simulated cluster and a real cluster.
 
     The exit code is 3 if anything got worse, and 6 if nothing did but NEW is inconclusive.
     """

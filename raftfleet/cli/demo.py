@@ -56,9 +56,8 @@ def command(
     The nodes run raftfleet's simulator, so the results are not those of a real product.
 
     The drills stop a follower, stop the leader, let a node rejoin, perform a rolling restart,
-    compare
-    the replicas' data after further restarts (two rounds), and shut down the cluster. During each
-    drill, clients write through every node, and the writes are then read back.
+    compare the replicas' data after further restarts (two rounds), and shut down the cluster.
+    During each drill, clients write through every node, and the writes are then read back.
     """
     from raftfleet.session.ansible_cfg import AnsibleSettings
     from raftfleet.session.options import PROJECT, RunOptions

@@ -106,8 +106,7 @@ def command(
     the drills A, B, D, E, C and F.
 
     If raftfleet is killed during a drill, the hosts restart the stopped nodes after 15 s. To
-    restart
-    them immediately, run `raftfleet heal`.
+    restart them immediately, run `raftfleet heal`.
     """
     from raftfleet.session.disk_space import check_free_space
     from raftfleet.session.shipped_drills import steps_of

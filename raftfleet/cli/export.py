@@ -50,8 +50,7 @@ def command(
 
     Every run exports its metrics when it ends. Use this command for a run that was killed, for an
     imported recording, or to send metrics to another destination. To backfill Prometheus, convert
-    the
-    `--openmetrics` file with `promtool tsdb create-blocks-from openmetrics FILE DATA`.
+    the `--openmetrics` file with `promtool tsdb create-blocks-from openmetrics FILE DATA`.
     """
     from raftfleet.checks import judge
     from raftfleet.journal import find_run, read_journal

@@ -21,15 +21,13 @@ def command(shared: SharedOptions, exports: ExportOptions) -> int:
     """Undo the faults of a killed run, restart the nodes it stopped, and release its lock.
 
     A member that the run had removed is added to the cluster again. The run's test keys are deleted
-    if
-    its run directory is found under --runs. Each action is printed.
+    if its run directory is found under --runs. Each action is printed.
 
     The lock of a run that is still active is not released. Nodes that were stopped on purpose, by
     `raftfleet down` or by a drill that leaves the cluster down, are not started.
 
     The exit code is 0 if everything was restored, 2 if another run is active or a node does not
-    start,
-    and 4 if a host is unreachable.
+    start, and 4 if a host is unreachable.
     """
     from raftfleet.session import Session
     from raftfleet.session.heal import heal

@@ -39,8 +39,7 @@ def command(shared: SharedOptions, hosts: tuple[str, ...], output: Path | None) 
     inventory is missing are written, to a new file next to it.
 
     Variables from -e are written too, except for secrets. Nothing is changed on the hosts, and no
-    file
-    is overwritten.
+    file is overwritten.
     """
     from raftfleet.discovery.attach import attach
 

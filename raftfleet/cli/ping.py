@@ -28,10 +28,8 @@ def command(shared: SharedOptions, pattern: str, output: str) -> int:
     """Connect to the hosts that match PATTERN (default: all) and check that drills can run there.
 
     For each host, this shows the connection time, the latency of a command, the start-up time and
-    any
-    output of the login shell, the precision of process exit times, the clock offset, whether
-    `become`
-    works, and any missing tools. Nothing is changed or stored.
+    any output of the login shell, the precision of process exit times, the clock offset, whether
+    `become` works, and any missing tools. Nothing is changed or stored.
 
     The exit code is 0 if all hosts are ready, and 4 if a host is unreachable. It is 2 if `become`
     fails on a host, or if a host is missing something that drills require.

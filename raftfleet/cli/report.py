@@ -25,10 +25,9 @@ def command(run: str, runs: Path, verbose: int, output: OutputOptions) -> int:
     """Show a stored run or series again, and regenerate its report.html.
 
     RUN is the path or name of a run directory, or `latest`. By default the output is the same as
-    during
-    the run. Use -v for more detail, --junit for a CI server, or --output jsonl for events, where
-    the
-    last line contains the run's exit code. This command itself exits with 0, whatever the verdict.
+    during the run. Use -v for more detail, --junit for a CI server, or --output jsonl for events,
+    where the last line contains the run's exit code. This command itself exits with 0, whatever the
+    verdict.
     """
     from raftfleet.checks import judge
     from raftfleet.errors import ExitCode

@@ -65,8 +65,7 @@ def prune(runs: Path, keep: int | None, older_than: float | None, *, dry_run: bo
     """Delete old run directories.
 
     The latest drill and any run that may still be active are always kept. So is a run whose test
-    keys
-    are still in a cluster, because `raftfleet heal` needs its journal to delete them.
+    keys are still in a cluster, because `raftfleet heal` needs its journal to delete them.
     """
     from raftfleet.journal import list_runs
 

@@ -23,8 +23,8 @@ def command() -> None:
     """Manage local test hosts that run in Linux namespaces, each with its own sshd and clocks.
 
     For root, the hosts are created directly on this machine. For other users they are created
-    inside a
-    user namespace, if the machine permits that. Several sandboxes can exist under different names.
+    inside a user namespace, if the machine permits that. Several sandboxes can exist under
+    different names.
     """
 
 

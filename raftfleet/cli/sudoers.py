@@ -25,8 +25,8 @@ if TYPE_CHECKING:
 def command(shared: SharedOptions, *, broad: bool) -> int:
     """Print the lines to add to /etc/sudoers.d/raftfleet, for nodes that raftfleet did not deploy.
 
-    By default, only lines with fixed arguments are printed. They allow starting, stopping, killing and
-    pausing a node. Lines that a host already has are left out. Nothing is changed on the hosts.
+    By default, only lines with fixed arguments are printed. They allow starting, stopping, killing
+    and pausing a node. Lines that a host already has are left out. Nothing is changed on the hosts.
     """
     from raftfleet.cluster.sudoers import sudoers_text
     from raftfleet.session import Session

@@ -24,12 +24,10 @@ def command(shared: SharedOptions, output: OutputOptions, exports: ExportOptions
     """Deploy any changes and start every node that is down, one at a time.
 
     This also restarts nodes that a killed run had stopped. Externally managed nodes are only
-    started,
-    unless the inventory variable `raft_role` names a role that sets them up.
+    started, unless the inventory variable `raft_role` names a role that sets them up.
 
     The command then waits until the nodes agree on a leader, and exits with 2 if they do not. It
-    does
-    not wait if --limit leaves too few nodes running for a quorum.
+    does not wait if --limit leaves too few nodes running for a quorum.
     """
     from raftfleet.session import Step
     from raftfleet.shipped import shipped

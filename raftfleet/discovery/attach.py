@@ -66,10 +66,8 @@ def attach(
     """Discover the cluster on these hosts, and return the inventory to be written to ``output``.
 
     ``names`` are ssh destinations, or host patterns if ``options`` has an inventory. The new
-    inventory
-    includes the `-e` variables, and the connection variables in ``given`` that no other inventory
-    sets.
-    Raises the same errors as `find_cluster`.
+    inventory includes the `-e` variables, and the connection variables in ``given`` that no other
+    inventory sets. Raises the same errors as `find_cluster`.
     """
     typed = not options.inventories
     with (

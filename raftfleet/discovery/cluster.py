@@ -93,12 +93,10 @@ def find_cluster(
     """Discover the cluster on these hosts, without changing anything.
 
     The hosts' variables must already be templated. ``group`` becomes the cluster's name. ``named``
-    is a
-    suffix for the node names, for when another cluster's nodes already use the host names.
+    is a suffix for the node names, for when another cluster's nodes already use the host names.
 
     Raises `UnreachableError` for unreachable hosts, unless the cluster is complete without them.
-    Raises
-    `TaskError` if the hosts run no cluster or more than one.
+    Raises `TaskError` if the hosts run no cluster or more than one.
     """
     configured = filter(None, (host.variables.get("raft_system") for host in hosts))
     programs = _programs(session.fleet, next(configured, None))

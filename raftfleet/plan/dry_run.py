@@ -178,11 +178,9 @@ def dry_run(
     """Dry-run playbooks in sequence, and yield the prediction for each. Nothing is changed.
 
     ``view`` is the initial cluster state. By default all nodes are up and the first node leads
-    every
-    Raft group. ``lacks`` is the result of `Session.unsupported_faults`, and ``seen`` is the nodes'
-    observed
-    status, if available. Hosts are queried only with ``supervised``, for their supervisors'
-    settings.
+    every Raft group. ``lacks`` is the result of `Session.unsupported_faults`, and ``seen`` is the
+    nodes' observed status, if available. Hosts are queried only with ``supervised``, for their
+    supervisors' settings.
     """
     system, nodes = session.fleet.system, session.nodes_as_started
     view = view or fresh_view(system, nodes)

@@ -41,8 +41,7 @@ def predict_state(seen: ClusterState, view: RaftView, voters: Collection[str]) -
     """Return the cluster state that would be observed for ``view`` with these ``voters``.
 
     Other details of each node are copied from ``seen``, such as a reason why it cannot become
-    leader.
-    A node that was down in ``seen`` is assumed to have caught up with the leader.
+    leader. A node that was down in ``seen`` is assumed to have caught up with the leader.
     """
     were_down = {name for name in view.nodes if seen.node(name).process is ProcessState.DOWN}
     nodes = {}

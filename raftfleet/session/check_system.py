@@ -33,8 +33,7 @@ def check_system(session: Session, name: str) -> Iterator[Tried]:
     """Test each section of a system description, and yield the results. Test keys are deleted.
 
     Raises `UsageError` if the inventory uses another system, or a system without a description.
-    Errors
-    in the description itself are raised too.
+    Errors in the description itself are raised too.
     """
     control = session.control()
     system = control.system

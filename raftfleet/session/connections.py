@@ -51,8 +51,7 @@ class Connections:
     """The transports of a run, cached by host name and connection options.
 
     ``defaults`` are connection variables for hosts that do not set them. ``given`` provides
-    existing
-    transports by host name.
+    existing transports by host name.
     """
 
     def __init__(
@@ -78,8 +77,8 @@ class Connections:
         """Return a connected transport for a host. Raises `UnreachableError` on failure.
 
         The host's variables must already be templated. The shorter of ``timeout`` (in seconds) and
-        the
-        host's own connect timeout applies. Concurrent callers for one host share a single attempt.
+        the host's own connect timeout applies. Concurrent callers for one host share a single
+        attempt.
         """
         transport, options = self._get(host)
         deadline = Deadline.after(timeout, self._clock)

@@ -39,8 +39,7 @@ class SignalHandler:
 
     To handle fewer signals, set ``handled`` before calling `arm`. With ``immediately``, the first
     signal raises `KeyboardInterrupt`, which is safe for read-only runs. Python supports signal
-    handlers
-    only on the main thread, so none are installed from other threads.
+    handlers only on the main thread, so none are installed from other threads.
     """
 
     def __init__(self, recorder: Recorder, *, immediately: bool = False) -> None:

@@ -42,10 +42,8 @@ class Exports:
     """Exports the metrics of one run.
 
     The constructor validates the options and opens the metrics port, and raises `UsageError` if
-    that
-    fails. A failure after the run only causes a warning and never changes the verdict. ``project``
-    is
-    the directory that stores the cumulative metrics.
+    that fails. A failure after the run only causes a warning and never changes the verdict.
+    ``project`` is the directory that stores the cumulative metrics.
     """
 
     def __init__(self, options: ExportOptions, project: Path) -> None:

@@ -48,8 +48,8 @@ class Fleet:
     """The hosts and cluster nodes that the inventory and the `-e` variables define.
 
     Hosts are contacted only by ``find_setups``, which discovers the configuration of externally
-    managed
-    nodes. The constructor rejects invalid connection variables and warns about ineffective ones.
+    managed nodes. The constructor rejects invalid connection variables and warns about ineffective
+    ones.
     """
 
     def __init__(
@@ -83,8 +83,7 @@ class Fleet:
         """The inventory group that contains the cluster's nodes.
 
         This is the value of ``raft_group``, or else ``raft``. If neither exists, it is the group
-        that
-        contains exactly the hosts which set ``raft_system``.
+        that contains exactly the hosts which set ``raft_system``.
         """
         given, groups = self._options.extra_vars.get("raft_group"), self.inventory.groups
         if given is not None or "raft" in groups:
@@ -229,8 +228,7 @@ def check_connection(host: Host, variables: Mapping[str, object], known_hosts: P
     """Validate a host's templated connection variables, without connecting or calling ssh.
 
     Raises `SourceError` if the position of the invalid variable is known, and `UsageError`
-    otherwise. A
-    line that might contain a secret is not quoted.
+    otherwise. A line that might contain a secret is not quoted.
     """
     try:
         _check_method(host, variables)

@@ -155,8 +155,7 @@ def read_playbook(
     """Load and validate a playbook, and print its warnings.
 
     ``ansible`` supplies the directories of roles and modules. ``connection`` holds the default
-    connection
-    variables for hosts that do not set them.
+    connection variables for hosts that do not set them.
     """
     modules = task_modules(control)
     plugins = PluginFolders(path.absolute().parent, ansible.plugin_folders)

@@ -75,8 +75,7 @@ def unsupported_faults(
     """Return the reasons why the drills' faults cannot be injected, keyed by fault kind and node.
 
     An unreachable host gets an entry with an empty kind. ``control`` is called only if the drills
-    inject
-    such faults.
+    inject such faults.
     """
     drills = [book for book in playbooks if any(play.extensions for play in book.plays)]
     if not drills:

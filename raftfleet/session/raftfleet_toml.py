@@ -59,8 +59,7 @@ def project_settings(folder: Path) -> Settings:
     """Read `raftfleet.toml` from a directory, or return the defaults if there is no such file.
 
     Raises `SourceError` for an invalid setting. Raises `UsageError` if other users can modify the
-    file,
-    because it can specify code to run.
+    file, because it can specify code to run.
     """
     path = folder / SETTINGS
     if not path.exists():

@@ -183,8 +183,7 @@ class Session:
         """Load and validate the playbooks of all steps, so that errors appear before anything runs.
 
         If a playbook acts on the cluster, the nodes' settings are validated too. With ``installs``,
-        and for
-        the `upgrade` drill, so is the binary that will be installed.
+        and for the `upgrade` drill, so is the binary that will be installed.
         """
         playbooks = self.load_all([step.path for step in steps])
         raise_together([error for playbook in playbooks for error in playbook.blocking_errors])
@@ -612,8 +611,7 @@ class Session:
         """Dry-run the current drill before its first write, to fail early.
 
         Raises the error if a safety check would refuse one of its faults. Marks the drill
-        inconclusive if
-        all of its faults would be skipped.
+        inconclusive if all of its faults would be skipped.
         """
         from raftfleet.cluster.watchdogs import HostResetError  # noqa: PLC0415 - only for drills
         from raftfleet.plan.dry_run import dry_run  # noqa: PLC0415 - as above

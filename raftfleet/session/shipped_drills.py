@@ -93,8 +93,7 @@ def steps_of(
     """Return the steps for a list of drill names. With ``clean``, the nodes' data is wiped first.
 
     ``given`` holds the `-e` variables. If ``then`` names a drill, the `upgrade` drill runs it
-    halfway
-    through, while the cluster has mixed versions.
+    halfway through, while the cluster has mixed versions.
     """
     more = {} if rounds is None else {"rounds": rounds}
     steps: list[Step] = []

@@ -29,8 +29,8 @@ class ClusterStatus(Record, frozen=True):
     """The result of querying a cluster once.
 
     ``cluster_state`` is None if no node responded. ``errors`` explains why nodes could not be
-    queried.
-    ``notes`` contains lines about the cluster lock, killed runs and nodes that need attention.
+    queried. ``notes`` contains lines about the cluster lock, killed runs and nodes that need
+    attention.
     """
 
     cluster_state: ClusterState | None

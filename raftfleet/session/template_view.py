@@ -13,8 +13,8 @@ __all__ = ["current_view"]
 def current_view(control: Control) -> RaftView:
     """Return the current cluster state, with its leaders if they can be expected.
 
-    Only drills observe the nodes continuously, so other plays query them first. If there is no leader
-    although this run has no active fault, it waits for one election.
+    Only drills observe the nodes continuously, so other plays query them first. If there is no
+    leader although this run has no active fault, it waits for one election.
     """
     if control.recorder.cluster_state.drill is None:
         control.look_at_reachable()
