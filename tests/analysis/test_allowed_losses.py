@@ -1,4 +1,4 @@
-"""What a configuration allows to be lost is a warning with its number; anything more stays a loss."""
+"""Losses that the configuration allows are counted in a warning; others are violations."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def configured(story: Story, may_lose: MayLose | None = ASYNCHRONOUS) -> Journal
     return with_changes(story.read().let(1).end().journal(), change)
 
 
-def test_what_may_be_lost_is_a_warning_that_counts_it(ask: Ask) -> None:
+def test_an_allowed_loss_is_a_warning_with_its_count(ask: Ask) -> None:
     journal = configured(failover("a", "b"))
     (finding,) = ask("writes-survive", journal)
     assert finding.severity is Severity.WARNING
@@ -90,7 +90,7 @@ def test_a_system_that_may_lose_nothing_fails(ask: Ask) -> None:
     ]
 
 
-def test_a_write_that_only_one_node_lacks_is_a_defect_of_that_node(ask: Ask) -> None:
+def test_a_write_missing_from_only_one_node_is_a_defect_of_that_node(ask: Ask) -> None:
     (finding,) = ask("writes-survive", configured(failover("a", nodes=("n3",))))
     assert (finding.severity, finding.node) == (Severity.VIOLATION, "n3")
 
@@ -172,7 +172,7 @@ def test_a_replica_that_had_received_a_write_may_not_lose_it(ask: Ask) -> None:
     assert [one.node for one in found if one.severity is Severity.VIOLATION] == ["n1", "n2", "n3"]
 
 
-def test_what_a_replaced_leader_takes_until_it_follows_counts_too(ask: Ask) -> None:
+def test_writes_that_a_deposed_leader_accepts_until_it_steps_down_are_counted(ask: Ask) -> None:
     story = Story().running().drill("writes-survive").writer("n1").write("a", "1").let(1)
     story.stop("n1", "KILL").let(4).elect("n2", term=2).let(1)
     story.start("n1", role=Role.FOLLOWER, term=None, leader=None, last_applied=None)
@@ -186,7 +186,7 @@ def test_what_a_replaced_leader_takes_until_it_follows_counts_too(ask: Ask) -> N
 
 
 @pytest.mark.parametrize(("seconds", "severity"), [(1, Severity.WARNING), (7, Severity.VIOLATION)])
-def test_a_leader_that_stood_still_may_go_on_as_long_after_it(
+def test_the_allowance_of_a_paused_leader_starts_when_it_resumes(
     ask: Ask, seconds: float, severity: Severity
 ) -> None:
     story = Story().running().drill("writes-survive").writer("n1").write("kept", "1")
@@ -205,7 +205,7 @@ def test_a_leader_that_stood_still_may_go_on_as_long_after_it(
         (Chooser.STORE, 1, {Severity.VIOLATION}),
     ],
 )
-def test_a_leader_that_still_hears_the_others_may_go_on_as_long_after_they_left_it(
+def test_the_allowance_after_an_outbound_partition_starts_at_the_election(
     ask: Ask, chosen_by: Chooser, seconds: float, found: set[Severity]
 ) -> None:
     story = Story()
@@ -248,7 +248,7 @@ def test_a_leader_that_was_replaced_without_having_left_counts_too(ask: Ask, fau
     assert {one.severity for one in found} == {Severity.WARNING}
 
 
-def test_a_drill_can_forbid_what_the_configuration_allows() -> None:
+def test_a_drill_can_forbid_losses_that_the_configuration_allows() -> None:
     def forbidding(event: ev.Event) -> ev.Event:
         if isinstance(event, ev.DrillStarted):
             return replace(event, forbids=("writes-survive",))
@@ -259,7 +259,7 @@ def test_a_drill_can_forbid_what_the_configuration_allows() -> None:
     assert judge(with_changes(journal, forbidding)).verdict is Verdict.FAIL
 
 
-def test_what_is_applied_counts_within_a_term_where_the_end_of_a_log_may_be_discarded(
+def test_applied_indices_are_compared_per_term_if_entries_may_be_discarded(
     ask: Ask,
 ) -> None:
     def discarding(event: ev.Event) -> ev.Event:

@@ -1,4 +1,4 @@
-"""Exit classes: latency, status and log lines together, and never a clean class without a log."""
+"""Exits are classified by latency, status and log. Missing evidence gives class `unknown`."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def test_both_lines_status_0_and_in_time_is_graceful(lines: tuple[str, ...]) -> 
     assert one.latency.lo <= 0.2 <= one.latency.hi
 
 
-def test_faster_than_anybody_expects_is_graceful_too() -> None:
+def test_a_very_fast_exit_is_graceful() -> None:
     assert only_exit(story().stop("n3", took=0.002)).kind is ExitClass.GRACEFUL
 
 
@@ -71,7 +71,7 @@ def test_the_forced_line_is_forced_whatever_the_status(status: int) -> None:
     assert only_exit(cluster).kind is ExitClass.FORCED
 
 
-def test_killed_by_our_own_signal_before_a_handler_was_there_is_killed_early(ask: Ask) -> None:
+def test_an_exit_before_the_signal_handler_is_installed_is_killed_early(ask: Ask) -> None:
     cluster = story().stop("n3", status=-2, lines=[], took=0.01)
     journal = cluster.end().journal()
     (one,) = judge(journal).exits
@@ -181,14 +181,14 @@ def test_without_a_watchdog_only_status_0_needs_no_lines(status: int, kind: Exit
     assert one.kind is kind
 
 
-def test_an_exit_nobody_asked_for_is_a_crash_even_with_status_0(ask: Ask) -> None:
+def test_an_unrequested_exit_is_a_crash_even_with_status_0(ask: Ask) -> None:
     journal = story().gone("n2", status=0).end().journal()
     (one,) = judge(journal).exits
     assert (one.kind, one.latency) == (ExitClass.CRASHED, None)
     assert [f.node for f in ask("exits-graceful", journal)] == ["n2"]
 
 
-def test_a_crash_just_before_our_signal_is_still_a_crash() -> None:
+def test_a_crash_just_before_the_stop_signal_is_still_a_crash() -> None:
     cluster = story()
     crashed = Interval(cluster.now, cluster.now + 0.01)
     cluster.let(0.1).signal("n3")
@@ -199,7 +199,7 @@ def test_a_crash_just_before_our_signal_is_still_a_crash() -> None:
     assert (one.kind, one.signal) == (ExitClass.CRASHED, "")
 
 
-def test_alive_at_the_deadline_is_none_and_shows_what_it_ignores(ask: Ask) -> None:
+def test_a_process_alive_at_the_deadline_is_reported_with_its_ignored_signals(ask: Ask) -> None:
     journal = story().resist("n3", sigign="0000000000000003").end().journal()
     (one,) = judge(journal).exits
     assert (one.kind, one.status) == (ExitClass.NONE, None)
@@ -230,7 +230,7 @@ def test_a_missing_log_gives_no_class_and_names_the_file(ask: Ask) -> None:
     assert "/srv/n3/server.log" in finding.message
 
 
-def test_a_log_that_nobody_collected_gives_no_class() -> None:
+def test_an_uncollected_log_gives_class_unknown() -> None:
     def uncollected(event: ev.Event) -> ev.Event | None:
         return None if isinstance(event, ev.LogCollected) and event.node == "n3" else event
 
@@ -238,7 +238,7 @@ def test_a_log_that_nobody_collected_gives_no_class() -> None:
     assert one.kind is ExitClass.UNKNOWN
 
 
-def test_lines_whose_stamps_cannot_be_placed_give_no_class() -> None:
+def test_unusable_timestamps_give_class_unknown() -> None:
     def unplaced(event: ev.Event) -> ev.Event:
         return replace(event, at=Interval(0, math.inf)) if isinstance(event, ev.LogLine) else event
 

@@ -1,4 +1,4 @@
-"""A failover's timeline holds every stamp that the journal has, and None for what nobody saw."""
+"""A failover's timeline has every recorded stage, and None for the unobserved ones."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def ordered(*moments: Interval | float | None) -> bool:
     return all(a.lo <= b.hi for a, b in pairwise(known))
 
 
-def test_every_stamp_from_the_signal_to_the_return_is_told_in_order() -> None:
+def test_every_stage_from_the_signal_to_the_return_is_reported_in_order() -> None:
     story = journal_of_run().stop("n1").let(4).elect("n2", term=2)
     story.writes(1, via="n2").writes(1, via="n3")
     story.start("n1", leader="n2", term=2, role=Role.FOLLOWER, last_log=20, last_applied=20).let(2)
@@ -70,7 +70,7 @@ def test_a_return_took_from_the_start_until_all_ports_were_held_and_all_was_appl
     assert one.rejoin.lo >= 0.19
 
 
-def test_without_a_look_that_found_a_port_closed_it_may_have_been_back_at_once() -> None:
+def test_without_a_failed_port_probe_a_node_may_have_been_ready_from_its_start() -> None:
     story = journal_of_run().stop("n1").let(4).elect("n2", term=2)
     story.start("n1", leader="n2", term=2, role=Role.FOLLOWER, last_applied=20).let(1)
     one = only(story)
@@ -79,7 +79,7 @@ def test_without_a_look_that_found_a_port_closed_it_may_have_been_back_at_once()
     assert one.ready.lo == one.started.lo
 
 
-def test_what_did_not_happen_has_no_stamp() -> None:
+def test_a_stage_that_did_not_occur_has_no_time() -> None:
     one = only(journal_of_run().stop("n1").let(4).writes(1, "refused", via="n2"))
     (moved,) = one.groups
     assert (moved.raised, moved.elected, moved.agreed) == (None, None, None)

@@ -1,4 +1,4 @@
-"""Failovers are measured per group, from the exit, and only when they really took place."""
+"""Failovers are measured per Raft group from the leader's exit, and only if they took place."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ def test_agreement_comes_after_the_election_and_needs_a_majority() -> None:
     assert one.agreed.lo == pytest.approx(one.elected.lo + 0.5, abs=0.05)
 
 
-def test_a_leader_nobody_else_names_is_elected_but_never_agreed() -> None:
+def test_a_leader_that_no_follower_reports_is_elected_but_never_agreed() -> None:
     cluster = story().stop("n1").let(4)
     cluster.say("n2", "data", role=Role.LEADER, leader="n2", term=2).let(1)
     (one,) = [f for f in failovers(cluster.end().journal()) if f.group == "data"]
@@ -91,7 +91,7 @@ def test_a_leader_that_is_back_too_early_was_not_exercised(ask: Ask) -> None:
         assert all("not exercised" in f.message for f in found)
 
 
-def test_nobody_took_over_from_a_leader_that_is_back_after_more_than_is_promised(ask: Ask) -> None:
+def test_a_leader_that_returns_unreplaced_after_the_expected_range_is_censored(ask: Ask) -> None:
     journal = story().stop("n1").let(60).start("n1").let(1).end().journal()
     assert {f.outcome for f in failovers(journal)} == {Outcome.CENSORED}
     for name in EXPECTS:
@@ -100,7 +100,7 @@ def test_nobody_took_over_from_a_leader_that_is_back_after_more_than_is_promised
         assert all("within 60.0" in f.message for f in found), found
 
 
-def test_nobody_could_take_over_without_a_quorum_however_long_the_leader_was_away() -> None:
+def test_no_election_is_expected_without_a_quorum_however_long_the_leader_was_away() -> None:
     journal = story().stop("n2").stop("n1").let(60).start("n1").let(1).end().journal()
     assert {f.outcome for f in failovers(journal)} == {Outcome.NO_QUORUM}
 
@@ -112,7 +112,7 @@ def test_a_group_may_move_while_another_was_not_exercised(ask: Ask) -> None:
     assert {f.group for f in found if f.severity is Severity.GAP} == {"data", "offset"}
 
 
-def test_a_leader_returned_when_it_leads_all_its_groups_again_and_nobody_led_between() -> None:
+def test_a_leader_returned_when_it_leads_all_its_groups_again_without_a_successor() -> None:
     back = story().stop("n1").let(1).start("n1").let(8).end().journal()
     assert judge(back).drills[0].evidence["leader_returns"] == 1
     missed = story().stop("n1").let(4).elect("n2", "meta", term=2).start("n1").let(1)
@@ -125,7 +125,7 @@ HANDS_OVER = Timing("told", 0.1, 1.0, 2.0, hands_over=True)
 
 
 @pytest.mark.parametrize(("timing", "found"), [(HANDS_OVER, "inside"), (None, "below")])
-def test_a_successor_before_the_exit_is_promised_where_leaders_hand_over(
+def test_a_successor_before_the_exit_is_expected_where_leaders_hand_over(
     timing: Timing | None, found: str
 ) -> None:
     timing = timing or replace(HANDS_OVER, hands_over=False)
@@ -178,7 +178,7 @@ def test_a_survivor_that_claims_the_old_leaders_own_term_took_nothing_over() -> 
     assert {f.outcome for f in failovers(cluster.end().journal())} == {Outcome.CENSORED}
 
 
-def test_a_censored_failover_keeps_its_lower_end_and_is_a_violation_past_the_promise(
+def test_a_censored_failover_keeps_its_lower_bound_and_is_a_violation_past_the_expected_range(
     ask: Ask,
 ) -> None:
     journal = story().stop("n1").let(9).end().journal()
@@ -189,7 +189,7 @@ def test_a_censored_failover_keeps_its_lower_end_and_is_a_violation_past_the_pro
     assert {f.severity for f in ask("failover-in-interval", journal)} == {Severity.VIOLATION}
 
 
-def test_a_deadline_before_the_promise_is_over_proves_nothing_of_the_time(ask: Ask) -> None:
+def test_observation_that_ends_within_the_expected_range_is_inconclusive(ask: Ask) -> None:
     journal = story().stop("n1").let(5).end().journal()
     found = ask("failover-in-interval", journal)
     assert {f.severity for f in found} == {Severity.GAP}
@@ -205,7 +205,7 @@ def test_a_deadline_before_the_promise_is_over_proves_nothing_of_the_time(ask: A
         (46.0, False, Severity.VIOLATION),
     ],
 )
-def test_nobody_leading_is_a_violation_only_when_somebody_had_to_by_then(
+def test_a_missing_leader_is_a_violation_only_once_an_election_was_due(
     ask: Ask, watched: float, promised: bool, severity: Severity
 ) -> None:
     cluster = story() if promised else story(timing=None)
@@ -235,7 +235,7 @@ def test_a_hand_over_before_the_exit_takes_no_time() -> None:
 @pytest.mark.parametrize(
     ("wait", "place"), [(1.2, "below"), (3.76, "inside"), (6.74, "inside"), (7.5, "above")]
 )
-def test_a_time_is_below_inside_or_above_what_timing_promises(
+def test_a_time_is_below_inside_or_above_the_expected_range(
     ask: Ask, wait: float, place: str
 ) -> None:
     journal = story().stop("n1").let(wait).elect("n2", term=2).let(1).end().journal()
@@ -288,7 +288,7 @@ def broken(journal: Journal) -> list[tuple[Severity, str]]:
     return [(f.severity, f.message) for f in findings if "--max-failover" in f.message]
 
 
-def test_a_failover_beyond_what_was_promised_fails_any_drill() -> None:
+def test_a_failover_over_the_users_limit_fails_any_drill() -> None:
     cluster = Story().running().drill().stop("n1").let(9).elect("n2", term=9).let(1)
     ((severity, text),) = broken(limited(cluster, 8))
     assert severity is Severity.VIOLATION
@@ -319,14 +319,14 @@ def test_a_survivor_whose_log_is_behind_may_take_longer() -> None:
     assert places == {"data": "inside", "meta": "above", "offset": "above"}
 
 
-def test_a_new_leaders_own_entry_makes_nobody_fall_behind() -> None:
+def test_a_new_leaders_first_entry_does_not_count_as_lag() -> None:
     cluster = story().stop("n1").let(9)
     cluster.say("n3", leader="n2", term=2, last_log=11).let(POLL)
     journal = cluster.elect("n2", term=2).let(1).end().journal()
     assert {f.versus_expected for f in failovers(journal)} == {"above"}
 
 
-def test_without_a_promise_a_failover_is_compared_with_nothing_and_that_is_said_once() -> None:
+def test_a_missing_expected_range_is_noted_once() -> None:
     journal = story(timing=None).stop("n1").let(50).elect("n2", term=2).let(1).end().journal()
     (drill,) = judge(journal).drills
     assert {one.outcome for one in drill.failovers} == {Outcome.ELECTED}
@@ -335,13 +335,13 @@ def test_without_a_promise_a_failover_is_compared_with_nothing_and_that_is_said_
     assert said.severity is Severity.NOTE
 
 
-def test_without_a_promise_a_limit_that_was_stated_is_still_judged() -> None:
+def test_without_an_expected_range_a_limit_that_was_stated_is_still_judged() -> None:
     cluster = story(timing=None).stop("n1").let(5).elect("n2", term=2).let(1)
     assert [severity for severity, _ in broken(limited(cluster, 4))] == [Severity.VIOLATION] * 3
     assert broken(limited(cluster, 6)) == []
 
 
-def test_without_a_promise_a_leader_that_nobody_replaced_for_long_is_a_violation(ask: Ask) -> None:
+def test_without_an_expected_range_a_long_time_without_a_leader_is_a_violation(ask: Ask) -> None:
     def back_after(seconds: float) -> set[Severity]:
         cluster = story(timing=None).stop("n1").let(seconds).start("n1", role=Role.LEADER, term=1)
         return {f.severity for f in ask("leader-moves", cluster.let(1).end().journal())}
@@ -369,7 +369,7 @@ def test_a_crash_that_was_noticed_late_counts_from_the_crash() -> None:
     assert {f.versus_expected for f in found} == {"inside"}
 
 
-def test_a_kill_is_told_from_a_stop() -> None:
+def test_a_kill_is_distinguished_from_a_stop() -> None:
     cluster = story().stop("n1", "KILL", status=-9, lines=[]).let(5).elect("n2", term=2).let(1)
     assert {f.cause for f in failovers(cluster.end().journal())} == {"kill"}
 
@@ -431,7 +431,7 @@ def test_a_leader_that_hangs_on_its_way_out_may_be_replaced(ask: Ask) -> None:
     assert ask("leader-moves", cluster.end().journal()) == []
 
 
-def test_what_a_leader_says_between_signal_and_exit_is_no_comeback(ask: Ask) -> None:
+def test_a_leaders_status_between_signal_and_exit_is_not_a_return(ask: Ask) -> None:
     cluster = story()
     cluster.signal("n1")
     cluster.let(0.1).say("n1", last_log=11).let(0.1)
@@ -459,7 +459,7 @@ def test_without_a_stop_there_is_nothing_to_judge(ask: Ask) -> None:
     ]
 
 
-def test_when_nothing_says_who_led_there_is_a_gap(ask: Ask) -> None:
+def test_an_unknown_role_of_the_stopped_node_is_a_gap(ask: Ask) -> None:
     def mute(event: ev.Event) -> ev.Event:
         if not isinstance(event, ev.StatusSeen):
             return event
@@ -485,7 +485,7 @@ def test_a_lost_signal_is_an_episode_of_its_own() -> None:
     assert {f.versus_expected for f in found} == {"inside"}
 
 
-def test_what_was_lost_before_the_signal_that_worked_was_not_lost_by_it(ask: Ask) -> None:
+def test_leadership_lost_before_the_effective_signal_is_not_attributed_to_it(ask: Ask) -> None:
     cluster = story().resist("n1", waited=6)
     cluster.found("n1")
     cluster.elect("n2", term=2).let(1).stop("n1", "TERM").let(1)
@@ -494,7 +494,7 @@ def test_what_was_lost_before_the_signal_that_worked_was_not_lost_by_it(ask: Ask
     assert {f.severity for f in ask("leader-moves", journal)} == {Severity.VIOLATION}
 
 
-def test_a_drill_that_follows_starts_with_what_the_one_before_left() -> None:
+def test_a_drill_starts_with_the_leaders_of_the_previous_drill() -> None:
     cluster = story().stop("n1").let(5).elect("n2", term=2).let(1)
     follow(cluster).end()
     cluster.drill(*EXPECTS).stop("n2").let(5).elect("n3", term=3).let(1)

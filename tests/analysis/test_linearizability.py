@@ -1,4 +1,4 @@
-"""Whether one order explains what clients were told of a key."""
+"""The linearizability search agrees with brute force and with Porcupine."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ def in_some_order(operations: list[Operation]) -> bool:
     return False
 
 
-def test_it_says_the_same_as_every_order_tried() -> None:
+def test_the_search_agrees_with_brute_force() -> None:
     luck = random.Random(29)
     values, seen = ("1", "2"), set()
     for _ in range(10_000):
@@ -96,6 +96,6 @@ def test_it_says_the_same_as_every_order_tried() -> None:
     assert seen == {True, False}
 
 
-def test_it_says_the_same_as_porcupine_on_histories_of_real_stores(tmp_path: Path) -> None:
+def test_the_search_agrees_with_porcupine_on_real_histories(tmp_path: Path) -> None:
     for file, fits in histories(porcupine(tmp_path)).items():
         assert (first_unexplained(history(file), 10**6) is None) is fits, file.name

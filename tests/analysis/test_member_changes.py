@@ -1,4 +1,4 @@
-"""A drill may change members: what it did not do, and what it did not put back, is still found."""
+"""A drill may change members, but other or unreverted changes are still violations."""
 
 from __future__ import annotations
 
@@ -15,8 +15,14 @@ if TYPE_CHECKING:
 ALL = (("n1", "n2", "n3"),)
 TWO = (("n1", "n2"),)
 EXPECTED = (
-    *("membership-agrees", "membership-unchanged", "exits-graceful", "bystanders-alive"),
-    *("starts", "rejoins", "converges", "leader-moves"),
+    "membership-agrees",
+    "membership-unchanged",
+    "exits-graceful",
+    "bystanders-alive",
+    "starts",
+    "rejoins",
+    "converges",
+    "leader-moves",
 )
 
 
@@ -57,7 +63,7 @@ def told() -> Members:
     return story
 
 
-def test_a_member_that_was_replaced_is_fine_and_its_phases_are_told(ask: Ask) -> None:
+def test_a_member_that_was_replaced_is_fine_and_its_phases_are_reported(ask: Ask) -> None:
     journal = told().removed().added().promoted().end().journal()
     (drill,) = judge(journal).drills
     assert [one for one in drill.findings if one.severity is not Severity.NOTE] == []

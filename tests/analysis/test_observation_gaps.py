@@ -1,4 +1,4 @@
-"""What was not seen is unknown, never wrong: a cut link or a lost host fails no healthy cluster."""
+"""An observation gap, such as a lost link or host, never fails a healthy cluster."""
 
 from __future__ import annotations
 
@@ -141,7 +141,7 @@ def violations(journal: Journal) -> list[str]:
 
 
 @pytest.mark.parametrize("story", STORIES)
-def test_seen_whole_the_drill_passes(story: str) -> None:
+def test_the_drill_passes_without_an_observation_gap(story: str) -> None:
     (drill,) = judge(STORIES[story]()).drills
     assert drill.verdict is Verdict.PASS, drill.findings
 
@@ -217,7 +217,7 @@ def burning(cluster: Drilled) -> None:
         (burning, "no-busy-loop"),
     ],
 )
-def test_what_was_seen_fails_though_the_link_was_cut_before(
+def test_an_observed_violation_fails_despite_an_earlier_gap(
     plant: Callable[[Drilled], None], check: str
 ) -> None:
     cluster = begun()
@@ -231,7 +231,7 @@ def test_what_was_seen_fails_though_the_link_was_cut_before(
     assert any(text.startswith(check) for text in violations(with_cut(journal, cut)))
 
 
-def test_a_group_that_nobody_takes_over_before_everybodys_eyes_fails(ask: Ask) -> None:
+def test_a_fully_observed_missing_election_fails(ask: Ask) -> None:
     cluster = begun()
     cluster.stop("n1")
     journal = ended(cluster.go(30, led=False))
@@ -252,7 +252,7 @@ def severed(cluster: Drilled, node: str) -> None:
     cluster.record(ev.HostLost(host=node, reason="the connection broke"))
 
 
-def test_a_node_that_vanished_while_we_meant_to_stop_it_did_not_die_by_itself(ask: Ask) -> None:
+def test_a_node_that_vanished_during_an_intended_stop_did_not_crash(ask: Ask) -> None:
     cluster = begun()
     cluster.record(ev.NodeStopIntent(node="n1", signal="INT", grace=25, leads=("data",)))
     severed(cluster, "n1")
@@ -272,7 +272,7 @@ def test_a_node_that_vanished_while_we_meant_to_stop_it_did_not_die_by_itself(as
     assert failover.elected.hi == pytest.approx(5, abs=0.1)
 
 
-def test_a_start_of_which_we_lost_sight_is_no_stranger() -> None:
+def test_an_unconfirmed_start_is_not_an_external_start() -> None:
     cluster = begun()
     cluster.stop("n3").go(2)
     cluster.record(ev.NodeStartIntent(node="n3"))
@@ -354,14 +354,14 @@ def _said_by_host_of(event: ev.Event, node: str, since: float) -> bool:
 # --- one check each --------------------------------------------------------------------------
 
 
-def test_nodes_that_first_joined_while_nobody_looked_did_not_join_anew() -> None:
+def test_nodes_that_first_joined_during_an_observation_gap_did_not_join_anew() -> None:
     journal = formed()
     (drill,) = (event for event in journal.events if isinstance(event, ev.DrillStarted))
     cut = Cut(journal.events[0].t + 1, drill.t + 1, NODES)
     assert violations(with_cut(journal, cut)) == []
 
 
-def test_a_node_may_lack_what_its_leader_had_though_the_leaders_store_could_not_be_read(
+def test_a_node_may_lag_even_if_the_leaders_data_could_not_be_read(
     ask: Ask,
 ) -> None:
     cluster = Story().running().drill("stores-equal", "writes-survive").writer("n1").writes(1)
@@ -375,7 +375,7 @@ def test_a_node_may_lack_what_its_leader_had_though_the_leaders_store_could_not_
         assert ask(check, journal, Severity.VIOLATION) == []
 
 
-def test_a_signal_that_we_meant_to_send_ended_the_node_though_the_link_broke(ask: Ask) -> None:
+def test_an_intended_signal_ended_the_node_though_the_link_broke(ask: Ask) -> None:
     cluster = begun()
     cluster.record(ev.NodeStopIntent(node="n3", signal="INT", grace=25))
     severed(cluster, "n3")
@@ -387,7 +387,7 @@ def test_a_signal_that_we_meant_to_send_ended_the_node_though_the_link_broke(ask
     assert ask("exits-graceful", journal) == []
 
 
-def test_a_crash_right_after_we_meant_to_stop_a_node_is_one_all_the_same(ask: Ask) -> None:
+def test_a_crash_right_after_an_intended_stop_is_still_a_crash(ask: Ask) -> None:
     cluster = begun()
     cluster.record(ev.NodeStopIntent(node="n3", signal="INT", grace=25))
     severed(cluster, "n3")
@@ -414,7 +414,7 @@ def test_a_leader_that_was_started_again_unseen_may_lead_on(ask: Ask) -> None:
     assert gap.severity is Severity.GAP
 
 
-def test_a_leader_that_is_elected_anew_while_nobody_sees_it_had_no_failover(ask: Ask) -> None:
+def test_a_leader_that_is_elected_anew_during_an_observation_gap_had_no_failover(ask: Ask) -> None:
     cluster = Story().running().drill("leader-moves").stop("n3").let(1)
     cluster.start("n3", role=Role.FOLLOWER, leader="n1", term=1).let(1)
     cluster.silent.add("n1")
@@ -449,7 +449,7 @@ def test_writes_stood_still_if_a_majority_refused_them_and_one_node_was_not_seen
 
 
 @pytest.mark.parametrize("lines", [(), ("recovering",)])
-def test_a_term_may_go_back_if_the_data_was_emptied_while_nobody_looked(
+def test_a_term_may_go_back_if_the_data_was_emptied_during_an_observation_gap(
     ask: Ask, lines: tuple[str, ...]
 ) -> None:
     cluster = Story().running().elect("n2", term=5).drill("terms-monotonic").stop("n3").let(1)
@@ -459,7 +459,7 @@ def test_a_term_may_go_back_if_the_data_was_emptied_while_nobody_looked(
     assert found.severity is (Severity.VIOLATION if lines else Severity.GAP)
 
 
-def test_a_difference_of_members_does_not_last_while_nobody_looks(ask: Ask) -> None:
+def test_a_difference_of_members_does_not_last_during_an_observation_gap(ask: Ask) -> None:
     cluster = begun()
     cluster.say("n2", voters=(("n1", "n2"),)).let(1)
     cut = Cut(cluster.now - 0.5, cluster.now + 20, NODES)
@@ -468,7 +468,7 @@ def test_a_difference_of_members_does_not_last_while_nobody_looks(ask: Ask) -> N
     assert ask("membership-agrees", with_cut(journal, cut), Severity.VIOLATION) == []
 
 
-def test_a_voter_that_was_added_while_nobody_looked_was_there_when_the_drill_began(
+def test_a_voter_that_was_added_during_an_observation_gap_was_there_when_the_drill_began(
     ask: Ask,
 ) -> None:
     cluster = Drilled()
@@ -481,7 +481,7 @@ def test_a_voter_that_was_added_while_nobody_looked_was_there_when_the_drill_beg
     assert ask("membership-unchanged", with_cut(journal, cut), Severity.VIOLATION) == []
 
 
-def test_a_node_need_not_catch_up_with_a_leader_that_nobody_sees(ask: Ask) -> None:
+def test_a_node_need_not_catch_up_with_an_unobserved_leader(ask: Ask) -> None:
     cluster = Story(groups=("data", "meta")).running().elect("n2", "meta", term=2)
     cluster.drill("rejoins").stop("n3").let(2)
     cut = Cut(cluster.now, cluster.now + 60, ("n2",))
@@ -492,7 +492,7 @@ def test_a_node_need_not_catch_up_with_a_leader_that_nobody_sees(ask: Ask) -> No
     assert (gap.severity, gap.message) == (Severity.GAP, "n3 did not catch up: meta has no leader")
 
 
-def test_a_node_list_is_not_incomplete_while_nobody_reads_it(ask: Ask) -> None:
+def test_a_node_list_is_not_incomplete_while_it_cannot_be_read(ask: Ask) -> None:
     cluster = begun()
     cluster.stop("n3").go(2).back("n3", "n1", 1)
     cluster.peers("n1", "n1", "n2").let(35)
@@ -502,7 +502,7 @@ def test_a_node_list_is_not_incomplete_while_nobody_reads_it(ask: Ask) -> None:
     assert ask("node-list-complete", with_cut(journal, cut), Severity.VIOLATION) == []
 
 
-def test_a_core_does_not_burn_while_nobody_samples_it(ask: Ask) -> None:
+def test_unsampled_time_does_not_count_as_a_busy_loop(ask: Ask) -> None:
     cluster = begun()
     cluster.go(9)
     cluster.cpu["n2"] = 1.0

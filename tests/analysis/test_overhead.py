@@ -1,4 +1,4 @@
-"""raftfleet's own time is the run's minus the union of its waits."""
+"""The overhead of raftfleet is the duration of the run minus the union of its waits."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Percentiles hold the truth as often as they say, and are not told from too few values."""
+"""Confidence intervals of percentiles have their stated coverage, and need enough samples."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def test_how_many_values_a_percentile_takes(percent: float, needed: int) -> None
 
 
 @pytest.mark.parametrize(("count", "percent"), [(5, 50), (50, 50), (50, 95), (230, 99), (10, 99)])
-def test_the_true_one_lies_between_as_often_as_is_said(count: int, percent: float) -> None:
+def test_the_confidence_interval_has_its_stated_coverage(count: int, percent: float) -> None:
     chance = random.Random(7)
     true = -math.log1p(-percent / 100)  # of the exponential distribution
     tries, held = 2000, 0

@@ -1,4 +1,4 @@
-"""How long nodes took to come back, whoever they are and whyever they were away."""
+"""The time to rejoin is measured for every node, whatever the cause of its absence."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def test_the_cause_is_how_it_had_ended(signal: str, cause: str) -> None:
     assert one.cause == cause
 
 
-def test_a_node_that_came_up_by_itself_after_a_crash_says_so() -> None:
+def test_a_node_that_came_up_by_itself_after_a_crash_is_reported_with_that_cause() -> None:
     story = Story().running().drill("rejoins").gone("n3", status=1).let(1).start("n3").let(1)
     (one,) = rejoins(story)
     assert one.cause == "crash"

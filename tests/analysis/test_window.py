@@ -1,4 +1,4 @@
-"""A drill's window: what belongs to it, who was away in it, which lives began in it."""
+"""A drill's `Window` holds its events, the absences of nodes and the processes that started."""
 
 from __future__ import annotations
 
@@ -66,7 +66,9 @@ def test_an_aborted_drill_is_cut_though_it_ended(why: str, cut: bool) -> None:
     assert window.cut is cut
 
 
-def test_each_drill_begins_with_the_picture_the_one_before_left(two: list[DrillFacts]) -> None:
+def test_each_drill_begins_with_the_final_cluster_state_of_the_previous_one(
+    two: list[DrillFacts],
+) -> None:
     first, second = two
     again = first.before.node("n3").incarnation, second.before.node("n3").incarnation
     assert again[0] is not None
@@ -81,7 +83,7 @@ def test_only_lives_that_began_in_the_drill_were_started_in_it(two: list[DrillFa
     assert first.began < second.began
 
 
-def test_a_node_is_away_from_the_first_sign_until_it_is_back_and_nobody_else_is() -> None:
+def test_a_node_is_away_from_the_first_sign_until_it_is_back_and_no_other_node_is() -> None:
     cluster = Story().running().drill("starts").let(1)
     cluster.stop("n2").let(3).start("n2").let(1)
     window = only(cluster.end().journal())
@@ -96,7 +98,7 @@ def test_a_node_is_away_from_the_first_sign_until_it_is_back_and_nobody_else_is(
     assert not window.away("n1", middle)
 
 
-def test_who_is_cut_off_from_one_is_away_for_that_one_alone() -> None:
+def test_a_node_partitioned_from_one_peer_is_absent_only_for_that_peer() -> None:
     cluster = Story().running().drill("starts").let(1)
     cluster.fault("partition", "n3", peers=("n1",)).let(3).undo("partition", "n3").let(1)
     window = only(cluster.end().journal())
@@ -108,7 +110,7 @@ def test_who_is_cut_off_from_one_is_away_for_that_one_alone() -> None:
     assert not window.away("n3", middle, seen_from="n3")
 
 
-def test_what_ended_before_the_drill_did_not_end_in_it(two: list[DrillFacts]) -> None:
+def test_an_absence_that_ended_before_the_drill_is_not_a_return(two: list[DrillFacts]) -> None:
     first, second = two
     assert [away.node for away in first.returns] == ["n2"]
     assert [away.node for away in second.returns] == ["n2"]
@@ -126,7 +128,7 @@ def test_faults_of_the_drill_before_are_not_this_ones() -> None:
     assert [fault.kind for fault in second.faults] == ["partition"]
 
 
-def test_views_from_before_the_drill_are_those_of_the_life_that_said_them(
+def test_views_from_before_the_drill_belong_to_the_process_that_reported_them(
     two: list[DrillFacts],
 ) -> None:
     processes = [{view.node: view.process for view in window.opening} for window in two]
@@ -135,7 +137,7 @@ def test_views_from_before_the_drill_are_those_of_the_life_that_said_them(
 
 
 @pytest.mark.parametrize("run", ["crash-new-leader", "snapshot-rejoin-wiped-true"])
-def test_what_is_left_out_of_turns_and_notable_steps_decides_nothing(
+def test_events_omitted_from_turns_and_notable_steps_do_not_affect_findings(
     run: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     file = Path(__file__).parents[1] / f"real_broker/journals/{run}.jsonl.xz"

@@ -1,4 +1,4 @@
-"""Asks a check about a told journal."""
+"""Provides the `ask` fixture, which runs one check on a synthetic journal."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Histories of real stores, as Jepsen wrote them: they come with porcupine, which judges them too."""
+"""Jepsen histories of real databases, taken from the test data of the Porcupine checker."""
 
 from __future__ import annotations
 

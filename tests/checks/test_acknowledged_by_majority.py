@@ -1,4 +1,4 @@
-"""A node that can reach no majority acknowledges nothing: whether the write survives or not."""
+"""A node without a write quorum must not acknowledge writes, even if they survive."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def story(*nodes: str) -> Story:
 
 
 @pytest.mark.parametrize("kind", ["partition", "partition-in", "partition-out"])
-def test_a_leader_that_is_cut_off_acknowledges_alone(ask: Ask, kind: str) -> None:
+def test_a_partitioned_leader_that_acknowledges_writes_is_a_violation(ask: Ask, kind: str) -> None:
     cluster = story().write("k", "1").fault(kind, "n1", peers=["n2", "n3"]).let(1)
     cluster.write("k", "2").write("k", "3").let(1).undo(kind, "n1").write("k", "4")
     (found,) = ask(NAME, cluster.end().journal())
@@ -79,7 +79,7 @@ def test_without_a_write_through_the_node_nothing_is_known(ask: Ask) -> None:
     assert (gap.severity, gap.node) == (Severity.GAP, "n1")
 
 
-def test_what_another_drill_of_the_run_stopped_does_not_count() -> None:
+def test_nodes_stopped_in_another_drill_are_ignored() -> None:
     cluster = story().let(1).end().drill("starts").stop("n2").stop("n3").let(3)
     cluster.start("n2").start("n3").let(1).end().drill(NAME).let(1)
     first, _, last = judge(cluster.end().journal()).drills

@@ -1,4 +1,4 @@
-"""How long `kubectl apply` failed, and when that counts against a drill."""
+"""`api-servers` measures how long `kubectl apply` failed, and applies the outage limit."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def test_it_fails_from_the_last_change_that_worked_to_the_next(ask: Ask) -> None
     assert found.message.endswith("connection refused")
 
 
-def test_nothing_is_said_where_it_never_failed(ask: Ask) -> None:
+def test_there_is_no_finding_if_no_request_failed(ask: Ask) -> None:
     assert ask("api-servers", journal(True, True)) == []
 
 

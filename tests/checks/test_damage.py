@@ -1,4 +1,4 @@
-"""A journal that was cut or damaged never passes on the part that is left, and says what it lacks."""
+"""A truncated or damaged journal never passes, and the findings state what is missing."""
 
 from __future__ import annotations
 
@@ -42,21 +42,21 @@ def place_of(lines: list[bytes], event: bytes) -> int:
     return next(position for position, line in enumerate(lines) if event in line)
 
 
-def test_no_journal_passes_that_lacks_its_end_wherever_it_was_cut(journal: Path) -> None:
+def test_a_journal_truncated_anywhere_does_not_pass(journal: Path) -> None:
     data = journal.read_bytes()
     for size in [*range(0, len(data) - 2, len(data) // 60), len(data) - 2]:
         journal.write_bytes(data[:size])
         assert gaps(journal)
 
 
-def test_no_journal_passes_that_lacks_a_line(journal: Path) -> None:
+def test_a_journal_with_a_missing_line_does_not_pass(journal: Path) -> None:
     lines = journal.read_bytes().splitlines(keepends=True)
     for position in range(len(lines)):
         journal.write_bytes(b"".join(lines[:position] + lines[position + 1 :]))
         assert gaps(journal)
 
 
-def test_a_cut_journal_says_where_it_ends_and_what_is_missing(journal: Path) -> None:
+def test_a_truncated_journal_is_reported_with_its_end_and_the_missing_part(journal: Path) -> None:
     lines = journal.read_bytes().splitlines(keepends=True)
     ended = place_of(lines, b"drill.ended")
     journal.write_bytes(b"".join(lines[: ended - 1]))
@@ -93,7 +93,7 @@ def test_two_journals_in_one_file_are_no_journal_of_one_run(journal: Path) -> No
     assert any("more than one journal" in text for text in gaps(journal))
 
 
-def test_the_command_of_a_cut_run_tells_what_else_was_to_come(tmp_path: Path) -> None:
+def test_a_truncated_run_is_reported_with_its_command_line(tmp_path: Path) -> None:
     argv = ("/usr/bin/raftfleet", "drill", "a-remove", "b-rejoin")
     with Recorder(tmp_path, FakeClock()) as recorder:
         recorder.record(ev.RunStarted(run="r", argv=argv, versions={}, seed=0))

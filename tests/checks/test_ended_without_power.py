@@ -1,4 +1,4 @@
-"""A process that ends by itself as its power is cut has done nothing wrong."""
+"""A process that exits while its power is being cut causes no violation."""
 
 from __future__ import annotations
 

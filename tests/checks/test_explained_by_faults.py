@@ -1,4 +1,4 @@
-"""Findings name the fault that explains them, and no other."""
+"""A finding names the fault that explains it, and no unrelated fault."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def told(
         ("slow-disk", {"settings": {"delay": 0.2}}, "while the disk of n1 was 200 ms slower"),
     ],
 )
-def test_a_finding_says_which_fault_held(kind: str, how: dict[str, Any], words: str) -> None:
+def test_a_finding_names_the_active_fault(kind: str, how: dict[str, Any], words: str) -> None:
     finding = told(kind, "n1", **how)
     assert finding.severity is Severity.VIOLATION
     assert finding.message.endswith(f" s, {words}")

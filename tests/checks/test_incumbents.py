@@ -1,7 +1,7 @@
-"""What the two drills people have used so far get wrong, each planted and judged right.
+"""Regression tests for the defects of the two failover tests that raftfleet replaces.
 
-S: the shell script, U: the product's own test program. A test's name begins with the number of its
-defect; `ELSEWHERE` names those that are in other files.
+Defects S1 to S12 are those of RobustMQ's shell script, and U1 to U6 those of its test program. A
+test's name begins with the number of its defect. `ELSEWHERE` lists the tests in other files.
 """
 
 from __future__ import annotations

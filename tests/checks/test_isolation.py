@@ -1,4 +1,4 @@
-"""Pauses and partitions: failovers count from the last contact, late harm is put down to them."""
+"""Failovers after pauses and partitions count from the last contact; delayed effects are found."""
 
 from __future__ import annotations
 
@@ -40,9 +40,7 @@ def test_a_failover_from_an_isolated_leader_counts_from_its_last_contact(kind: s
 @pytest.mark.parametrize(
     ("kind", "place"), [("partition-in", "inside"), ("partition-out", "above"), ("pause", "above")]
 )
-def test_a_leader_that_hears_nobody_and_is_heard_keeps_others_waiting(
-    kind: str, place: str
-) -> None:
+def test_an_inbound_partition_of_the_leader_delays_the_election(kind: str, place: str) -> None:
     for timing, waited in (
         (Timing("told", 0.1, 1.0, 2.0, steps_down=1.0), 3.0),
         (Timing("told", 0.1, 1.0, 2.0), 4.0),
@@ -65,7 +63,7 @@ def test_where_closed_connections_are_noticed_a_silent_leader_is_missed_later(
     assert [one.versus_expected for one in failovers(cluster)] == ["inside"]
 
 
-def test_a_cut_off_leader_that_still_says_it_leads_is_not_back() -> None:
+def test_a_partitioned_leader_that_still_claims_leadership_has_not_returned() -> None:
     cluster = story().fault("partition", "n1", peers=["n2", "n3"]).let(2)
     cluster.say("n1", last_log=12).let(2).elect("n2", term=2).let(1)
     (one,) = failovers(cluster)
@@ -118,7 +116,7 @@ def test_a_leader_that_had_to_win_its_group_again_was_disturbed(ask: Ask) -> Non
 
 
 @pytest.mark.parametrize(("away", "severity"), [("n1", Severity.WARNING), ("n3", Severity.GAP)])
-def test_a_leader_that_was_away_itself_explains_what_nobody_saw(
+def test_the_leaders_absence_explains_an_unobserved_election(
     ask: Ask, away: str, severity: Severity
 ) -> None:
     cluster = story("leader-undisturbed").fault("partition-in", away).let(1)
@@ -149,7 +147,7 @@ def test_a_paused_node_need_not_answer_and_one_that_was_not_paused_must() -> Non
     assert [f.node for f in drill.findings if "no status response" in f.message] == ["n2"]
 
 
-def test_watching_has_to_go_on_after_the_last_undo() -> None:
+def test_the_observation_period_starts_after_the_last_undo() -> None:
     cluster = Story().running().drill("membership-agrees", watch=10.0)
     cluster.fault("partition", "n3", peers=["n1", "n2"]).let(20).undo("partition", "n3").let(3)
     (drill,) = judge(cluster.end().journal()).drills
@@ -158,14 +156,14 @@ def test_watching_has_to_go_on_after_the_last_undo() -> None:
     ] == [Severity.GAP]
 
 
-def test_a_cut_off_leader_that_is_killed_fails_over_once_from_its_last_contact() -> None:
+def test_a_partitioned_leader_that_is_killed_fails_over_once_from_its_last_contact() -> None:
     cluster = story().fault("partition", "n1", peers=["n2", "n3"]).let(1)
     cluster.stop("n1", "KILL", status=-9, lines=[]).let(3).elect("n2", term=2).let(1)
     (one,) = failovers(cluster)
     assert (one.cause, one.counts_from) == ("partition", "last contact")
 
 
-def test_a_node_that_is_still_cut_off_at_the_end_may_not_have_converged(ask: Ask) -> None:
+def test_a_node_that_is_still_partitioned_at_the_end_may_not_have_converged(ask: Ask) -> None:
     cluster = story("converges").fault("partition", "n3", peers=["n1", "n2"]).let(1)
     cluster.say("n1", last_log=50, last_applied=50).say("n2", last_log=50, last_applied=50).let(10)
     found = ask("converges", cluster.end().journal())

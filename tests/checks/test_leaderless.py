@@ -1,4 +1,4 @@
-"""Where every node takes writes, drills judge what clients saw of a node's absence, and no leader's."""
+"""In a leaderless system, drills judge how a node's absence affected clients."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def test_nodes_that_take_writes_converge(ask: Ask) -> None:
 
 
 @pytest.mark.parametrize(("signal", "wrong"), [("TERM", 0), ("KILL", 1)])
-def test_nodes_that_were_stopped_may_leave_the_last_one_to_go_on(
+def test_the_last_node_may_accept_writes_after_the_others_left_gracefully(
     ask: Ask, signal: str, wrong: int
 ) -> None:
     told = Peers(Votes(stopped_leave=True)).drill("acknowledged-by-majority")

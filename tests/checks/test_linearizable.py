@@ -1,4 +1,4 @@
-"""What clients were told of a shared key is compared, and a violation says what people call it."""
+"""Operations on shared keys are checked for linearizability, and anomalies are named."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def test_answers_that_fit_are_fine(ask: Ask) -> None:
     assert ask(NAME, told.journal()) == []
 
 
-def test_two_who_replaced_the_same_value_are_named(ask: Ask) -> None:
+def test_two_clients_that_replaced_the_same_value_are_named(ask: Ask) -> None:
     told = begun().used("swap", "1").used("swap", "2", expected="1")
     told.used("swap", "3", "n2", expected="1", since=0.15).end()
     (found,) = ask(NAME, told.journal(), Severity.VIOLATION)
@@ -67,7 +67,7 @@ def test_two_who_replaced_the_same_value_are_named(ask: Ask) -> None:
     assert "with 3 through n2" in found.message
 
 
-def test_two_who_created_the_key_are_named(ask: Ask) -> None:
+def test_two_clients_that_created_the_key_are_named(ask: Ask) -> None:
     told = begun().used("swap", "1").used("swap", "2", "n2", since=0.25)
     told.end()
     (found,) = ask(NAME, told.journal(), Severity.VIOLATION)
@@ -82,7 +82,7 @@ def test_a_value_that_came_back_is_named(ask: Ask) -> None:
     assert "n3 returned 1 for k, although 2 had been acknowledged through n2" in found.message
 
 
-def test_what_cannot_be_decided_leaves_the_drill_inconclusive(
+def test_an_undecided_history_leaves_the_drill_inconclusive(
     ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(linearizability, "MOST_STATES", 100)

@@ -1,4 +1,4 @@
-"""Two clients that held a lock at once are found, and a lease that ended though it was renewed."""
+"""`locks-hold` detects concurrent lock holders, and leases that expired despite a renewal."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def test_a_lease_that_was_not_renewed_may_end(ask: Ask) -> None:
     assert ask(NAME, told.journal()) == []
 
 
-def test_two_who_held_it_at_once_are_named(ask: Ask) -> None:
+def test_concurrent_lock_holders_are_named(ask: Ask) -> None:
     told = begun().asked("take", 1)
     told.let(2.0)
     told.asked("take", 2, "n2").let(1.0)

@@ -1,4 +1,4 @@
-"""A line fails a drill if its rule names a defect; all others are shown where they explain something."""
+"""A log line fails a drill only if its rule indicates a defect. Other lines are hints."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def test_a_line_that_names_a_defect_fails_the_drill_whatever_its_level() -> None
     assert "n2: the state is broken" in finding.message
 
 
-def test_what_was_written_before_the_drill_is_not_judged() -> None:
+def test_lines_logged_before_the_drill_are_ignored() -> None:
     cluster = Story().running().lines("n1", "state is broken", rule="defect").let(5).drill(NAME)
     assert of_logs(cluster.let(2).end().journal()) == []
 
@@ -78,7 +78,7 @@ def test_an_error_that_no_rule_knows_fails_nothing_by_itself() -> None:
     assert of_logs(journal) == []
 
 
-def test_what_nodes_write_while_all_is_well_is_not_worth_a_word() -> None:
+def test_lines_that_healthy_nodes_also_log_are_not_hints() -> None:
     cluster = story("exits-graceful").lines("n1", "who knows", level="ERROR").let(20)
     cluster.stop("n3", took=3).lines("n2", "who knows", level="ERROR").let(1)
     assert of_logs(cluster.end().journal()) == []

@@ -1,4 +1,4 @@
-"""`membership-agrees` and `membership-unchanged` look at every view, all the time."""
+"""`membership-agrees` and `membership-unchanged` check every status that nodes report."""
 
 from __future__ import annotations
 
@@ -141,17 +141,17 @@ def cut_off_during_a_change(heals_after: float) -> Story:
     return journal_of_run.undo("partition", "n3").let(heals_after)
 
 
-def test_a_node_that_is_cut_off_need_not_know_of_a_change(ask: Ask) -> None:
+def test_a_partitioned_node_may_miss_a_membership_change(ask: Ask) -> None:
     journal_of_run = cut_off_during_a_change(1).say("n3", voters=(("n1", "n2"),)).let(9)
     assert ask("membership-agrees", journal_of_run.end().journal()) == []
 
 
-def test_but_it_must_hear_of_it_afterwards(ask: Ask) -> None:
+def test_a_node_must_learn_of_a_membership_change_after_its_partition(ask: Ask) -> None:
     (finding,) = ask("membership-agrees", cut_off_during_a_change(9).end().journal())
     assert finding.severity is Severity.VIOLATION
 
 
-def test_nodes_started_while_they_are_cut_off_must_still_find_each_other(ask: Ask) -> None:
+def test_nodes_started_during_a_partition_must_still_find_each_other(ask: Ask) -> None:
     journal_of_run = Story().running().drill("membership-agrees").stop("n3").let(1)
     journal_of_run.fault("partition", "n3", peers=["n1", "n2"]).let(0.1)
     journal_of_run.start("n3", voters=(("n3",),)).let(10)

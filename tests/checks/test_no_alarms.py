@@ -1,4 +1,4 @@
-"""What a node says is wrong with itself is shown."""
+"""`no-alarms` reports the alarms that nodes raise."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A node that burns a core at rest is found, one that works is not."""
+"""`no-busy-loop` detects a node that spins while idle, but not a node that is working."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def test_work_while_others_are_away_or_just_back_is_none(ask: Ask) -> None:
     assert ask(NAME, cluster.let(8).end().journal()) == []
 
 
-def test_a_loop_that_goes_on_after_the_others_are_back_is_found(ask: Ask) -> None:
+def test_a_busy_loop_that_continues_after_all_nodes_returned_is_found(ask: Ask) -> None:
     cluster = Story().running().drill(NAME).stop("n3")
     cluster.cpu["n1"] = 1.0
     found = ask(NAME, cluster.let(10).start("n3").let(15).end().journal())

@@ -1,4 +1,4 @@
-"""Every live node stands in every live node's own list, after a while at the latest."""
+"""Every live node must eventually appear in the node list of every live node."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ def test_a_list_that_was_wrong_before_the_drill_is_no_violation_of_it(ask: Ask) 
     )
 
 
-def test_a_list_that_cannot_be_read_says_nothing_of_who_is_in_it(ask: Ask) -> None:
+def test_an_unreadable_list_is_not_reported_as_incomplete(ask: Ask) -> None:
     cluster = story().peers("n2", "n1").let(1)
     cluster.record(ev.ReadMissed(node="n2", what="peers", reason="timed out"))
     found = ask(NAME, cluster.let(60).end().journal())

@@ -1,4 +1,4 @@
-"""Work is done side by side in processes, with the results in order."""
+"""`in_parallel` runs work in forked processes and returns the results in order."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from raftfleet.journal import Journal
 
 
-def test_what_goes_wrong_in_a_process_is_raised() -> None:
+def test_an_exception_in_a_worker_is_raised_in_the_parent() -> None:
     assert list(in_parallel([1, 2, 4], lambda one: 8 // one)) == [8, 4, 2]
     with pytest.raises(ZeroDivisionError):
         list(in_parallel([1, 0, 4], lambda one: 8 // one))

@@ -1,4 +1,4 @@
-"""What a power failure may take, as the nodes are configured, is a warning; anything more stays a loss."""
+"""Losses that the configuration allows in a power failure are warnings; others are violations."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def blackout(may_forget: MayLose | None, *, before: float = 1) -> Journal:
     return with_changes(story.let(1).read().let(1).end().journal(), change)
 
 
-def test_what_is_synced_later_may_be_gone(ask: Ask) -> None:
+def test_losing_writes_that_are_synced_lazily_is_a_warning(ask: Ask) -> None:
     (finding,) = ask("writes-survive", blackout(MayLose("it syncs every 5 s", 5)))
     assert finding.severity is Severity.WARNING
     assert "1 of 2 acknowledged writes are missing from every node" in finding.message
@@ -52,7 +52,9 @@ def test_what_is_synced_later_may_be_gone(ask: Ask) -> None:
 @pytest.mark.parametrize(
     ("may_forget", "before"), [(None, 1), (MayLose("it syncs every 5 s", 5), 7)]
 )
-def test_what_had_to_be_synced_is_lost(ask: Ask, may_forget: MayLose | None, before: float) -> None:
+def test_losing_writes_that_had_to_be_synced_is_a_violation(
+    ask: Ask, may_forget: MayLose | None, before: float
+) -> None:
     (finding,) = ask("writes-survive", blackout(may_forget, before=before))[:1]
     assert finding.severity is Severity.VIOLATION
     assert "n1 is missing" in finding.message

@@ -1,4 +1,4 @@
-"""Outages are measured through every node and through any, and held against a budget."""
+"""Outages are measured per node and for the whole cluster, and compared with a limit."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ def test_how_long_it_lasted_lies_between_failures_and_acknowledged_writes() -> N
     assert overall.lasted.lo < overall.seconds < overall.lasted.hi
 
 
-def test_where_one_node_never_failed_nothing_says_how_short_an_outage_was() -> None:
+def test_an_outage_has_no_lower_bound_if_no_write_through_one_node_failed() -> None:
     cluster = story().writes(1, via="n3").stop("n1").writes(4, "unknown", via="n2")
     cluster.elect("n2", term=2).writes(1, via="n2")
     (overall,) = outages(cluster.end().journal())[""]
@@ -132,18 +132,18 @@ def failed_over_in(seconds: float) -> Journal:
     return cluster.end().journal()
 
 
-def test_what_a_client_would_see_of_a_quick_failover_is_an_outage() -> None:
+def test_a_short_stall_during_a_quick_failover_is_an_outage() -> None:
     (overall,) = outages(failed_over_in(1.1))[""]
     assert overall.seconds == pytest.approx(1.2, abs=0.1)
 
 
-def test_what_is_too_short_to_be_seen_is_said_and_not_called_none() -> None:
+def test_the_detection_threshold_is_reported_instead_of_no_outage() -> None:
     (drill,) = judge(failed_over_in(0.3)).drills
     assert [one for one in drill.outages if not one.via] == []
     assert drill.shortest_outage == 0.75
 
 
-def test_a_limit_below_what_writers_could_see_is_not_kept_by_silence(ask: Ask) -> None:
+def test_a_limit_below_the_detection_threshold_is_inconclusive(ask: Ask) -> None:
     limit = {"budget": {"outage": 0.15}, "stated": {"outage": "--max-outage 150ms"}}
     (finding,) = ask("progress", story(**limit).writes(2, via="n2").end().journal())
     assert finding.severity is Severity.GAP
@@ -156,12 +156,12 @@ def test_an_outage_without_an_end_is_at_least_so_long() -> None:
     assert not overall.ended
 
 
-def test_within_the_budget_nothing_is_said(ask: Ask) -> None:
+def test_an_outage_within_the_budget_has_no_finding(ask: Ask) -> None:
     assert ask("progress", failed_over(4, budget={"outage": 5.0})) == []
     assert ask("progress", failed_over(4)) == []  # the timing allows 6.75 s
 
 
-def test_nobody_taking_over_in_time_fails_unless_the_budget_allows_it(ask: Ask) -> None:
+def test_a_missing_election_fails_unless_the_budget_allows_it(ask: Ask) -> None:
     def nobody_took_over(**declared: Any) -> Journal:
         cluster = story(**declared).fault("pause", "n1").writes(8, "unknown", via="n2")
         return cluster.undo("pause", "n1").writes(5, via="n2").end().journal()
@@ -171,7 +171,7 @@ def test_nobody_taking_over_in_time_fails_unless_the_budget_allows_it(ask: Ask) 
     assert ask("progress", nobody_took_over(budget={"outage": 9.0})) == []
 
 
-def test_a_new_leader_that_is_struck_before_it_took_a_write_has_a_budget_of_its_own() -> None:
+def test_a_fault_on_the_new_leader_before_its_first_write_extends_the_budget() -> None:
     def violated(seconds: float) -> list[Finding]:
         cluster = Story(nodes=("n1", "n2", "n3", "n4", "n5")).running().drill("progress")
         cluster.writer("n3").writes(1, via="n3").stop("n1").writes(6, "unknown", via="n3")
@@ -264,7 +264,7 @@ def test_without_writes_it_is_not_known(ask: Ask) -> None:
     ]
 
 
-def test_without_a_promise_only_an_outage_that_never_ends_is_too_long(ask: Ask) -> None:
+def test_without_an_expected_range_only_an_outage_that_never_ends_is_too_long(ask: Ask) -> None:
     def findings(*, ends: bool) -> list[Finding]:
         cluster = Story(timing=None).running().drill("progress").writer("n2").writes(1, via="n2")
         cluster.stop("n1").writes(70, "unknown", via="n2").elect("n2", term=2)

@@ -1,4 +1,4 @@
-"""A limit is kept only if the upper bound keeps it, and a gap is blamed on its real cause."""
+"""A limit is met only if the upper bound meets it, and a gap is attributed to its real cause."""
 
 from __future__ import annotations
 

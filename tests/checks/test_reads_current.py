@@ -1,4 +1,4 @@
-"""Reads miss nothing that was acknowledged before; or nothing that the node has applied itself."""
+"""A read must not be older than an acknowledged write, or than the node's applied index."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def begun(*, latest: bool = True) -> Reads:
 
 
 @pytest.mark.parametrize("latest", [True, False])
-def test_what_was_acknowledged_is_read_everywhere(ask: Ask, latest: bool) -> None:
+def test_reads_that_return_acknowledged_writes_pass(ask: Ask, latest: bool) -> None:
     cluster = begun(latest=latest).wrote("1").let(2).got("n2", "1").wrote("2").let(2).got("n3", "2")
     assert ask(NAME, cluster.over().journal()) == []
 
@@ -67,7 +67,7 @@ def test_a_leader_that_was_replaced_answers_as_if_it_still_led(ask: Ask) -> None
     )
 
 
-def test_what_a_replaced_leader_counts_by_itself_is_not_what_its_successor_has(ask: Ask) -> None:
+def test_a_deposed_leaders_index_is_not_compared_with_its_successors(ask: Ask) -> None:
     def discards(event: ev.Event) -> ev.Event:
         return replace(event, discards=True) if isinstance(event, ev.ClusterDescribed) else event
 
@@ -87,7 +87,7 @@ def test_a_write_that_was_acknowledged_meanwhile_may_be_missing(ask: Ask) -> Non
     assert ask(NAME, cluster.over().journal()) == []
 
 
-def test_a_store_may_be_behind_until_its_node_says_that_it_is_not(ask: Ask) -> None:
+def test_a_local_read_may_be_stale_until_the_node_reports_the_write_as_applied(ask: Ask) -> None:
     cluster = begun(latest=False).wrote("1").wrote("2", "n3").let(2).got("n3", "1")
     assert ask(NAME, cluster.over().journal()) == []
     cluster = begun(latest=False).wrote("1").wrote("2").let(2).got("n3", "1")

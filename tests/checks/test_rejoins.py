@@ -1,4 +1,4 @@
-"""`rejoins`, `converges` and `bystanders-alive`: nodes that come back, keep up, and were left alone."""
+"""`rejoins`, `converges` and `bystanders-alive`: nodes recover, catch up and keep running."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def test_a_node_that_recovers_and_catches_up_is_fine(ask: Ask) -> None:
     assert ask("rejoins", journal) == []
 
 
-def test_a_log_that_shows_only_warnings_cannot_say_what_a_node_found(ask: Ask) -> None:
+def test_a_log_that_shows_only_warnings_cannot_prove_a_recovery(ask: Ask) -> None:
     cluster = story("rejoins").lines("n2", "lost a peer").stop("n3").let(1).start("n3", lines=[])
     journal = cluster.let(1).end().journal()
     (gap,) = ask("rejoins", journal)
@@ -59,7 +59,7 @@ def test_catching_up_is_measured_against_the_instant_of_readiness_not_the_end(as
     assert ask("rejoins", journal) == []
 
 
-def test_who_has_reached_that_index_has_caught_up_though_the_leader_went_on(ask: Ask) -> None:
+def test_a_node_has_caught_up_at_the_target_index_even_if_the_leader_advanced(ask: Ask) -> None:
     cluster = grow(story("rejoins").stop("n3").let(1), 20, "n1", "n2").start("n3", last_applied=12)
     cluster = grow(cluster.let(1), 30, "n1", "n2").say("n3", last_log=30, last_applied=25)
     assert ask("rejoins", cluster.let(1).end().journal()) == []
@@ -87,7 +87,7 @@ def test_a_wiped_node_has_to_join_anew(ask: Ask) -> None:
     assert ask("rejoins", journal) == []
 
 
-def test_a_log_that_says_neither_is_a_gap(ask: Ask) -> None:
+def test_a_log_that_shows_neither_recovery_nor_joining_is_a_gap(ask: Ask) -> None:
     cluster = story("rejoins").stop("n3").start("n3", lines=[]).let(1)
     (finding,) = ask("rejoins", cluster.end().journal())
     assert finding.severity is Severity.GAP
@@ -133,7 +133,7 @@ def test_the_next_start_does_not_speak_for_it_when(ask: Ask, cluster: Callable[[
     assert [f.severity for f in found if "shows neither" in f.message] == [Severity.GAP]
 
 
-def test_a_system_that_logs_neither_is_judged_by_what_its_nodes_have(ask: Ask) -> None:
+def test_a_system_without_recovery_markers_is_judged_by_its_indices(ask: Ask) -> None:
     def silent(event: ev.Event) -> ev.Event:
         return replace(event, markers={}) if isinstance(event, ev.ClusterDescribed) else event
 
@@ -196,7 +196,7 @@ def test_live_writes_do_not_disturb_a_watermark(ask: Ask) -> None:
     assert ask("converges", cluster.end().journal()) == []
 
 
-def test_a_node_that_stands_still_is_found(ask: Ask) -> None:
+def test_a_node_that_stops_applying_entries_is_found(ask: Ask) -> None:
     cluster = story("converges")
     for index in range(11, 60):
         grow(cluster.let(0.2), index, "n1", "n2")
@@ -205,13 +205,13 @@ def test_a_node_that_stands_still_is_found(ask: Ask) -> None:
     assert "data: n3 has applied 10 of" in finding.message
 
 
-def test_what_keeps_a_nodes_log_away_is_named_beside_its_lag(ask: Ask) -> None:
+def test_the_reason_for_a_missing_log_is_reported_with_the_nodes_lag(ask: Ask) -> None:
     told = grow(story("converges"), 20, "n1", "n2").let(6).end().collect(missing=["n3"])
     (finding,) = ask("converges", told.journal())
     assert finding.message.endswith("the log /srv/n3/server.log of n3 is missing: no such file")
 
 
-def test_every_group_in_which_a_node_stands_still_is_named(ask: Ask) -> None:
+def test_every_group_in_which_a_node_lags_is_named(ask: Ask) -> None:
     cluster = Story(groups=("data", "meta")).running().drill("converges")
     found = ask("converges", grow(cluster, 20, "n1", "n2").let(6).end().journal())
     assert [(one.node, one.group) for one in found] == [("n3", "data"), ("n3", "meta")]
@@ -236,14 +236,14 @@ def test_a_node_left_down_need_not_converge(ask: Ask) -> None:
     assert ask("converges", cluster.end().journal()) == []
 
 
-def test_a_node_that_nobody_hears_any_more_is_a_gap(ask: Ask) -> None:
+def test_a_node_that_stops_responding_is_a_gap(ask: Ask) -> None:
     cluster = story("converges")
     cluster.silent.add("n3")
     (finding,) = ask("converges", grow(cluster.let(3), 20, "n1", "n2").let(6).end().journal())
     assert (finding.severity, finding.node) == (Severity.GAP, "n3")
 
 
-def test_without_a_leader_or_anybody_up_there_is_a_gap(ask: Ask) -> None:
+def test_without_a_leader_or_a_running_node_there_is_a_gap(ask: Ask) -> None:
     leaderless = story("converges").stop("n1").let(6).end().journal()
     assert [f.group for f in ask("converges", leaderless, Severity.GAP)] == ["data"]
     cluster = story("converges").stop("n1").stop("n2").stop("n3")
@@ -306,7 +306,7 @@ def test_when_no_process_was_ever_looked_at_there_is_a_gap(ask: Ask) -> None:
     assert [f.severity for f in ask("bystanders-alive", journal)] == [Severity.GAP]
 
 
-def test_a_log_that_begins_anew_without_a_start_of_ours_is_found(ask: Ask) -> None:
+def test_a_startup_line_without_a_start_by_raftfleet_is_found(ask: Ask) -> None:
     cluster = story("bystanders-alive").stop("n3").let(1)
     cluster.start("n3", lines=["configured", "recovering"]).let(5)
     assert ask("bystanders-alive", cluster.end().journal()) == []

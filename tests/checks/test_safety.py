@@ -1,4 +1,4 @@
-"""Raft's own promises: one leader per term, and numbers that only rise."""
+"""Raft's safety properties: one leader per term, and monotonic terms and indices."""
 
 from __future__ import annotations
 
@@ -171,7 +171,7 @@ def begun_anew(cluster: Story, *, empty: bool | None, said: str = "joining") -> 
     return with_changes(cluster.end().journal(), looked)
 
 
-def test_what_raftfleet_emptied_is_said_once() -> None:
+def test_a_wipe_by_raftfleet_is_noted_once() -> None:
     cluster = failed_over().stop("n2").let(1)
     cluster.record(ev.NodeWiped(node="n2", paths=("/srv/n2",)))
     cluster.start("n2", lines=["joining"], **NOTHING).let(1)
@@ -181,7 +181,7 @@ def test_what_raftfleet_emptied_is_said_once() -> None:
 
 
 @pytest.mark.parametrize("empty", [True, None])
-def test_a_node_that_somebody_else_emptied_may_start_over(ask: Ask, empty: bool | None) -> None:
+def test_an_externally_wiped_node_may_start_over(ask: Ask, empty: bool | None) -> None:
     journal = begun_anew(failed_over(), empty=empty)
     assert [ask(name, journal) for name in SAFETY] == [[], [], [], []]
     said = [f.message for f in judge(journal).drills[0].findings if "wiped" in f.message]
@@ -191,7 +191,7 @@ def test_a_node_that_somebody_else_emptied_may_start_over(ask: Ask, empty: bool 
 
 
 @pytest.mark.parametrize(("empty", "said"), [(False, "joining"), (None, "recovering")])
-def test_a_node_that_lost_what_it_had_is_found(ask: Ask, empty: bool | None, said: str) -> None:
+def test_a_node_that_lost_its_state_is_found(ask: Ask, empty: bool | None, said: str) -> None:
     journal = begun_anew(failed_over(), empty=empty, said=said)
     assert {f.node for f in ask("terms-monotonic", journal, Severity.VIOLATION)} == {"n2"}
 
@@ -210,7 +210,7 @@ def test_a_new_process_may_replay_from_below(ask: Ask) -> None:
     assert ask("applied-monotonic", cluster.let(1).end().journal()) != []
 
 
-def test_a_new_process_has_to_reach_again_what_the_old_one_had_applied(ask: Ask) -> None:
+def test_a_new_process_has_to_reach_the_previous_applied_index(ask: Ask) -> None:
     cluster = story().stop("n3").start("n3", last_applied=4).let(5).say("n3", last_applied=9).let(1)
     found = ask("applied-monotonic", cluster.end().journal())
     assert {(f.severity, f.node, f.group) for f in found} == {
@@ -276,7 +276,7 @@ def all_emptied(*, concurrently: bool) -> Story:
     return cluster.elect("n2", term=1)
 
 
-def test_a_cluster_that_somebody_else_emptied_begins_its_terms_anew() -> None:
+def test_an_externally_wiped_cluster_restarts_its_terms() -> None:
     (drill,) = judge(all_emptied(concurrently=True).let(9).end().journal()).drills
     assert drill.of(Severity.VIOLATION) == ()
     assert any("all nodes started with empty data" in f.message for f in drill.of(Severity.GAP))

@@ -1,4 +1,4 @@
-"""Many runs of a drill get one verdict: limits of percentiles are kept, broken, or cannot be told."""
+"""A series gets one verdict. A percentile limit is met, exceeded or undecided."""
 
 from __future__ import annotations
 
@@ -135,6 +135,6 @@ def test_a_failover_that_never_ended_has_no_upper_end() -> None:
         assert found.hi == math.inf
 
 
-def test_what_nobody_wrote_has_no_outage() -> None:
+def test_runs_without_writes_have_no_outage() -> None:
     journal = Story().running().drill("starts").let(3).end().journal()
     assert longest(journal, "outage") is None

@@ -1,4 +1,4 @@
-"""A leader that goes on acknowledging writes after another took over is found, in every drill."""
+"""A replaced leader that keeps acknowledging writes is detected in every drill."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def test_a_replaced_leader_that_acknowledges_writes_splits_the_cluster(ask: Ask)
     assert judge(journal).verdict is Verdict.FAIL, "though the drill does not expect the check"
 
 
-def test_one_that_may_go_on_alone_as_it_is_configured_is_a_note(ask: Ask) -> None:
+def test_a_split_brain_that_the_configuration_allows_is_a_note(ask: Ask) -> None:
     def configured(may_lose: MayLose) -> Journal:
         def change(event: ev.Event) -> ev.Event:
             described = isinstance(event, ev.ClusterDescribed)
@@ -54,7 +54,7 @@ def test_one_that_is_back_passes_writes_on(ask: Ask) -> None:
     assert ask("split-brain", story.end().journal()) == []
 
 
-def test_one_that_is_cut_off_from_some_may_reach_the_new_leader_through_the_others(
+def test_a_partially_partitioned_leader_may_reach_the_new_leader_through_the_others(
     ask: Ask,
 ) -> None:
     for peers, severities in ((("n2", "n3"), [Severity.VIOLATION]), (("n3",), [])):
@@ -64,7 +64,7 @@ def test_one_that_is_cut_off_from_some_may_reach_the_new_leader_through_the_othe
         assert [one.severity for one in ask("split-brain", story.end().journal())] == severities
 
 
-def test_one_whose_disk_hangs_passes_writes_on(ask: Ask) -> None:
+def test_a_deposed_leader_with_a_hanging_disk_may_forward_writes(ask: Ask) -> None:
     story = Story().running().drill("leader-moves").writer("n1")
     story.fault("hanging-disk", "n1").let(4).elect("n2", term=2).let(0.1).write("a", "1")
     assert ask("split-brain", story.undo("hanging-disk", "n1").let(1).end().journal()) == []

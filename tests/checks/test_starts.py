@@ -1,4 +1,4 @@
-"""`starts` believes only a node that is really up."""
+"""`starts` passes only if every started node really became ready."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def test_a_node_that_dies_before_it_is_ready_is_found(ask: Ask) -> None:
     assert "before it was ready (status 101)" in finding.message
 
 
-def test_the_last_error_of_a_node_that_died_is_told_with_it(ask: Ask) -> None:
+def test_the_last_error_of_a_node_that_exited_is_quoted(ask: Ask) -> None:
     cluster = Story().running().drill("starts").stop("n3").let(1).spawn("n3").let(0.5)
     cluster.lines("n3", "the port is taken", level="ERROR")
     cluster.lines("n1", "nothing of mine", level="ERROR")

@@ -1,4 +1,4 @@
-"""Stores are compared and read back from each node's own, at rest, and lists beside them."""
+"""The nodes' local data is compared with each other, with the writes and with key listings."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def test_a_store_that_holds_less_names_its_node(ask: Ask) -> None:
     assert "holds 0 keys, but that of n1 and n3 holds 1 keys" in finding.message
 
 
-def test_of_two_stores_the_smaller_is_to_blame_and_of_equal_sizes_nobody(ask: Ask) -> None:
+def test_of_two_replicas_the_smaller_is_blamed_and_in_a_tie_neither(ask: Ask) -> None:
     cluster = story().stop("n2")
     cluster.stored["n3"].clear()
     (finding,) = ask("stores-equal", cluster.read().end().journal(), Severity.VIOLATION)
@@ -75,7 +75,7 @@ def digested(*digests: tuple[str, int, str]) -> Journal:
     return cluster.end().journal()
 
 
-def test_what_others_wrote_is_compared_by_digests_of_whole_stores(ask: Ask) -> None:
+def test_data_of_other_clients_is_compared_by_digest(ask: Ask) -> None:
     assert ask("stores-equal", digested(("n1", 0, "aa"), ("n2", 0, "aa"), ("n3", 0, "aa"))) == []
     (finding,) = ask("stores-equal", digested(("n1", 0, "aa"), ("n2", 0, "bb"), ("n3", 0, "aa")))
     assert (finding.severity, finding.node) == (Severity.VIOLATION, "n2")
@@ -146,7 +146,9 @@ def test_unknown_writes_are_followed_up(ask: Ask) -> None:
     assert note.message.endswith("1 recovered, 1 overwritten, 1 vanished, 1 still unknown")
 
 
-def test_a_value_once_read_and_later_gone_is_lost_whatever_was_said_of_its_write(ask: Ask) -> None:
+def test_a_value_once_read_and_later_gone_is_lost_regardless_of_its_writes_outcome(
+    ask: Ask,
+) -> None:
     cluster = story().write("k", "1", "unknown").let(0.5)
     for store in cluster.stored.values():
         store["k"] = "1"
@@ -165,7 +167,7 @@ def test_a_value_once_read_and_later_gone_is_lost_whatever_was_said_of_its_write
     assert "read earlier: k" in found[0].message
 
 
-def test_a_refused_value_that_is_there_was_written_by_nobody(ask: Ask) -> None:
+def test_a_stored_value_of_a_refused_write_is_a_violation(ask: Ask) -> None:
     cluster = story().write("k", "1").write("k", "2", "refused").let(0.5)
     for store in cluster.stored.values():
         store["k"] = "2"
@@ -174,7 +176,7 @@ def test_a_refused_value_that_is_there_was_written_by_nobody(ask: Ask) -> None:
     assert all("no client wrote" in f.message for f in found)
 
 
-def test_a_node_that_lags_and_lacks_nothing_was_read_all_the_same(ask: Ask) -> None:
+def test_a_lagging_node_that_has_all_writes_counts_as_read(ask: Ask) -> None:
     cluster = story().say("n3", last_applied=3)
     assert ask("writes-survive", cluster.read().end().journal()) == []
     cluster = story().say("n3", last_applied=3)
@@ -192,7 +194,7 @@ def counts_only(event: ev.Event) -> ev.Event | None:
     return None if isinstance(event, ev.WriteEnded) else event
 
 
-def test_what_a_reader_counted_itself_is_enough(ask: Ask) -> None:
+def test_a_readers_count_of_missing_keys_is_sufficient_evidence(ask: Ask) -> None:
     journal = with_changes(story().read().end().journal(), counts_only)
     (equal,) = ask("stores-equal", journal)
     (lost,) = ask("writes-survive", journal)
@@ -247,7 +249,7 @@ def test_a_node_that_is_still_catching_up_is_not_judged(ask: Ask, name: str) -> 
 
 
 @pytest.mark.parametrize("name", BOTH)
-def test_a_leader_that_goes_on_after_it_was_asked_excuses_nobody(ask: Ask, name: str) -> None:
+def test_entries_applied_after_the_read_began_do_not_excuse_a_loss(ask: Ask, name: str) -> None:
     """Redis counts what its servers tell each other, too, so its positions are never at rest."""
     cluster = story().let(1)
     asked = cluster.now
@@ -271,7 +273,7 @@ def test_a_difference_while_a_group_has_no_leader_proves_nothing(ask: Ask) -> No
     assert "data had no leader" in finding.message
 
 
-def test_those_who_are_still_behind_do_not_outvote_the_leader(ask: Ask) -> None:
+def test_lagging_nodes_do_not_outvote_the_leader(ask: Ask) -> None:
     cluster = story().say("n1", last_applied=20)
     for name in ("n2", "n3"):
         del cluster.stored[name]["key-n1"]
@@ -285,7 +287,7 @@ def test_no_acknowledged_write_is_no_evidence(ask: Ask) -> None:
     assert ["no acknowledged write was verified" in f.message for f in found] == [True]
 
 
-def test_a_new_generation_forgets_what_was_written(ask: Ask) -> None:
+def test_wiping_the_cluster_resets_the_write_history(ask: Ask) -> None:
     cluster = Story().running().writer("n1").write("k", "1").let(0.5)
     cluster.record(ev.ClusterGeneration(generation=2))
     for name in cluster.nodes:
@@ -302,7 +304,7 @@ def listed(**shown: list[str]) -> Journal:
     return cluster.end().journal()
 
 
-def test_what_was_removed_is_not_missed_and_what_came_after_is(ask: Ask) -> None:
+def test_removed_keys_are_not_lost_but_later_writes_are_checked(ask: Ask) -> None:
     cluster = story().write("p-1", "1").write("p-2", "1", "unknown")
     cluster.record(ev.WritesRemoved(prefix="p-", count=2))
     cluster.write("p-3", "1").let(0.5)
@@ -314,7 +316,7 @@ def test_what_was_removed_is_not_missed_and_what_came_after_is(ask: Ask) -> None
     assert not any("unknown outcome" in f.message for f in found)
 
 
-def test_a_list_that_differs_from_the_nodes_own_store_is_a_warning(ask: Ask) -> None:
+def test_a_listing_that_differs_from_the_local_data_is_a_warning(ask: Ask) -> None:
     assert ask("cache-agrees", listed()) == []
     (lacking,) = ask("cache-agrees", listed(missing=["key-n1"]))
     assert (lacking.severity, lacking.node) == (Severity.WARNING, "n2")

@@ -1,4 +1,4 @@
-"""What happens to a node that a fault leaves in the cluster, such as one whose disk is full."""
+"""Judging nodes that a fault degrades without isolating them, such as by a full disk."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def test_a_node_may_end_while_its_disk_is_full(ask: Ask, victim: str | None) -> 
 
 
 @pytest.mark.parametrize("strained", [True, False])
-def test_a_group_may_leave_a_node_whose_disk_is_full(ask: Ask, *, strained: bool) -> None:
+def test_leadership_may_leave_a_node_whose_disk_is_full(ask: Ask, *, strained: bool) -> None:
     cluster = Story().running().drill("leader-moves").let(1)
     if strained:
         cluster.fault("fill-disk", "n1").let(1)
@@ -45,7 +45,7 @@ def test_a_leader_that_lost_a_process_and_was_replaced_has_failed_over() -> None
     assert one.elected.lo < 0.5 <= one.elected.hi
 
 
-def test_an_outage_is_put_down_to_what_a_node_had_to_bear() -> None:
+def test_an_outage_is_attributed_to_a_degrading_fault() -> None:
     cluster = Story().running().drill("progress").writer("n1").writes(1).fault("kill-process", "n1")
     cluster.writes(3, "unknown").undo("kill-process", "n1").writes(1)
     outages = judge(cluster.end().journal()).drills[0].outages

@@ -1,4 +1,4 @@
-"""The published JSON Schema is that of today's summaries, and refuses what is none."""
+"""The published JSON Schema matches current summaries and rejects other documents."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ PUBLISHED = TESTS.parent / "docs/summary.schema.json"
 STORED = TESTS / "compatibility/run"
 
 
-def test_what_is_published_is_what_is_written() -> None:
+def test_the_published_schema_matches_the_generated_one() -> None:
     wanted = json.dumps(summary_schema(), indent=2) + "\n"
     if PUBLISHED.read_text() != wanted:
         PUBLISHED.write_text(wanted)

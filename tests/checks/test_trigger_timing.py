@@ -1,4 +1,4 @@
-"""A fault that waited is evidence only if what it waited for still held when it struck."""
+"""A triggered fault is evidence only if its condition still held when it took effect."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ def test_an_election_is_not_over_because_its_winner_was_killed() -> None:
 
 
 @pytest.mark.parametrize("reason", ["n3 was not seen receiving a snapshot within 60 s", ""])
-def test_what_did_not_strike_is_a_gap_by_name(reason: str) -> None:
+def test_a_fault_that_was_not_injected_is_a_gap_that_names_it(reason: str) -> None:
     cluster = waiting().let(1)
     cluster.record(FaultStruck(wait=1, reason=reason))
     ((severity, text),) = found(cluster)

@@ -1,4 +1,4 @@
-"""`upgraded`: which nodes were upgraded, what they say afterwards, and how long versions were mixed."""
+"""`upgraded` checks each node's version after an upgrade, and measures mixed-version time."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def test_nodes_that_say_the_new_version_are_fine(ask: Ask) -> None:
     assert drill.upgrades.seconds == pytest.approx(6.4)
 
 
-def test_the_failed_step_is_named_with_what_the_node_said(ask: Ask) -> None:
+def test_the_failed_step_is_named_with_the_nodes_last_log_line(ask: Ask) -> None:
     story = fail(upgrade(told(), "n2", "1.1"), "n3")
     journal = upgrade(story, "n3", "1.0", back=True).end().journal()
     (found,) = ask("upgraded", journal)

@@ -1,4 +1,4 @@
-"""The verdict: worst wins, evidence is counted, and nothing passes by accident."""
+"""The worst result decides the verdict, and a drill without enough evidence does not pass."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def test_a_violation_fails_and_a_gap_is_inconclusive_and_both_fail() -> None:
     assert judge(blind).exit_code is ExitCode.INCONCLUSIVE
 
 
-def test_what_a_drill_does_not_expect_is_a_note() -> None:
+def test_a_violation_of_an_unexpected_check_is_a_note() -> None:
     cluster = Story().running().drill("membership-agrees").stop("n3", took=3).let(1)
     judged = judge(cluster.end().journal())
     assert judged.verdict is Verdict.PASS
@@ -86,7 +86,7 @@ def test_a_gap_of_a_check_that_is_forbidden_to_speak_up_stays_a_gap() -> None:
     assert verdict(cluster.end(missing=["n1"]).journal()) is Verdict.INCONCLUSIVE
 
 
-def test_a_last_line_that_was_never_finished_is_told_unless_it_is_being_written() -> None:
+def test_an_incomplete_last_line_is_noted_unless_the_run_is_live() -> None:
     whole = good().end().journal()
 
     def cluster(journal: Journal) -> list[tuple[Severity, str]]:
@@ -100,7 +100,7 @@ def test_a_last_line_that_was_never_finished_is_told_unless_it_is_being_written(
     assert cluster(whole) == []
 
 
-def test_a_check_that_this_version_lacks_is_a_gap() -> None:
+def test_an_unknown_check_is_a_gap() -> None:
     journal = Story().running().drill("membership-agrees", "from-tomorrow").let(1).end().journal()
     assert verdict(journal) is Verdict.INCONCLUSIVE
     assert gaps(journal) == ["this version of raftfleet has no check from-tomorrow"]
@@ -113,7 +113,7 @@ def test_too_little_of_any_evidence_is_a_gap_by_name(name: str) -> None:
     assert re.search(rf"requires {name}: 1000|1000% required", text)
 
 
-def test_nodes_that_nothing_happens_to_may_log_nothing_where_the_system_says_so() -> None:
+def test_idle_nodes_may_log_nothing_if_the_system_is_described_so() -> None:
     def silent(event: ev.Event) -> ev.Event:
         if isinstance(event, ev.ClusterDescribed):
             return replace(event, logs_when_idle=False)
@@ -125,7 +125,7 @@ def test_nodes_that_nothing_happens_to_may_log_nothing_where_the_system_says_so(
     assert len(gaps(with_changes(busy.let(1).end().journal(), silent))) == 1
 
 
-def test_evidence_nobody_can_count_is_a_gap() -> None:
+def test_an_unknown_kind_of_evidence_is_a_gap() -> None:
     cluster = Story().running().drill("membership-agrees", evidence={"miracles": 1}).let(1)
     assert ["cannot count miracles" in gap for gap in gaps(cluster.end().journal())] == [True]
 
@@ -170,7 +170,7 @@ def test_evidence_is_counted() -> None:
     assert counts["polls"] > 1000
 
 
-def test_what_was_down_before_the_drill_was_away_from_its_beginning() -> None:
+def test_a_node_that_was_down_before_the_drill_is_absent_from_its_beginning() -> None:
     cluster = Story().running().stop("n3").let(1).drill("rejoins").writer("n2")
     cluster.writes(2, via="n2").start("n3").writes(3, via="n2")
     (drill,) = judge(cluster.end().journal()).drills
@@ -256,7 +256,7 @@ def test_only_a_task_that_failed_or_reached_no_host_is_a_gap(
     assert verdict(journal) is (Verdict.INCONCLUSIVE if inconclusive else Verdict.PASS)
 
 
-def test_an_aborted_drill_says_once_why_and_not_that_it_was_not_watched() -> None:
+def test_an_aborted_drill_reports_its_reason_once_and_no_short_observation() -> None:
     cluster = Story().running().drill("membership-agrees", watch=10).stop("n3").let(4).say("n1")
     texts = gaps(cluster.end(aborted="no steady state").journal())
     assert texts == ["the drill did not run to its end: no steady state"]
@@ -375,9 +375,7 @@ def test_a_node_that_is_up_and_silent_is_a_gap() -> None:
         ("S", 2.1, ": the threads of n2 waited a total of 2.1 s for a CPU on their busy host"),
     ],
 )
-def test_what_kept_a_silent_node_from_answering_is_told(
-    state: str, waited: float, said: str
-) -> None:
+def test_the_reason_for_a_nodes_silence_is_reported(state: str, waited: float, said: str) -> None:
     cluster = Story().running().drill("terms-monotonic").let(2)
     cluster.silent.add("n2")
     cluster.record(ev.StatusMissed(node="n2", since=cluster.now, reason="timed out"))
@@ -452,7 +450,7 @@ def watched_in(journal: Journal) -> list[str]:
 # --- summary ---------------------------------------------------------------------------------
 
 
-def test_the_summary_is_plain_json_with_everything_promised() -> None:
+def test_the_summary_is_plain_json_with_all_documented_keys() -> None:
     cluster = good().stop("n2").let(8).end()
     summary = judgement_json(judge(cluster.journal()))
     again = json.loads(json.dumps(summary, allow_nan=False))
@@ -482,7 +480,7 @@ def test_the_summary_is_plain_json_with_everything_promised() -> None:
     assert again["findings"][0]["severity"] == "violation"
 
 
-def test_what_was_not_exercised_is_no_failover_in_the_summary() -> None:
+def test_the_summary_omits_failovers_that_were_not_exercised() -> None:
     cluster = Story().running().drill("leader-moves").stop("n1").let(1).start("n1").let(1)
     summary = json.loads(json.dumps(judgement_json(judge(cluster.end().journal()))))
     assert summary["failovers"] == []

@@ -1,4 +1,4 @@
-"""Where a store or watchers choose the leader, two nodes are a cluster, and few of many may be enough."""
+"""Quorum rules for systems whose leader is elected by a coordinator (a DCS or Sentinels)."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def story(votes: Votes, *expects: str, nodes: tuple[str, ...] = ("n1", "n2")) ->
 
 
 @pytest.mark.parametrize("healed", [True, False])
-def test_a_leader_that_still_reaches_the_store_rightly_goes_on(ask: Ask, *, healed: bool) -> None:
+def test_a_leader_that_still_reaches_the_dcs_may_remain_leader(ask: Ask, *, healed: bool) -> None:
     cluster = story(STORE).fault("partition", "n1", peers=["n2"]).let(LONG).say("n1", last_log=12)
     if healed:
         cluster.undo("partition", "n1").let(1).say("n1", last_log=13)
@@ -49,7 +49,7 @@ def test_a_leader_that_gives_up_has_to_be_replaced(ask: Ask) -> None:
     assert "no leader was elected to replace n1" in found.message
 
 
-def test_watchers_that_replace_nobody_are_found(ask: Ask) -> None:
+def test_sentinels_that_never_fail_over_are_a_violation(ask: Ask) -> None:
     """A leader does not notice that it has lost them, so its own word says nothing."""
     watched = story(Votes(Chooser.WATCHERS, replicas=0)).fault("partition", "n1", peers=["n2"])
     (found,) = ask("leader-moves", watched.let(LONG).end().journal())
@@ -64,7 +64,7 @@ def test_watchers_elsewhere_keep_a_leader_that_only_they_reach(ask: Ask) -> None
     assert lost.severity is Severity.VIOLATION
 
 
-def test_an_outage_says_that_the_store_had_no_leader(ask: Ask) -> None:
+def test_an_outage_reports_that_the_dcs_had_no_leader(ask: Ask) -> None:
     cluster = story(STORE, "progress").writer("n1", period=0.5).write("k", "1").let(0.5)
     cluster.record(StoreLed(since=cluster.now, leader=""))
     cluster.write("k", "2", "refused").let(40)
@@ -114,7 +114,7 @@ def test_one_of_two_nodes_can_take_over(ask: Ask) -> None:
         (Votes(), Severity.VIOLATION, "while it could reach no majority"),
     ],
 )
-def test_what_a_write_needs_says_who_may_acknowledge_it(
+def test_the_write_quorum_decides_which_nodes_may_acknowledge(
     ask: Ask, votes: Votes, severity: Severity, text: str
 ) -> None:
     name = "acknowledged-by-majority"
@@ -131,7 +131,7 @@ def test_one_replica_is_enough_in_a_large_cluster(ask: Ask) -> None:
     assert ask(name, cluster.undo("partition", "n1").end().journal()) == []
 
 
-def test_an_old_term_counts_only_if_the_node_keeps_it_or_somebody_leads_in_it(ask: Ask) -> None:
+def test_an_old_term_counts_only_if_the_node_keeps_it_or_a_node_is_leader_in_it(ask: Ask) -> None:
     def restarted(term: int, role: Role = Role.FOLLOWER) -> list[Severity]:
         cluster = story(STORE, "terms-monotonic").elect("n1", term=5).let(1)
         cluster.say("n1", role=role, leader="", term=4).let(1)
