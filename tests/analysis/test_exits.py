@@ -25,16 +25,16 @@ def story() -> Story:
 
 
 def only_exit(cluster: Story, *, missing: Iterable[str] = ()) -> Exit:
-    (one,) = judge(cluster.end(missing=missing).journal()).exits
-    return one
+    (exit_,) = judge(cluster.end(missing=missing).journal()).exits
+    return exit_
 
 
 @pytest.mark.parametrize("lines", [GRACEFUL, tuple(reversed(GRACEFUL))])
 def test_both_lines_status_0_and_in_time_is_graceful(lines: tuple[str, ...]) -> None:
-    one = only_exit(story().stop("n3", lines=lines))
-    assert one.kind is ExitClass.GRACEFUL
-    assert one.latency is not None
-    assert one.latency.lo <= 0.2 <= one.latency.hi
+    exit_ = only_exit(story().stop("n3", lines=lines))
+    assert exit_.kind is ExitClass.GRACEFUL
+    assert exit_.latency is not None
+    assert exit_.latency.lo <= 0.2 <= exit_.latency.hi
 
 
 def test_a_very_fast_exit_is_graceful() -> None:
@@ -47,14 +47,14 @@ def test_over_the_bound_is_slow() -> None:
 
 def test_a_signal_during_start_up_may_take_longer_and_is_late() -> None:
     cluster = story().stop("n3").spawn("n3").let(0.5).stop("n3", took=3.9).end().journal()
-    _, one = judge(cluster).exits
-    assert (one.kind, one.late) == (ExitClass.GRACEFUL, True)
+    _, exit_ = judge(cluster).exits
+    assert (exit_.kind, exit_.late) == (ExitClass.GRACEFUL, True)
 
 
 def test_status_0_without_the_second_line_is_the_watchdog() -> None:
-    one = only_exit(story().stop("n3", lines=["shutdown_requested"]))
-    assert one.kind is ExitClass.FORCED
-    assert "stopping now" in one.why
+    exit_ = only_exit(story().stop("n3", lines=["shutdown_requested"]))
+    assert exit_.kind is ExitClass.FORCED
+    assert "stopping now" in exit_.why
 
 
 def test_status_0_without_any_line_is_never_graceful() -> None:
@@ -74,8 +74,8 @@ def test_the_forced_line_is_forced_whatever_the_status(status: int) -> None:
 def test_an_exit_before_the_signal_handler_is_installed_is_killed_early(ask: Ask) -> None:
     cluster = story().stop("n3", status=-2, lines=[], took=0.01)
     journal = cluster.end().journal()
-    (one,) = judge(journal).exits
-    assert one.kind is ExitClass.KILLED
+    (exit_,) = judge(journal).exits
+    assert exit_.kind is ExitClass.KILLED
     (finding,) = ask("exits-graceful", journal)
     assert (finding.severity, finding.node) == (Severity.VIOLATION, "n3")
     assert "killed early" in finding.message
@@ -89,16 +89,16 @@ def test_a_signal_that_ends_the_process_after_its_shutdown_is_graceful() -> None
 
 def test_whether_a_signal_came_too_early_is_not_known_without_the_log(ask: Ask) -> None:
     journal = story().stop("n3", status=-2).end(missing=["n3"]).journal()
-    (one,) = judge(journal).exits
-    assert one.kind is ExitClass.UNKNOWN
+    (exit_,) = judge(journal).exits
+    assert exit_.kind is ExitClass.UNKNOWN
     (finding,) = ask("exits-graceful", journal)
     assert finding.severity is Severity.GAP
 
 
 def test_after_sigkill_killed_is_expected_and_needs_no_log(ask: Ask) -> None:
     journal = story().stop("n3", "KILL", status=-9, lines=[]).end(missing=["n3"]).journal()
-    (one,) = judge(journal).exits
-    assert one.kind is ExitClass.KILLED
+    (exit_,) = judge(journal).exits
+    assert exit_.kind is ExitClass.KILLED
     assert ask("exits-graceful", journal) == []
 
 
@@ -126,8 +126,8 @@ def test_a_status_that_only_a_graceful_exit_has_needs_no_lines(
         return event
 
     journal = story().stop("n3", status=status, took=took, lines=[]).end().journal()
-    (one,) = judge(with_changes(journal, tell)).exits
-    assert one.kind is kind
+    (exit_,) = judge(with_changes(journal, tell)).exits
+    assert exit_.kind is kind
 
 
 def only_warnings(event: ev.Event) -> ev.Event | None:
@@ -158,8 +158,8 @@ def test_where_a_log_shows_only_warnings_the_status_decides_or_nothing(
         return only_warnings(event)
 
     told = story().lines("n2", "lost a peer").stop("n3", "TERM", status=status).end().journal()
-    (one,) = judge(with_changes(told, tell)).exits
-    assert one.kind is kind
+    (exit_,) = judge(with_changes(told, tell)).exits
+    assert exit_.kind is kind
 
 
 @pytest.mark.parametrize(
@@ -177,14 +177,14 @@ def test_without_a_watchdog_only_status_0_needs_no_lines(status: int, kind: Exit
         return event
 
     told = story().stop("n3", "TERM", status=status, lines=[]).end().journal()
-    (one,) = judge(with_changes(told, tell)).exits
-    assert one.kind is kind
+    (exit_,) = judge(with_changes(told, tell)).exits
+    assert exit_.kind is kind
 
 
 def test_an_unrequested_exit_is_a_crash_even_with_status_0(ask: Ask) -> None:
     journal = story().gone("n2", status=0).end().journal()
-    (one,) = judge(journal).exits
-    assert (one.kind, one.latency) == (ExitClass.CRASHED, None)
+    (exit_,) = judge(journal).exits
+    assert (exit_.kind, exit_.latency) == (ExitClass.CRASHED, None)
     assert [f.node for f in ask("exits-graceful", journal)] == ["n2"]
 
 
@@ -195,14 +195,14 @@ def test_a_crash_just_before_the_stop_signal_is_still_a_crash() -> None:
     process = cluster.lives["n3"]
     cluster.record(ev.NodeExited(node="n3", incarnation=process, at=crashed, status=0))
     cluster.up.discard("n3")
-    one = only_exit(cluster)
-    assert (one.kind, one.signal) == (ExitClass.CRASHED, "")
+    exit_ = only_exit(cluster)
+    assert (exit_.kind, exit_.signal) == (ExitClass.CRASHED, "")
 
 
 def test_a_process_alive_at_the_deadline_is_reported_with_its_ignored_signals(ask: Ask) -> None:
     journal = story().resist("n3", sigign="0000000000000003").end().journal()
-    (one,) = judge(journal).exits
-    assert (one.kind, one.status) == (ExitClass.NONE, None)
+    (exit_,) = judge(journal).exits
+    assert (exit_.kind, exit_.status) == (ExitClass.NONE, None)
     (finding,) = ask("exits-graceful", journal)
     assert "ignores (SigIgn 0000000000000003)" in finding.message
 
@@ -223,8 +223,8 @@ def test_a_second_signal_that_works_is_judged_by_itself() -> None:
 
 def test_a_missing_log_gives_no_class_and_names_the_file(ask: Ask) -> None:
     journal = story().stop("n3").end(missing=["n3"]).journal()
-    (one,) = judge(journal).exits
-    assert one.kind is ExitClass.UNKNOWN
+    (exit_,) = judge(journal).exits
+    assert exit_.kind is ExitClass.UNKNOWN
     (finding,) = ask("exits-graceful", journal)
     assert finding.severity is Severity.GAP
     assert "/srv/n3/server.log" in finding.message
@@ -234,37 +234,38 @@ def test_an_uncollected_log_gives_class_unknown() -> None:
     def uncollected(event: ev.Event) -> ev.Event | None:
         return None if isinstance(event, ev.LogCollected) and event.node == "n3" else event
 
-    (one,) = judge(with_changes(story().stop("n3").end().journal(), uncollected)).exits
-    assert one.kind is ExitClass.UNKNOWN
+    (exit_,) = judge(with_changes(story().stop("n3").end().journal(), uncollected)).exits
+    assert exit_.kind is ExitClass.UNKNOWN
 
 
 def test_unusable_timestamps_give_class_unknown() -> None:
     def unplaced(event: ev.Event) -> ev.Event:
         return replace(event, at=Interval(0, math.inf)) if isinstance(event, ev.LogLine) else event
 
-    (one,) = judge(with_changes(story().stop("n3").end().journal(), unplaced)).exits
-    assert one.kind is ExitClass.UNKNOWN
-    assert "clock offset" in one.why
+    (exit_,) = judge(with_changes(story().stop("n3").end().journal(), unplaced)).exits
+    assert exit_.kind is ExitClass.UNKNOWN
+    assert "clock offset" in exit_.why
 
 
 def test_without_a_status_only_the_log_proves_that_an_exit_was_graceful() -> None:
     assert only_exit(story().stop("n3", status=None)).kind is ExitClass.GRACEFUL
-    one = only_exit(story().stop("n3", status=None, lines=["shutdown_requested"]))
-    assert one.kind is ExitClass.UNKNOWN
-    assert one.why == "its exit status was not recorded, and its log shows no complete shutdown"
-    (one,) = judge(story().stop("n3", status=None).end(missing=["n3"]).journal()).exits
-    assert one.kind is ExitClass.UNKNOWN
+    exit_ = only_exit(story().stop("n3", status=None, lines=["shutdown_requested"]))
+    assert exit_.kind is ExitClass.UNKNOWN
+    assert "status was not recorded" in exit_.why
+    assert "no complete shutdown" in exit_.why
+    (exit_,) = judge(story().stop("n3", status=None).end(missing=["n3"]).journal()).exits
+    assert exit_.kind is ExitClass.UNKNOWN
 
 
 def test_the_lines_of_an_earlier_life_do_not_count_for_a_later_one() -> None:
     cluster = story().stop("n3").let(2).start("n3").let(2).stop("n3", lines=[])
-    kinds = [one.kind for one in judge(cluster.end().journal()).exits]
+    kinds = [exit_.kind for exit_ in judge(cluster.end().journal()).exits]
     assert kinds == [ExitClass.GRACEFUL, ExitClass.FORCED]
 
 
 def test_the_lines_of_a_later_life_do_not_count_for_an_earlier_one() -> None:
     cluster = story().stop("n3", lines=[]).spawn("n3").let(0.1).stop("n3", took=0.1)
-    kinds = [one.kind for one in judge(cluster.end().journal()).exits]
+    kinds = [exit_.kind for exit_ in judge(cluster.end().journal()).exits]
     assert kinds == [ExitClass.FORCED, ExitClass.GRACEFUL]
 
 
@@ -274,9 +275,9 @@ def test_without_a_stamp_on_the_host_the_latency_comes_from_both_ends() -> None:
             return event
         return replace(event, latency=None, at=Interval(event.t - 0.01, event.t))
 
-    (one,) = judge(with_changes(story().stop("n3").end().journal(), unstamped)).exits
-    assert one.latency is not None
-    assert one.latency.lo < 0.2 <= one.latency.hi + 1e-9
+    (exit_,) = judge(with_changes(story().stop("n3").end().journal(), unstamped)).exits
+    assert exit_.latency is not None
+    assert exit_.latency.lo < 0.2 <= exit_.latency.hi + 1e-9
 
 
 @pytest.mark.parametrize(

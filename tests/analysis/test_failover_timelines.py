@@ -20,8 +20,8 @@ def journal_of_run() -> Story:
 
 def only(story: Story) -> Timeline:
     (drill,) = judge(story.end().journal()).drills
-    (one,) = drill.timelines
-    return one
+    (timeline,) = drill.timelines
+    return timeline
 
 
 def ordered(*moments: Interval | float | None) -> bool:
@@ -35,15 +35,22 @@ def test_every_stage_from_the_signal_to_the_return_is_reported_in_order() -> Non
     story = journal_of_run().stop("n1").let(4).elect("n2", term=2)
     story.writes(1, via="n2").writes(1, via="n3")
     story.start("n1", leader="n2", term=2, role=Role.FOLLOWER, last_log=20, last_applied=20).let(2)
-    one = only(story)
-    (moved,) = one.groups
-    assert (one.victim, one.cause) == ("n1", "stop")
+    timeline = only(story)
+    (moved,) = timeline.groups
+    assert (timeline.victim, timeline.cause) == ("n1", "stop")
     assert (moved.old_term, moved.new_term, moved.new_leader) == (1, 2, "n2")
     assert ordered(
-        one.last_write, one.gone, moved.raised, moved.elected, moved.agreed, one.first_writes["n2"]
+        timeline.last_write,
+        timeline.gone,
+        moved.raised,
+        moved.elected,
+        moved.agreed,
+        timeline.first_writes["n2"],
     )
-    assert ordered(one.signalled, one.gone, one.started, one.ready, one.caught_up)
-    second, third = one.first_writes["n2"], one.first_writes["n3"]
+    assert ordered(
+        timeline.signalled, timeline.gone, timeline.started, timeline.ready, timeline.caught_up
+    )
+    second, third = timeline.first_writes["n2"], timeline.first_writes["n3"]
     assert second is not None
     assert third is not None
     assert second.lo < third.lo
@@ -60,39 +67,41 @@ def test_a_return_took_from_the_start_until_all_ports_were_held_and_all_was_appl
             return msgspec.structs.replace(event, since=closed)
         return event
 
-    ((one,),) = (d.timelines for d in judge(with_changes(story.journal(), closed_until)).drills)
-    assert one.started
-    assert one.ready
-    assert one.caught_up
-    assert one.ready.lo == closed
-    assert one.ready.hi <= one.caught_up.hi
-    assert one.rejoin == one.caught_up.minus(one.started)
-    assert one.rejoin.lo >= 0.19
+    ((timeline,),) = (
+        d.timelines for d in judge(with_changes(story.journal(), closed_until)).drills
+    )
+    assert timeline.started
+    assert timeline.ready
+    assert timeline.caught_up
+    assert timeline.ready.lo == closed
+    assert timeline.ready.hi <= timeline.caught_up.hi
+    assert timeline.rejoin == timeline.caught_up.minus(timeline.started)
+    assert timeline.rejoin.lo >= 0.19
 
 
 def test_without_a_failed_port_probe_a_node_may_have_been_ready_from_its_start() -> None:
     story = journal_of_run().stop("n1").let(4).elect("n2", term=2)
     story.start("n1", leader="n2", term=2, role=Role.FOLLOWER, last_applied=20).let(1)
-    one = only(story)
-    assert one.started
-    assert one.ready
-    assert one.ready.lo == one.started.lo
+    timeline = only(story)
+    assert timeline.started
+    assert timeline.ready
+    assert timeline.ready.lo == timeline.started.lo
 
 
 def test_a_stage_that_did_not_occur_has_no_time() -> None:
-    one = only(journal_of_run().stop("n1").let(4).writes(1, "refused", via="n2"))
-    (moved,) = one.groups
+    timeline = only(journal_of_run().stop("n1").let(4).writes(1, "refused", via="n2"))
+    (moved,) = timeline.groups
     assert (moved.raised, moved.elected, moved.agreed) == (None, None, None)
-    assert (one.started, one.ready, one.caught_up) == (None, None, None)
-    assert one.first_writes == {"n2": None, "n3": None}
+    assert (timeline.started, timeline.ready, timeline.caught_up) == (None, None, None)
+    assert timeline.first_writes == {"n2": None, "n3": None}
 
 
 def test_the_summary_holds_it_as_plain_values() -> None:
     story = journal_of_run().stop("n1").let(4).elect("n2", term=2).writes(1, via="n2")
     plain = judgement_json(judge(story.end().journal()))
-    (one,) = json.loads(json.dumps(plain))["timelines"]
-    assert one["victim"] == "n1"
-    assert one["groups"][0]["new_leader"] == "n2"
-    assert one["first_writes"]["n3"] is None
-    lo, hi = one["gone"]
-    assert lo <= hi < one["groups"][0]["elected"][1]
+    (timeline,) = json.loads(json.dumps(plain))["timelines"]
+    assert timeline["victim"] == "n1"
+    assert timeline["groups"][0]["new_leader"] == "n2"
+    assert timeline["first_writes"]["n3"] is None
+    lo, hi = timeline["gone"]
+    assert lo <= hi < timeline["groups"][0]["elected"][1]

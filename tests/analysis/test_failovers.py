@@ -59,19 +59,19 @@ def test_agreement_comes_after_the_election_and_needs_a_majority() -> None:
     cluster = story().stop("n1").let(4)
     cluster.say("n2", "data", role=Role.LEADER, leader="n2", term=2).let(0.5)
     cluster.say("n3", "data", leader="n2", term=2).let(1)
-    (one,) = [f for f in failovers(cluster.end().journal()) if f.group == "data"]
-    assert one.elected is not None
-    assert one.agreed is not None
-    assert one.agreed.lo == pytest.approx(one.elected.lo + 0.5, abs=0.05)
+    (failover,) = [f for f in failovers(cluster.end().journal()) if f.group == "data"]
+    assert failover.elected is not None
+    assert failover.agreed is not None
+    assert failover.agreed.lo == pytest.approx(failover.elected.lo + 0.5, abs=0.05)
 
 
 def test_a_leader_that_no_follower_reports_is_elected_but_never_agreed() -> None:
     cluster = story().stop("n1").let(4)
     cluster.say("n2", "data", role=Role.LEADER, leader="n2", term=2).let(1)
-    (one,) = [f for f in failovers(cluster.end().journal()) if f.group == "data"]
-    assert one.outcome is Outcome.ELECTED
-    assert one.agreed is not None
-    assert one.agreed.hi == math.inf
+    (failover,) = [f for f in failovers(cluster.end().journal()) if f.group == "data"]
+    assert failover.outcome is Outcome.ELECTED
+    assert failover.agreed is not None
+    assert failover.agreed.hi == math.inf
 
 
 def test_a_stopped_follower_moves_nothing(ask: Ask) -> None:
@@ -130,12 +130,14 @@ def test_a_successor_before_the_exit_is_expected_where_leaders_hand_over(
 ) -> None:
     timing = timing or replace(HANDS_OVER, hands_over=False)
     cluster = story(timing=timing).stop("n1").elect("n2", term=2).let(1)
-    assert {one.versus_expected for one in failovers(cluster.end().journal())} == {found}
+    assert {failover.versus_expected for failover in failovers(cluster.end().journal())} == {found}
 
 
 def test_a_killed_leader_hands_nothing_over() -> None:
     cluster = story(timing=HANDS_OVER).stop("n1", signal="KILL").elect("n2", term=2).let(1)
-    assert {one.versus_expected for one in failovers(cluster.end().journal())} == {"below"}
+    assert {failover.versus_expected for failover in failovers(cluster.end().journal())} == {
+        "below"
+    }
 
 
 @pytest.mark.parametrize(("hands_over", "severity"), [(True, Severity.NOTE), (False, Severity.GAP)])
@@ -145,13 +147,15 @@ def test_no_leader_has_to_return_where_leaders_hand_over(
     cluster = Story(timing=replace(HANDS_OVER, hands_over=hands_over)).running()
     cluster.drill("leader-moves", evidence={"leader_returns": 1})
     journal = cluster.stop("n1").elect("n2", term=2).let(1).end().journal()
-    found = [one for one in judge(journal).drills[0].findings if one.check == "evidence"]
-    (one,) = [
-        one
-        for one in found
-        if "keep its leadership" in one.message or "leader_returns" in one.message
+    found = [
+        finding for finding in judge(journal).drills[0].findings if finding.check == "evidence"
     ]
-    assert one.severity is severity
+    (finding,) = [
+        finding
+        for finding in found
+        if "keep its leadership" in finding.message or "leader_returns" in finding.message
+    ]
+    assert finding.severity is severity
 
 
 def test_the_old_leaders_own_last_words_do_not_count() -> None:
@@ -182,10 +186,10 @@ def test_a_censored_failover_keeps_its_lower_bound_and_is_a_violation_past_the_e
     ask: Ask,
 ) -> None:
     journal = story().stop("n1").let(9).end().journal()
-    one = failovers(journal)[0]
-    assert one.elected is not None
-    assert one.elected.lo == pytest.approx(9.0, abs=0.01)
-    assert one.elected.hi == math.inf
+    failover = failovers(journal)[0]
+    assert failover.elected is not None
+    assert failover.elected.lo == pytest.approx(9.0, abs=0.01)
+    assert failover.elected.hi == math.inf
     assert {f.severity for f in ask("failover-in-interval", journal)} == {Severity.VIOLATION}
 
 
@@ -227,9 +231,9 @@ def test_a_hand_over_before_the_exit_takes_no_time() -> None:
     cluster.gone("n1", status=0, signal="INT").let(1)
     found = failovers(cluster.end().journal())
     assert len(found) == len(GROUPS)
-    for one in found:
-        assert one.elected is not None
-        assert (one.elected.lo, one.elected.hi) == (0.0, 0.0)
+    for finding in found:
+        assert finding.elected is not None
+        assert (finding.elected.lo, finding.elected.hi) == (0.0, 0.0)
 
 
 @pytest.mark.parametrize(
@@ -257,9 +261,9 @@ def test_a_failover_may_come_as_late_as_nodes_waited_for_a_processor(
     cluster.waited["n3"] = waits
     journal = cluster.let(1).stop("n1").let(7.5).elect("n2", term=2).let(1).end().journal()
     found = ask("failover-in-interval", journal)
-    assert {one.severity for one in found} == {severity}
-    said = "n3 waited a total of 2.4 s"
-    assert (said in found[0].message) == (severity is Severity.GAP)
+    assert {finding.severity for finding in found} == {severity}
+    phrase = "n3 waited a total of 2.4 s"
+    assert (phrase in found[0].message) == (severity is Severity.GAP)
 
 
 def test_split_votes_are_allowed_their_time_and_are_a_finding_of_their_own(ask: Ask) -> None:
@@ -277,8 +281,8 @@ def limited(cluster: Story, seconds: float) -> Journal:
     def promise(event: ev.Event) -> ev.Event:
         if not isinstance(event, ev.DrillStarted):
             return event
-        said = {"failover": f"--max-failover {seconds:g}s"}
-        return replace(event, expects=("starts",), budget={"failover": seconds}, stated=said)
+        stated = {"failover": f"--max-failover {seconds:g}s"}
+        return replace(event, expects=("starts",), budget={"failover": seconds}, stated=stated)
 
     return with_changes(cluster.end().journal(), promise)
 
@@ -329,10 +333,10 @@ def test_a_new_leaders_first_entry_does_not_count_as_lag() -> None:
 def test_a_missing_expected_range_is_noted_once() -> None:
     journal = story(timing=None).stop("n1").let(50).elect("n2", term=2).let(1).end().journal()
     (drill,) = judge(journal).drills
-    assert {one.outcome for one in drill.failovers} == {Outcome.ELECTED}
+    assert {failover.outcome for failover in drill.failovers} == {Outcome.ELECTED}
     assert not [f for f in drill.findings if f.check in EXPECTS]
-    (said,) = [f for f in drill.findings if "no expected range" in f.message]
-    assert said.severity is Severity.NOTE
+    (note,) = [f for f in drill.findings if "no expected range" in f.message]
+    assert note.severity is Severity.NOTE
 
 
 def test_without_an_expected_range_a_limit_that_was_stated_is_still_judged() -> None:
@@ -392,7 +396,7 @@ def test_groups_that_a_drill_leaves_without_a_quorum_need_not_move_if_others_did
     cluster.stop("n2", "KILL", status=-9, lines=[]).let(0.5).start("n1").let(5)
     journal = cluster.elect("n3", "meta", term=3).let(1).end().journal()
     found = ask("leader-moves", journal)
-    assert {(one.group, one.severity) for one in found} == {
+    assert {(finding.group, finding.severity) for finding in found} == {
         ("data", severity),
         ("offset", severity),
     }

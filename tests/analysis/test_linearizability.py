@@ -60,15 +60,15 @@ def in_some_order(operations: list[Operation]) -> bool:
     for order in permutations(operations):
         for count in range(len(order) + 1):
             taken, left = order[:count], order[count:]
-            if any(one.ended < math.inf for one in left):
+            if any(operation.ended < math.inf for operation in left):
                 continue
             late = any(b.ended < a.began for i, a in enumerate(taken) for b in taken[i + 1 :])
             value: str | None = None
             fits = not late
-            for one in taken:
-                answered, following = one.after(value)
+            for operation in taken:
+                answered, following = operation.after(value)
                 # A swap without an answer may have found another value.
-                fits = fits and (answered or one.ended == math.inf)
+                fits = fits and (answered or operation.ended == math.inf)
                 value = following if answered else value
             if fits:
                 return True

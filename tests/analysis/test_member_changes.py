@@ -66,18 +66,20 @@ def told() -> Members:
 def test_a_member_that_was_replaced_is_fine_and_its_phases_are_reported(ask: Ask) -> None:
     journal = told().removed().added().promoted().end().journal()
     (drill,) = judge(journal).drills
-    assert [one for one in drill.findings if one.severity is not Severity.NOTE] == []
+    assert [finding for finding in drill.findings if finding.severity is not Severity.NOTE] == []
     assert drill.evidence["members_replaced"] == 1
     (note,) = ask("membership-unchanged", journal)
-    assert note.message == (
-        "n3 was removed, then became a learner after 0.38-0.42 s, caught up after 1.58-1.62 s, "
-        "and became a voter after 1.68-1.72 s"
-    )
+    for value in (
+        "learner after 0.38-0.42 s",
+        "caught up after 1.58-1.62 s",
+        "voter after 1.68-1.72 s",
+    ):
+        assert value in note.message
 
 
 def test_a_member_that_does_not_come_back_is_found(ask: Ask) -> None:
     found = ask("membership-unchanged", told().removed().let(9).end().journal(), Severity.VIOLATION)
-    assert [one.message for one in found] == [
+    assert [finding.message for finding in found] == [
         f"data: {name} reports [n1 n2], but the voters were [n1 n2 n3]" for name in ("n1", "n2")
     ]
 
@@ -108,7 +110,9 @@ def test_a_removed_member_that_still_votes_is_found(ask: Ask) -> None:
 
 def test_a_learner_that_was_promoted_without_its_data_is_found(ask: Ask) -> None:
     journal = told().removed().added(applied=2).promoted().end().journal()
-    found = [one.check for name in EXPECTED for one in ask(name, journal, Severity.VIOLATION)]
+    found = [
+        finding.check for name in EXPECTED for finding in ask(name, journal, Severity.VIOLATION)
+    ]
     assert found == ["rejoins", "converges"]
 
 

@@ -170,9 +170,9 @@ def test_a_cut_link_to_all_is_named_and_leaves_the_outage_unknown(seconds: int) 
     (drill,) = judge(with_cut(journal, cut)).drills
     assert drill.verdict is Verdict.INCONCLUSIVE
     for name in NODES:
-        said = [f.message for f in drill.of(Severity.GAP) if f.node == name]
-        assert any(f"{name} gave no status response for " in text for text in said), said
-    (hidden,) = (one for one in drill.outages if not one.via and one.end > cut.lo + 0.1)
+        messages = [f.message for f in drill.of(Severity.GAP) if f.node == name]
+        assert any(f"{name} gave no status response for " in text for text in messages), messages
+    (hidden,) = (outage for outage in drill.outages if not outage.via and outage.end > cut.lo + 0.1)
     assert hidden.bounds.lo == 0
     assert hidden.bounds.hi >= seconds
 
@@ -186,7 +186,7 @@ def test_a_writer_that_cannot_be_ended_in_time_is_no_outage() -> None:
     cluster.writer_stops("n1").writer_stops("n2").let(15).writer_stops("n3").let(0.5)
     journal = with_cut(cluster.end().journal(), Cut(began, began + 15, ("n3",)))
     (drill,) = judge(journal).drills
-    assert [one for one in drill.outages if not one.via] == []
+    assert [outage for outage in drill.outages if not outage.via] == []
 
 
 # --- what is seen all the same still fails ---------------------------------------------------
@@ -421,7 +421,9 @@ def test_a_leader_that_is_elected_anew_during_an_observation_gap_had_no_failover
     cluster.record(ev.StatusMissed(node="n1", since=cluster.now, reason="timed out"))
     cluster.let(3).silent.discard("n1")
     journal = cluster.elect("n1", term=2).let(1).end().journal()
-    assert [one for one in ask("leader-moves", journal) if one.severity is not Severity.NOTE] == []
+    assert [
+        finding for finding in ask("leader-moves", journal) if finding.severity is not Severity.NOTE
+    ] == []
 
 
 def test_writes_of_which_none_got_through_are_no_outage() -> None:

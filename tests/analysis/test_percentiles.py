@@ -28,7 +28,10 @@ def test_the_confidence_interval_has_its_stated_coverage(count: int, percent: fl
     tries, held = 2000, 0
     for _ in range(tries):
         drawn = [chance.expovariate(1) for _ in range(count)]
-        held += true in percentile([Interval(one, one) for one in drawn], percent).between
+        held += (
+            true
+            in percentile([Interval(operation, operation) for operation in drawn], percent).between
+        )
     assert held / tries >= CERTAINTY - 0.02
 
 

@@ -29,11 +29,13 @@ def porcupine(folder: Path) -> Path:
 
 def histories(module: Path) -> dict[Path, bool]:
     """Return the files, and whether porcupine finds an order for each."""
-    said = re.findall(r"checkJepsen\(t, (\d+), (\w+)\)", (module / "porcupine_test.go").read_text())
-    assert len(said) > 100
+    expected = re.findall(
+        r"checkJepsen\(t, (\d+), (\w+)\)", (module / "porcupine_test.go").read_text()
+    )
+    assert len(expected) > 100
     return {
         module / f"test_data/jepsen/etcd_{int(number):03}.log": fits == "true"
-        for number, fits in said
+        for number, fits in expected
     }
 
 
@@ -44,16 +46,16 @@ def history(log: Path) -> list[Operation]:
     for t, line in enumerate(log.read_text().splitlines()):
         if not (found := LINE.match(line)):
             continue
-        client, what, kind, said = found.groups()
+        client, what, kind, response = found.groups()
         if what == "invoke":
             begun[client] = len(operations)
-            expected, _, value = said.strip("[]").rpartition(" ")
+            expected, _, value = response.strip("[]").rpartition(" ")
             word = Kind.SWAP if kind == "cas" else Kind(kind)
             operations.append(Operation(word, value, t, expected=expected or None))
-        elif what in {"ok", "fail"} and not said.startswith(":"):
+        elif what in {"ok", "fail"} and not response.startswith(":"):
             place = begun.pop(client)
-            one = operations[place]._replace(ended=t, swapped=what == "ok")
+            operation = operations[place]._replace(ended=t, swapped=what == "ok")
             if kind == "read":
-                one = one._replace(value=None if said == "nil" else said)
-            operations[place] = one
+                operation = operation._replace(value=None if response == "nil" else response)
+            operations[place] = operation
     return operations

@@ -83,7 +83,7 @@ def test_nodes_stopped_in_another_drill_are_ignored() -> None:
     cluster = story().let(1).end().drill("starts").stop("n2").stop("n3").let(3)
     cluster.start("n2").start("n3").let(1).end().drill(NAME).let(1)
     first, _, last = judge(cluster.end().journal()).drills
-    assert not [f for one in (first, last) for f in one.findings if f.check == NAME]
+    assert not [f for finding in (first, last) for f in finding.findings if f.check == NAME]
 
 
 def test_a_refusal_that_names_the_leader_shows_that_the_node_was_tried(ask: Ask) -> None:

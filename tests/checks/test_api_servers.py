@@ -21,10 +21,10 @@ CLIENTS = "10.0.0.100:6443"
 def journal(*worked: bool, server: str = CLIENTS, **drill: dict[str, object]) -> Journal:
     """Return a drill in which a change was sent every second, and worked or not."""
     cluster = Story().running().drill("progress", **drill)
-    for one in worked:
+    for succeeded in worked:
         began = cluster.now
         cluster.let(0.1)
-        reason = "" if one else "connection refused"
+        reason = "" if succeeded else "connection refused"
         cluster.record(ChangeApplied(server=server, host="n1", sent=began, reason=reason))
         cluster.let(0.9)
     return cluster.end().journal()
@@ -72,5 +72,5 @@ def test_the_limit_that_people_state_is_for_the_address_of_all_clients(
 
 def test_the_answer_is_part_of_the_judgement() -> None:
     (drill,) = judge(journal(True, False, True)).drills
-    (one,) = drill.applied_changes
-    assert (one.server, one.of_all, one.recovered) == (CLIENTS, True, True)
+    (changes,) = drill.applied_changes
+    assert (changes.server, changes.of_all, changes.recovered) == (CLIENTS, True, True)

@@ -116,7 +116,7 @@ def test_a_finding_that_the_missing_event_explains_is_inconclusive(tmp_path: Pat
     assert judge(cluster.end().journal()).verdict is Verdict.PASS
     judgement = damaged(tmp_path, b"node.ready")
     assert judgement.verdict is Verdict.INCONCLUSIVE
-    (finding,) = (one for one in judgement.drills[0].findings if one.check == "starts")
+    (finding,) = (finding for finding in judgement.drills[0].findings if finding.check == "starts")
     assert finding.message.startswith("unconfirmed")
 
 

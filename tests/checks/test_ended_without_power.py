@@ -16,4 +16,4 @@ def test_only_its_own_power_excuses_it(check: str, cut: str, *, violated: bool) 
         story.stop("n2").start("n2")
     story.let(1).fault("power-off", cut).let(0.1).gone("n2", status=1).let(1).undo("power-off", cut)
     (drill,) = judge(story.end().journal()).drills
-    assert any(one.check == check for one in drill.of(Severity.VIOLATION)) is violated
+    assert any(finding.check == check for finding in drill.of(Severity.VIOLATION)) is violated

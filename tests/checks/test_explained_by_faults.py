@@ -23,7 +23,9 @@ def told(
         story.undo(kind, node)
     story.let(60).everybody_listed().let(1)
     findings = judge(story.end().journal()).drills[0].findings
-    return next(one for one in findings if "was missing" in one.message and one.node == "n2")
+    return next(
+        finding for finding in findings if "was missing" in finding.message and finding.node == "n2"
+    )
 
 
 @pytest.mark.parametrize(
@@ -76,7 +78,7 @@ def test_a_fault_of_a_node_that_only_came_back_then_is_not_named() -> None:
     story.stop("n1").let(8).start("n1", role="follower").everybody_listed().let(1)
     story.fault("clock-jump", "n1", clock_ahead=3600).peers("n2", "n1", "n2").let(60)
     findings = judge(story.everybody_listed().let(1).end().journal()).drills[0].findings
-    lacked = next(one for one in findings if "was missing n3" in one.message)
+    lacked = next(finding for finding in findings if "was missing n3" in finding.message)
     assert "stop of n1 ended" in lacked.message
     assert "clock" not in lacked.message
 

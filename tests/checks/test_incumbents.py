@@ -87,7 +87,7 @@ def messages(judgement: Judgement, severity: Severity) -> list[str]:
 @pytest.mark.parametrize("defect", DEFECTS)
 def test_every_defect_has_its_tests(defect: str) -> None:
     here = [name for name in globals() if name.startswith(f"test_{defect.lower()}_")]
-    named = [one.split("::") for one in ELSEWHERE.get(defect, [])]
+    named = [test_id.split("::") for test_id in ELSEWHERE.get(defect, [])]
     assert here or named
     for path, test in named:
         assert f"def {test}(" in (REPOSITORY / path).read_text(), test

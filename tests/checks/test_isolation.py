@@ -29,12 +29,12 @@ def failovers(cluster: Story) -> list[Failover]:
 def test_a_failover_from_an_isolated_leader_counts_from_its_last_contact(kind: str) -> None:
     cluster = story().fault(kind, "n1", peers=["n2", "n3"]).let(4).elect("n2", term=2).let(1)
     cluster.undo(kind, "n1").say("n1", role=Role.FOLLOWER, leader="n2", term=2).let(1)
-    (one,) = failovers(cluster)
-    assert (one.victim, one.new_leader, one.cause) == ("n1", "n2", kind)
-    assert one.counts_from == "last contact"
-    assert one.outcome is Outcome.ELECTED
-    assert one.elected is not None
-    assert one.elected.lo == pytest.approx(3.98, abs=0.03)
+    (failover,) = failovers(cluster)
+    assert (failover.victim, failover.new_leader, failover.cause) == ("n1", "n2", kind)
+    assert failover.counts_from == "last contact"
+    assert failover.outcome is Outcome.ELECTED
+    assert failover.elected is not None
+    assert failover.elected.lo == pytest.approx(3.98, abs=0.03)
 
 
 @pytest.mark.parametrize(
@@ -47,7 +47,7 @@ def test_an_inbound_partition_of_the_leader_delays_the_election(kind: str, place
     ):
         cluster = Story(timing=timing).running().drill("leader-moves")
         cluster.fault(kind, "n1", peers=["n2", "n3"]).let(waited).elect("n2", term=2).let(1)
-        assert [one.versus_expected for one in failovers(cluster)] == [place]
+        assert [failover.versus_expected for failover in failovers(cluster)] == [place]
 
 
 @pytest.mark.parametrize(("waited", "place"), [(1.5, "below"), (4.0, "inside"), (6.0, "above")])
@@ -57,17 +57,17 @@ def test_where_closed_connections_are_noticed_a_silent_leader_is_missed_later(
     timing = Timing("told", 0.0, 0.2, 2.0, silence_min=2.0, silence_max=3.0)
     cluster = Story(timing=timing).running().drill("leader-moves")
     cluster.fault("pause", "n1").let(waited).elect("n2", term=2).let(1)
-    assert [one.versus_expected for one in failovers(cluster)] == [place]
+    assert [failover.versus_expected for failover in failovers(cluster)] == [place]
     cluster = Story(timing=timing).running().drill("leader-moves")
     cluster.stop("n1", "KILL", status=-9, lines=[]).let(1.5).elect("n2", term=2).let(1)
-    assert [one.versus_expected for one in failovers(cluster)] == ["inside"]
+    assert [failover.versus_expected for failover in failovers(cluster)] == ["inside"]
 
 
 def test_a_partitioned_leader_that_still_claims_leadership_has_not_returned() -> None:
     cluster = story().fault("partition", "n1", peers=["n2", "n3"]).let(2)
     cluster.say("n1", last_log=12).let(2).elect("n2", term=2).let(1)
-    (one,) = failovers(cluster)
-    assert one.outcome is Outcome.ELECTED
+    (failover,) = failovers(cluster)
+    assert failover.outcome is Outcome.ELECTED
 
 
 def test_an_isolation_that_ends_too_early_was_not_exercised(ask: Ask) -> None:
@@ -159,8 +159,8 @@ def test_the_observation_period_starts_after_the_last_undo() -> None:
 def test_a_partitioned_leader_that_is_killed_fails_over_once_from_its_last_contact() -> None:
     cluster = story().fault("partition", "n1", peers=["n2", "n3"]).let(1)
     cluster.stop("n1", "KILL", status=-9, lines=[]).let(3).elect("n2", term=2).let(1)
-    (one,) = failovers(cluster)
-    assert (one.cause, one.counts_from) == ("partition", "last contact")
+    (failover,) = failovers(cluster)
+    assert (failover.cause, failover.counts_from) == ("partition", "last contact")
 
 
 def test_a_node_that_is_still_partitioned_at_the_end_may_not_have_converged(ask: Ask) -> None:

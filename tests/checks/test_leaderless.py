@@ -53,7 +53,7 @@ def test_a_node_was_done_without_if_clients_wrote_through_others(*, others_write
 def test_a_limit_for_failovers_is_not_passed_by_having_none() -> None:
     limits = {"budget": {"failover": 5.0}, "stated": {"failover": "your limit 5 s"}}
     told = Peers().drill(*OF_LEADERS, watch=0.0, **limits).stop("n1")
-    (gap,) = [one for one in judged(told).findings if one.severity is Severity.GAP]
+    (gap,) = [finding for finding in judged(told).findings if finding.severity is Severity.GAP]
     assert "has no leader" in gap.message
 
 

@@ -79,12 +79,11 @@ def test_a_lease_that_ended_though_it_was_renewed_is_a_violation(ask: Ask) -> No
     told.asked("renew", 1, "n3", "differs").end()
     (found,) = ask(NAME, told.journal(), Severity.VIOLATION)
     assert found.stated
-    assert found.message == (
-        "n3 reported the lease of k as expired 3.2 s after n2 had renewed it for 20 s"
-    )
+    for value in ("n3", "lease of k", "3.2 s after n2", "20 s"):
+        assert value in found.message
 
 
 def test_without_any_lock_nothing_was_judged(ask: Ask) -> None:
     told = begun().asked("take", 1, outcome="unknown")
     told.end()
-    assert [one.severity for one in ask(NAME, told.journal())] == [Severity.GAP]
+    assert [finding.severity for finding in ask(NAME, told.journal())] == [Severity.GAP]

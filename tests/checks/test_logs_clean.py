@@ -30,7 +30,7 @@ def judged(journal: Journal) -> DrillJudgement:
 
 
 def of_logs(journal: Journal) -> list[Finding]:
-    return [one for one in judged(journal).findings if one.check == NAME]
+    return [finding for finding in judged(journal).findings if finding.check == NAME]
 
 
 def test_logs_without_anything_to_say_are_clean() -> None:
@@ -91,8 +91,8 @@ def test_a_violation_is_shown_with_the_three_lines_that_are_most_likely_to_expla
     cluster.lines("n3", "late", rule="late").lines("n1", "just before", level="ERROR")
     cluster.stop("n3", took=3).lines("n1", CANNOT, rule="dead-peer", peer="n3", last=5)
     drill = judged(cluster.let(5).end().journal())
-    assert [one.check for one in drill.of(Severity.VIOLATION)] == ["exits-graceful"]
-    assert [one.message.partition("told: ")[2] for one in drill.of(Severity.WARNING)] == [
+    assert [exit_.check for exit_ in drill.of(Severity.VIOLATION)] == ["exits-graceful"]
+    assert [finding.message.partition("told: ")[2] for finding in drill.of(Severity.WARNING)] == [
         "late (it had little time)",
         "just before (no log rule matches it)",
         "a moment before (no log rule matches it)",
@@ -124,7 +124,11 @@ def test_a_drill_that_forbids_warnings_fails_for_each_line_that_belongs_to_no_fa
     else:
         cluster.fault(kind, "n3").let(1).undo(kind, "n3")
     cluster.let(after).lines(node, message, rule=rule, peer=peer).let(1)
-    found = [one for one in of_logs(cluster.end().journal()) if one.severity is Severity.VIOLATION]
+    found = [
+        finding
+        for finding in of_logs(cluster.end().journal())
+        if finding.severity is Severity.VIOLATION
+    ]
     assert bool(found) is not expected
 
 
@@ -163,7 +167,7 @@ def test_a_log_that_is_missing_or_was_never_sorted_is_a_gap() -> None:
         return None if isinstance(event, ev.LogTally) else event
 
     found = of_logs(with_changes(story().let(1).end().journal(), unsorted))
-    assert [(one.severity, one.node) for one in found] == [
+    assert [(finding.severity, finding.node) for finding in found] == [
         (Severity.GAP, name) for name in ("n1", "n2", "n3")
     ]
 
@@ -180,4 +184,4 @@ def test_where_no_line_could_fail_the_drill_a_missing_log_is_no_gap() -> None:
         return of_logs(with_changes(cluster.journal(), without_defects))
 
     assert found(()) == []
-    assert [one.severity for one in found((NAME,))] == [Severity.GAP]
+    assert [finding.severity for finding in found((NAME,))] == [Severity.GAP]

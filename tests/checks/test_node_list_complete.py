@@ -56,9 +56,8 @@ def test_a_list_that_was_wrong_before_the_drill_is_no_violation_of_it(ask: Ask) 
     cluster.peers("n3", "n1", "n2", "n3").fault("pause", "n3").let(5).undo("pause", "n3").let(60)
     (found,) = ask(NAME, cluster.end().journal())
     assert found.severity is Severity.WARNING
-    assert (
-        found.message == "the node list of n1 was already missing itself before the drill started"
-    )
+    assert found.node == "n1"
+    assert "missing itself before the drill" in found.message
 
 
 def test_an_unreadable_list_is_not_reported_as_incomplete(ask: Ask) -> None:

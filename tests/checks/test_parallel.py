@@ -23,9 +23,9 @@ if TYPE_CHECKING:
 
 
 def test_an_exception_in_a_worker_is_raised_in_the_parent() -> None:
-    assert list(in_parallel([1, 2, 4], lambda one: 8 // one)) == [8, 4, 2]
+    assert list(in_parallel([1, 2, 4], lambda number: 8 // number)) == [8, 4, 2]
     with pytest.raises(ZeroDivisionError):
-        list(in_parallel([1, 0, 4], lambda one: 8 // one))
+        list(in_parallel([1, 0, 4], lambda number: 8 // number))
 
 
 def in_two_processes(journal: Journal, monkeypatch: pytest.MonkeyPatch) -> Judgement:

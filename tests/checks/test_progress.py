@@ -52,8 +52,8 @@ def test_how_long_it_lasted_lies_between_failures_and_acknowledged_writes() -> N
     journal = failed_over(4)
     (overall,) = outages(journal)[""]
     writes = [event for event in journal.events if isinstance(event, ev.WriteEnded)]
-    failed = [one for one in writes if one.outcome != "ok"]
-    before = [one for one in writes if one.outcome == "ok" and one.t <= overall.start]
+    failed = [write for write in writes if write.outcome != "ok"]
+    before = [write for write in writes if write.outcome == "ok" and write.t <= overall.start]
     assert overall.lasted.lo == pytest.approx(failed[-1].sent - failed[0].t)
     assert overall.lasted.hi == pytest.approx(overall.end - before[-1].sent)
     assert overall.lasted.lo < overall.seconds < overall.lasted.hi
@@ -139,7 +139,7 @@ def test_a_short_stall_during_a_quick_failover_is_an_outage() -> None:
 
 def test_the_detection_threshold_is_reported_instead_of_no_outage() -> None:
     (drill,) = judge(failed_over_in(0.3)).drills
-    assert [one for one in drill.outages if not one.via] == []
+    assert [outage for outage in drill.outages if not outage.via] == []
     assert drill.shortest_outage == 0.75
 
 
@@ -290,4 +290,4 @@ def test_writers_that_missed_the_fault_or_the_end_are_a_gap(ask: Ask) -> None:
 def test_writes_of_a_writer_whose_start_was_not_recorded_are_judged_all_the_same() -> None:
     story = Story().running().drill("progress").write("a", "1").stop("n3").let(1)
     findings = judge(story.end().journal()).drills[0].findings
-    assert "nothing was written during the stop of n3" in [one.message for one in findings]
+    assert "nothing was written during the stop of n3" in [finding.message for finding in findings]

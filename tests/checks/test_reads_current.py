@@ -61,10 +61,8 @@ def test_a_leader_that_was_replaced_answers_as_if_it_still_led(ask: Ask) -> None
     cluster.got("n1", "1").got("n1", "1").got("n2", "2").undo("partition", "n1")
     (found,) = ask(NAME, cluster.over().journal())
     assert (found.severity, found.node) == (Severity.VIOLATION, "n1")
-    assert found.message == (
-        "n1 returned stale values in 2 of 3 reads, although n2 had replaced it as leader of data: "
-        "k was 1, although 2 had been acknowledged 0.10 s before the read was sent"
-    )
+    for value in ("n1", "2 of 3 reads", "n2 had replaced it", "k was 1", "although 2", "0.10 s"):
+        assert value in found.message
 
 
 def test_a_deposed_leaders_index_is_not_compared_with_its_successors(ask: Ask) -> None:

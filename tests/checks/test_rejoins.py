@@ -214,7 +214,7 @@ def test_the_reason_for_a_missing_log_is_reported_with_the_nodes_lag(ask: Ask) -
 def test_every_group_in_which_a_node_lags_is_named(ask: Ask) -> None:
     cluster = Story(groups=("data", "meta")).running().drill("converges")
     found = ask("converges", grow(cluster, 20, "n1", "n2").let(6).end().journal())
-    assert [(one.node, one.group) for one in found] == [("n3", "data"), ("n3", "meta")]
+    assert [(finding.node, finding.group) for finding in found] == [("n3", "data"), ("n3", "meta")]
 
 
 def test_a_node_that_does_not_follow_or_sees_other_voters_has_not_converged(ask: Ask) -> None:

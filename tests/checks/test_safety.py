@@ -93,8 +93,8 @@ def test_a_leader_may_be_followed_in_its_own_term() -> None:
     cluster_state = cluster.recorder.cluster_state
     assert cluster_state.leader("data") == Leader("n3", 1)
     assert failover(cluster_state, "n1", {"data": 1}).moved == {"data": Leader("n3", 1)}
-    (one,) = judge(cluster.end().journal()).failovers
-    assert (one.outcome, one.new_leader, one.elections) == (Outcome.ELECTED, "n3", 1)
+    (measured,) = judge(cluster.end().journal()).failovers
+    assert (measured.outcome, measured.new_leader, measured.elections) == (Outcome.ELECTED, "n3", 1)
 
 
 def test_two_leaders_in_different_terms_are_legal_and_shown(ask: Ask) -> None:
@@ -137,7 +137,7 @@ def test_a_replaced_leader_that_takes_the_lead_back_is_named(ask: Ask) -> None:
     found = ask("terms-monotonic", cluster.end().journal())
     back = "from 2 to 1: n1 became leader again, without the writes of term 2"
     assert found
-    assert all(back in one.message for one in found)
+    assert all(back in finding.message for finding in found)
 
 
 def test_a_wiped_node_may_start_over(ask: Ask) -> None:
@@ -158,9 +158,9 @@ NOTHING: dict[str, Any] = {
 }
 
 
-def begun_anew(cluster: Story, *, empty: bool | None, said: str = "joining") -> Journal:
+def begun_anew(cluster: Story, *, empty: bool | None, marker: str = "joining") -> Journal:
     """n2 is stopped; who started it again, and on what data, is told otherwise."""
-    cluster.stop("n2").let(1).start("n2", lines=[said], **NOTHING).let(1)
+    cluster.stop("n2").let(1).start("n2", lines=[marker], **NOTHING).let(1)
     cluster.say("n2", term=1, last_log=3, last_applied=3, voters=(("n1", "n2", "n3"),)).let(1)
     cluster.say("n2", term=2, last_log=10, last_applied=10, leader="n3").let(1)
 
@@ -176,23 +176,23 @@ def test_a_wipe_by_raftfleet_is_noted_once() -> None:
     cluster.record(ev.NodeWiped(node="n2", paths=("/srv/n2",)))
     cluster.start("n2", lines=["joining"], **NOTHING).let(1)
     found = judge(cluster.end().journal()).drills[0].findings
-    said = [f.message for f in found if "wiped" in f.message]
-    assert said == ["the data of n2 was wiped, so its terms and indices start from zero"]
+    messages = [f.message for f in found if "wiped" in f.message]
+    assert messages == ["the data of n2 was wiped, so its terms and indices start from zero"]
 
 
 @pytest.mark.parametrize("empty", [True, None])
 def test_an_externally_wiped_node_may_start_over(ask: Ask, empty: bool | None) -> None:
     journal = begun_anew(failed_over(), empty=empty)
     assert [ask(name, journal) for name in SAFETY] == [[], [], [], []]
-    said = [f.message for f in judge(journal).drills[0].findings if "wiped" in f.message]
-    assert said == [
+    messages = [f.message for f in judge(journal).drills[0].findings if "wiped" in f.message]
+    assert messages == [
         "the data of n2 was wiped outside raftfleet, so its terms and indices start from zero"
     ]
 
 
-@pytest.mark.parametrize(("empty", "said"), [(False, "joining"), (None, "recovering")])
-def test_a_node_that_lost_its_state_is_found(ask: Ask, empty: bool | None, said: str) -> None:
-    journal = begun_anew(failed_over(), empty=empty, said=said)
+@pytest.mark.parametrize(("empty", "marker"), [(False, "joining"), (None, "recovering")])
+def test_a_node_that_lost_its_state_is_found(ask: Ask, empty: bool | None, marker: str) -> None:
+    journal = begun_anew(failed_over(), empty=empty, marker=marker)
     assert {f.node for f in ask("terms-monotonic", journal, Severity.VIOLATION)} == {"n2"}
 
 

@@ -37,12 +37,12 @@ def taking(run: SeriesRun, seconds: float) -> SeriesRun:
 
 
 def series(runs: Sequence[SeriesRun], *limits: tuple[float, float], wanted: int = 0) -> Series:
-    said = [PercentileLimit("failover", p, s, f"--max-failover p{p} {s}") for p, s in limits]
-    return Series("series", wanted or len(runs), tuple(said), tuple(runs))
+    stated = [PercentileLimit("failover", p, s, f"--max-failover p{p} {s}") for p, s in limits]
+    return Series("series", wanted or len(runs), tuple(stated), tuple(runs))
 
 
 @pytest.mark.parametrize(
-    ("slow", "count", "percent", "verdict", "said"),
+    ("slow", "count", "percent", "verdict", "phrase"),
     [
         (0, 50, 95, Verdict.PASS, ""),
         (1, 50, 95, Verdict.INCONCLUSIVE, "too few to decide"),
@@ -53,12 +53,12 @@ def series(runs: Sequence[SeriesRun], *limits: tuple[float, float], wanted: int 
     ],
 )
 def test_a_limit_of_a_percentile(
-    run: SeriesRun, slow: int, count: int, percent: float, verdict: Verdict, said: str
+    run: SeriesRun, slow: int, count: int, percent: float, verdict: Verdict, phrase: str
 ) -> None:
     runs = [taking(run, 3.0 if number < slow else 1.0) for number in range(count)]
     judged = series(runs, (percent, 2.0)).judgement()
     assert judged.verdict is verdict
-    assert [said in one.message for one in judged.findings] == ([True] if said else [])
+    assert [phrase in finding.message for finding in judged.findings] == ([True] if phrase else [])
 
 
 def test_without_a_failover_no_limit_of_one_is_kept(run: SeriesRun) -> None:

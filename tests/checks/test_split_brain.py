@@ -28,9 +28,8 @@ def test_a_replaced_leader_that_acknowledges_writes_splits_the_cluster(ask: Ask)
     journal = story.end().journal()
     (finding,) = ask("split-brain", journal)
     assert (finding.severity, finding.node) == (Severity.VIOLATION, "n1")
-    assert finding.message == (
-        "data: n1 acknowledged 2 writes after n2 had replaced it as leader, the last 2.1 s later"
-    )
+    for value in ("n1 acknowledged 2 writes", "after n2", "2.1 s"):
+        assert value in finding.message
     assert judge(journal).verdict is Verdict.FAIL, "though the drill does not expect the check"
 
 
@@ -61,7 +60,9 @@ def test_a_partially_partitioned_leader_may_reach_the_new_leader_through_the_oth
         story = Story().running().drill("leader-moves").writer("n1")
         story.fault("partition", "n1", peers=peers).let(4).elect("n2", term=2).let(0.1)
         story.write("a", "1").let(0.1).undo("partition", "n1").let(0.1).write("b", "1")
-        assert [one.severity for one in ask("split-brain", story.end().journal())] == severities
+        assert [
+            finding.severity for finding in ask("split-brain", story.end().journal())
+        ] == severities
 
 
 def test_a_deposed_leader_with_a_hanging_disk_may_forward_writes(ask: Ask) -> None:

@@ -22,7 +22,7 @@ def test_a_node_may_end_while_its_disk_is_full(ask: Ask, victim: str | None) -> 
     if victim:
         cluster.undo("fill-disk", victim)
     found = ask("bystanders-alive", cluster.start("n1").end().journal(), Severity.VIOLATION)
-    assert [one.node for one in found] == ([] if victim == "n1" else ["n1"])
+    assert [finding.node for finding in found] == ([] if victim == "n1" else ["n1"])
 
 
 @pytest.mark.parametrize("strained", [True, False])
@@ -39,14 +39,14 @@ def test_a_leader_that_lost_a_process_and_was_replaced_has_failed_over() -> None
     cluster = Story().running().drill("leader-moves").let(1).fault("kill-process", "n1")
     cluster.let(0.5).elect("n2", term=2).let(1).undo("kill-process", "n1")
     judgement = judge(cluster.end().journal())
-    (one,) = judgement.failovers
-    assert (one.victim, one.new_leader, one.cause) == ("n1", "n2", "kill-process")
-    assert one.elected is not None
-    assert one.elected.lo < 0.5 <= one.elected.hi
+    (failover,) = judgement.failovers
+    assert (failover.victim, failover.new_leader, failover.cause) == ("n1", "n2", "kill-process")
+    assert failover.elected is not None
+    assert failover.elected.lo < 0.5 <= failover.elected.hi
 
 
 def test_an_outage_is_attributed_to_a_degrading_fault() -> None:
     cluster = Story().running().drill("progress").writer("n1").writes(1).fault("kill-process", "n1")
     cluster.writes(3, "unknown").undo("kill-process", "n1").writes(1)
     outages = judge(cluster.end().journal()).drills[0].outages
-    assert {one.cause for one in outages} == {"kill-process of n1"}
+    assert {outage.cause for outage in outages} == {"kill-process of n1"}

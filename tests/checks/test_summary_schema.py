@@ -53,12 +53,12 @@ def test_summaries_of_today_and_of_old_runs_are_accepted(summary: dict[str, Any]
 @pytest.mark.parametrize(
     "doctor",
     [
-        lambda one: one.update(verdict="passed"),
-        lambda one: one.pop("evidence"),
-        lambda one: one["failovers"][0].update(seconds_after_exit=1.5),
-        lambda one: one["failovers"][0].update(seconds_after_exit=[1.5]),
-        lambda one: one["findings"][0].update(severity="bad"),
-        lambda one: one["exits"][0].pop("class"),
+        lambda summary: summary.update(verdict="passed"),
+        lambda summary: summary.pop("evidence"),
+        lambda summary: summary["failovers"][0].update(seconds_after_exit=1.5),
+        lambda summary: summary["failovers"][0].update(seconds_after_exit=[1.5]),
+        lambda summary: summary["findings"][0].update(severity="bad"),
+        lambda summary: summary["exits"][0].pop("class"),
     ],
 )
 def test_a_doctored_summary_is_refused(

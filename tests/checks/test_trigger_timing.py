@@ -33,7 +33,11 @@ def due(cluster: Story, node: str, at: Interval) -> Story:
 
 def found(cluster: Story) -> list[tuple[Severity, str]]:
     (drill,) = judge(cluster.end().journal()).drills
-    return [(one.severity, one.message) for one in drill.findings if "raft_kill" in one.message]
+    return [
+        (finding.severity, finding.message)
+        for finding in drill.findings
+        if "raft_kill" in finding.message
+    ]
 
 
 @pytest.mark.parametrize("over", [None, "before", "after"])
@@ -92,7 +96,7 @@ def test_a_refusal_is_a_gap_once_also_when_the_task_ignores_it(*, ignored: bool)
     )
     cluster.record(failed)
     (drill,) = judge(cluster.end().journal()).drills
-    gaps = [one.message for one in drill.findings if reason in one.message]
+    gaps = [finding.message for finding in drill.findings if reason in finding.message]
     assert len(gaps) == 1
     assert ("was not injected" in gaps[0]) is ignored
 

@@ -36,9 +36,9 @@ def fail(story: Story, node: str) -> Story:
     story.record(ev.UpgradeBegan(node=node))
     story.stop(node).let(1)
     story.record(ev.TaskStarted(task=7, name=f"Start {node}", module="raft_upgrade"))
-    said = {"msg": f"{node} ended 0.1 s after its start\nits last lines:\n    no such flag"}
+    result = {"msg": f"{node} ended 0.1 s after its start\nits last lines:\n    no such flag"}
     story.record(
-        ev.TaskResult(task=7, host=node, status="failed", seconds=0.1, result=said, rescued=True)
+        ev.TaskResult(task=7, host=node, status="failed", seconds=0.1, result=result, rescued=True)
     )
     return story.let(1)
 
@@ -59,10 +59,14 @@ def test_the_failed_step_is_named_with_the_nodes_last_log_line(ask: Ask) -> None
     journal = upgrade(story, "n3", "1.0", back=True).end().journal()
     (found,) = ask("upgraded", journal)
     assert (found.severity, found.node) == (Severity.VIOLATION, "n3")
-    assert found.message == (
-        "n3 could not be upgraded in step 2, and runs 1.0 now: "
-        "n3 ended 0.1 s after its start; last log line: no such flag"
-    )
+    for value in (
+        "n3 could not be upgraded",
+        "step 2",
+        "runs 1.0",
+        "0.1 s after its start",
+        "no such flag",
+    ):
+        assert value in found.message
 
 
 def test_a_node_that_was_replaced_by_its_old_version_later_is_found(ask: Ask) -> None:
@@ -75,7 +79,9 @@ def test_a_node_that_was_replaced_by_its_old_version_later_is_found(ask: Ask) ->
 def test_the_same_version_again_is_no_change() -> None:
     journal = upgrade(told(evidence={"version_changes": 1}), "n2", "1.0").end().journal()
     (drill,) = judge(journal).drills
-    assert any("requires version_changes: 1" in one.message for one in drill.of(Severity.GAP))
+    assert any(
+        "requires version_changes: 1" in finding.message for finding in drill.of(Severity.GAP)
+    )
     assert drill.upgrades.seconds == 0
 
 

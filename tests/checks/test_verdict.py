@@ -90,7 +90,7 @@ def test_an_incomplete_last_line_is_noted_unless_the_run_is_live() -> None:
     whole = good().end().journal()
 
     def cluster(journal: Journal) -> list[tuple[Severity, str]]:
-        return [(one.severity, one.message) for one in judge(journal).findings]
+        return [(finding.severity, finding.message) for finding in judge(journal).findings]
 
     text = "the last line of the journal is incomplete (9 bytes)"
     torn = Journal(whole.events, torn=b'{"event":')
@@ -226,9 +226,9 @@ def test_a_task_that_failed_leaves_the_drill_inconclusive_by_its_name(
 ) -> None:
     cluster = good()
     cluster.record(ev.TaskStarted(task=7, name="See to it", module="assert"))
-    said = {"msg": "it is not so\nat all"}
+    result = {"msg": "it is not so\nat all"}
     cluster.record(
-        ev.TaskResult(task=7, host="n1", status="failed", seconds=0, result=said, **qualified)
+        ev.TaskResult(task=7, host="n1", status="failed", seconds=0, result=result, **qualified)
     )
     journal = cluster.end().journal()
     named = ["the task 'See to it' failed on n1: it is not so"]
@@ -368,14 +368,14 @@ def test_a_node_that_is_up_and_silent_is_a_gap() -> None:
 
 
 @pytest.mark.parametrize(
-    ("state", "waited", "said"),
+    ("state", "waited", "phrase"),
     [
         ("T", 0.0, ": its process was stopped"),
         ("S", 0.0, ""),
         ("S", 2.1, ": the threads of n2 waited a total of 2.1 s for a CPU on their busy host"),
     ],
 )
-def test_the_reason_for_a_nodes_silence_is_reported(state: str, waited: float, said: str) -> None:
+def test_the_reason_for_a_nodes_silence_is_reported(state: str, waited: float, phrase: str) -> None:
     cluster = Story().running().drill("terms-monotonic").let(2)
     cluster.silent.add("n2")
     cluster.record(ev.StatusMissed(node="n2", since=cluster.now, reason="timed out"))
@@ -391,7 +391,7 @@ def test_the_reason_for_a_nodes_silence_is_reported(state: str, waited: float, s
         )
     )
     cluster.let(3)
-    assert watched(cluster) == [f"n2 gave no status response for 4.0 s{said}"]
+    assert watched(cluster) == [f"n2 gave no status response for 4.0 s{phrase}"]
 
 
 def test_a_blink_is_not() -> None:
@@ -506,7 +506,9 @@ def test_in_a_run_of_fifty_drills_the_one_that_failed_is_named() -> None:
         cluster.record(ev.DrillEnded(drill="told"))
     judged = judge(cluster.end().journal())
     assert judged.verdict is Verdict.FAIL
-    failed = [position for position, one in enumerate(judged.drills) if one.verdict is Verdict.FAIL]
+    failed = [
+        position for position, drill in enumerate(judged.drills) if drill.verdict is Verdict.FAIL
+    ]
     assert failed == [37]
 
 
@@ -521,8 +523,8 @@ def test_a_check_for_which_the_system_has_nothing_is_left_out_and_named() -> Non
         judge(journal).drills
         for journal in (story.journal(), with_changes(story.journal(), without_lists))
     )
-    assert "cache-agrees" in {one.check for one in lacking.of(Severity.GAP)}
-    assert "cache-agrees" not in {one.check for one in fine.findings}
+    assert "cache-agrees" in {finding.check for finding in lacking.of(Severity.GAP)}
+    assert "cache-agrees" not in {finding.check for finding in fine.findings}
     assert "these checks do not apply to told: cache-agrees" in {
-        one.message for one in fine.of(Severity.NOTE)
+        finding.message for finding in fine.of(Severity.NOTE)
     }

@@ -70,7 +70,9 @@ def test_an_outage_reports_that_the_dcs_had_no_leader(ask: Ask) -> None:
     cluster.write("k", "2", "refused").let(40)
     cluster.record(StoreLed(since=cluster.now, leader="e1"))
     cluster.write("k", "3").let(0.5)
-    (found,) = [one for one in ask("progress", cluster.end().journal()) if "n1" in one.message]
+    (found,) = [
+        finding for finding in ask("progress", cluster.end().journal()) if "n1" in finding.message
+    ]
     assert "the DCS itself had no leader for 40.0 s of that" in found.message
 
 
@@ -93,7 +95,7 @@ def test_a_failover_may_take_as_much_longer_as_the_store_needs_for_its_own(
         cluster.let(store_led_after).record(StoreLed(since=cluster.now - 0.1, leader="e2"))
     cluster.let(9 - (store_led_after or 0)).elect("n2", term=2).let(1)
     found = ask("failover-in-interval", cluster.end().journal())
-    assert {one.severity for one in found} == expected
+    assert {finding.severity for finding in found} == expected
 
 
 def test_one_of_two_nodes_can_take_over(ask: Ask) -> None:
