@@ -53,9 +53,9 @@ def _kinds(_: click.Context, option: click.Parameter, value: str | None) -> tupl
 
 
 def _checks(_: click.Context, option: click.Parameter, value: str | None) -> tuple[str, ...]:
-    from raftfleet.checks.all_checks import CHECKS
+    from raftfleet.checks.all_checks import ALIASES, CHECKS, canonical_names
 
-    return _named(value, CHECKS, f"{option.opts[0]}: unknown check")
+    return canonical_names(_named(value, [*CHECKS, *ALIASES], f"{option.opts[0]}: unknown check"))
 
 
 def _named(text: str | None, known: Collection[str], refusal: str) -> tuple[str, ...]:

@@ -102,9 +102,9 @@ def test_it_ends_when_a_node_stays_down(
 
 def test_its_drills_forbid_what_is_asked(words: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("raftfleet.cli.run_and_show.run_live", Runs(interrupted=1))
-    assert run([*words, "--forbid", "cache-agrees"]) == ExitCode.INTERRUPTED
+    assert run([*words, "--forbid", "cache-agrees,stable-leader"]) == ExitCode.INTERRUPTED
     (file,) = Path("runs").glob("2*/sequence.yml")
-    assert "forbids: [cache-agrees]" in file.read_text()
+    assert "forbids: [cache-agrees, leader-undisturbed]" in file.read_text()
 
 
 @pytest.mark.parametrize(
