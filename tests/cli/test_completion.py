@@ -1,4 +1,4 @@
-"""What a shell completes, asked as the shells' own scripts ask."""
+"""Tab completion, invoked the way the shells' completion scripts invoke it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`raftfleet import` makes a run folder that stands on its own, or says what is wrong."""
+"""`raftfleet import` creates a self-contained run directory or reports an invalid recording."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     import pytest
 
 
-def test_the_folder_is_judged_without_its_recording(
+def test_an_imported_run_can_be_analysed_without_the_recording(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     recording, runs = make_recording(tmp_path / "recording"), tmp_path / "runs"
@@ -35,7 +35,7 @@ def test_the_folder_is_judged_without_its_recording(
     assert "s in raftfleet" not in shown
 
 
-def test_the_run_folder_is_its_owners_only(
+def test_the_run_directory_is_private_to_its_owner(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     run(["import", str(make_recording(tmp_path / "r")), "--runs", str(tmp_path / "runs")])
@@ -44,7 +44,7 @@ def test_the_run_folder_is_its_owners_only(
     assert (folder / "journal.jsonl").stat().st_mode & 0o777 == 0o600
 
 
-def test_a_wrong_folder_is_refused_and_leaves_nothing(
+def test_an_invalid_recording_is_refused_and_creates_nothing(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     damaged = make_recording(tmp_path / "damaged")

@@ -1,4 +1,4 @@
-"""`raftfleet inventory`: every expectation was compared with ansible-inventory of 2.19.14."""
+"""`raftfleet inventory`. All expected output was compared with ansible-inventory 2.19.14."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ def printed(capsys: pytest.CaptureFixture[str], *arguments: str) -> str:
     return capsys.readouterr().out
 
 
-def test_a_list_is_what_a_program_that_is_an_inventory_prints(
+def test_list_prints_the_dynamic_inventory_format(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     assert json.loads(printed(capsys, "--list")) == {
@@ -160,9 +160,7 @@ def test_the_variables_of_one_host_and_of_this_machine(capsys: pytest.CaptureFix
     assert local == {"a": 1, "t": "{{ x }}", "ansible_connection": "local"}
 
 
-def test_what_is_printed_may_go_into_a_file(
-    project: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_output_can_be_written_to_a_file(project: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert printed(capsys, "--graph", "--output", "tree") == ""
     assert (project / "tree").read_text() == TREE
     assert run(["inventory", "-i", "hosts.yml", "--graph", "--output", "no/tree"]) == ExitCode.USAGE
@@ -179,7 +177,7 @@ def test_what_is_printed_may_go_into_a_file(
         (["--list", "--toml"], "--yaml"),
     ],
 )
-def test_what_cannot_be_printed_is_refused(
+def test_invalid_arguments_are_refused(
     arguments: list[str], message: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run(["inventory", "-i", "hosts.yml", *arguments]) == ExitCode.USAGE

@@ -1,4 +1,4 @@
-"""The command line: help is cheap, words are checked, errors are one screen."""
+"""The command line's entry point: fast help, suggestions for typos, and short errors."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 HEAVY = {"fabric", "paramiko", "requests", "prometheus_client", "rich", "jinja2"}
 
 
-def test_help_names_every_command_and_says_what_a_killed_run_leaves(
+def test_help_lists_every_command_and_mentions_heal(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     assert run(["--help"]) == 0
@@ -86,7 +86,7 @@ def test_a_misspelt_drill_is_refused_with_the_nearest(
     assert "did you mean a-remove?" in capsys.readouterr().err
 
 
-def test_a_defect_is_reported_as_ours_without_a_traceback(
+def test_an_internal_error_is_reported_without_a_traceback(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def broken(*_: object, **__: object) -> None:
@@ -99,7 +99,7 @@ def test_a_defect_is_reported_as_ours_without_a_traceback(
     assert "Traceback" not in err
 
 
-def test_where_ascii_is_all_that_is_known_everything_runs_and_is_shown(tmp_path: Path) -> None:
+def test_commands_work_with_an_ascii_locale(tmp_path: Path) -> None:
     (tmp_path / "play.yml").write_text(
         """\
 - hosts: all

@@ -1,4 +1,4 @@
-"""`raftfleet ping` against a real sshd and a door nobody answers."""
+"""`raftfleet ping` against a real sshd and against an unreachable port."""
 
 from __future__ import annotations
 
@@ -60,47 +60,47 @@ all:
 
 def ping(capsys: pytest.CaptureFixture[str], words: str) -> tuple[int, str]:
     code = run(["ping", *shlex.split(words)])
-    said = capsys.readouterr()
-    return code, said.out + said.err
+    printed = capsys.readouterr()
+    return code, printed.out + printed.err
 
 
 def test_hosts_that_answer_are_measured(
     inventory: Path, place: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    code, said = ping(capsys, f"-i {inventory} raft")
+    code, printed = ping(capsys, f"-i {inventory} raft")
     assert code == 0
-    assert "2 of 2 hosts are reachable" in said
-    (good,) = [line for line in said.splitlines() if line.startswith("good ")]
+    assert "2 of 2 hosts are reachable" in printed
+    (good,) = [line for line in printed.splitlines() if line.startswith("good ")]
     assert "connected in " in good
     assert "command " in good
     assert "exit times exact (" in good
     # What hosts say is shown, and never obeyed by the terminal.
-    assert "\x1b" not in said
+    assert "\x1b" not in printed
     assert (
         r"odd: the login shell prints text before every command, which is ignored: Hello \x1b[31m"
-        in said
+        in printed
     )
-    assert "odd: the login shell adds 2" in said
+    assert "odd: the login shell adds 2" in printed
     assert not list(place.glob("runs*"))
 
 
 def test_a_host_that_does_not_answer_is_named_with_reason_and_hint(
     inventory: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    code, said = ping(capsys, f"-i {inventory}")
+    code, printed = ping(capsys, f"-i {inventory}")
     assert code == 4
-    assert "2 of 3 hosts are reachable" in said
-    assert "unreachable: away (" in said
-    assert "refused" in said
-    assert "  hint: " in said
+    assert "2 of 3 hosts are reachable" in printed
+    assert "unreachable: away (" in printed
+    assert "refused" in printed
+    assert "  hint: " in printed
 
 
 def test_a_pattern_without_a_host_is_wrong_usage(
     inventory: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    code, said = ping(capsys, f"-i {inventory} rafd")
+    code, printed = ping(capsys, f"-i {inventory} rafd")
     assert code == 5
-    assert "did you mean raft?" in said
+    assert "did you mean raft?" in printed
 
 
 @pytest.mark.parametrize(
@@ -125,10 +125,10 @@ def test_wrong_connection_variables_are_refused_before_connecting(
     (place / "play.yml").write_text("- {hosts: n1, tasks: [{command: id}]}\n")
     for words in (["ping", "-i", "hosts.yml"], ["play", "play.yml", "-i", "hosts.yml"]):
         assert run(words) == 5
-        said = capsys.readouterr().err
-        assert says in said
-        assert "c0rrect" not in said
-        assert said.startswith("error: hosts.yml:5:") or "n2: ansible_connection" in said
+        printed = capsys.readouterr().err
+        assert says in printed
+        assert "c0rrect" not in printed
+        assert printed.startswith("error: hosts.yml:5:") or "n2: ansible_connection" in printed
     assert not (place / "runs").exists()
 
 
@@ -145,9 +145,9 @@ def test_a_connection_variable_that_needs_facts_is_checked_during_the_run(
 def test_json_has_a_line_for_every_host(
     inventory: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    code, said = ping(capsys, f"-i {inventory} --output jsonl")
+    code, printed = ping(capsys, f"-i {inventory} --output jsonl")
     assert code == 4
-    found: list[dict[str, Any]] = [json.loads(line) for line in said.splitlines()]
+    found: list[dict[str, Any]] = [json.loads(line) for line in printed.splitlines()]
     assert [one["reachable"] for one in found].count(True) == 2
     (odd,) = [one for one in found if one.get("host") == "odd"]
     assert odd["shell_cost"] >= 0.19
@@ -185,8 +185,8 @@ def test_every_concern_is_a_sentence_with_its_consequence() -> None:
         become="root",
         become_fails="n1: cannot become root: sudo: a password is required",
     )
-    said = list(concerns(health))
-    assert "97 ms" in said[0]
-    assert "~/.bashrc" in said[0]
-    assert "the wall clock is 3.0 s behind the controller's" in said
-    assert len(said) == 9
+    printed = list(concerns(health))
+    assert "97 ms" in printed[0]
+    assert "~/.bashrc" in printed[0]
+    assert "the wall clock is 3.0 s behind the controller's" in printed
+    assert len(printed) == 9

@@ -1,4 +1,4 @@
-"""A plan shows every step of a drill, without any host there is."""
+"""`drill --plan` shows every step of a drill without connecting to any host."""
 
 from __future__ import annotations
 
@@ -64,9 +64,9 @@ def planned(
 ) -> list[list[str]]:
     """Return the columns of each step."""
     assert run(["drill", *words, "--plan", "-v", "-i", str(hosts)]) == code
-    said = capsys.readouterr().out
-    assert "internal error" not in said
-    lines = [line for line in said.splitlines() if re.match(r"^  \d+ +(all|n\d)", line)]
+    printed = capsys.readouterr().out
+    assert "internal error" not in printed
+    lines = [line for line in printed.splitlines() if re.match(r"^  \d+ +(all|n\d)", line)]
     return [re.split(r"  +", line.strip()) for line in lines]
 
 
@@ -85,17 +85,17 @@ def test_a_drill_for_other_products_would_do_nothing(
     hosts: Path, capsys: pytest.CaptureFixture[str], name: str, task: str
 ) -> None:
     assert run(["drill", name, "--plan", "-i", str(hosts)]) == 6
-    said = capsys.readouterr().out
-    assert f"it would skip '{task}', and be inconclusive" in said
+    printed = capsys.readouterr().out
+    assert f"it would skip '{task}', and be inconclusive" in printed
 
 
 def test_a_dry_run_says_what_it_assumes(hosts: Path, capsys: pytest.CaptureFixture[str]) -> None:
     words = ["drill", "a-remove", "-e", "victim=leader", "--plan", "-v", "-i", str(hosts)]
     assert run(words) == 0
-    said = capsys.readouterr().out
-    assert "assumed: every node is up, and n1 is leader of " in said
-    assert "until a new leader has replaced n1 (assumed: n2)" in said
-    assert "observed: " not in said
+    printed = capsys.readouterr().out
+    assert "assumed: every node is up, and n1 is leader of " in printed
+    assert "until a new leader has replaced n1 (assumed: n2)" in printed
+    assert "observed: " not in printed
 
 
 def short(hosts: Path, capsys: pytest.CaptureFixture[str], *words: str) -> list[str]:
@@ -106,7 +106,7 @@ def short(hosts: Path, capsys: pytest.CaptureFixture[str], *words: str) -> list[
     return lines
 
 
-def test_a_short_plan_says_who_is_stopped_when_for_how_long_and_what_to_expect(
+def test_the_summary_shows_targets_timing_and_expected_outage(
     hosts: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     _, _, title, stop, undone, more = short(hosts, capsys, "a-remove", "-e", "victim=leader")
@@ -117,11 +117,13 @@ def test_a_short_plan_says_who_is_stopped_when_for_how_long_and_what_to_expect(
     assert "-v" in more
 
 
-def test_a_short_plan_of_what_stays_down(hosts: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    said = "\n".join(short(hosts, capsys, "c-shutdown"))
-    assert "no quorum is left" in said
-    assert "stays down until raftfleet up" in said
-    assert "If this run is killed" not in said
+def test_the_summary_shows_nodes_that_stay_down(
+    hosts: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    printed = "\n".join(short(hosts, capsys, "c-shutdown"))
+    assert "no quorum is left" in printed
+    assert "stays down until raftfleet up" in printed
+    assert "If this run is killed" not in printed
 
 
 @pytest.mark.parametrize("nodes", [3, 7])
@@ -169,7 +171,7 @@ def test_each_step_tells_host_command_undo_worst_case_and_quorum_margin(
     assert down == ({"n1", "n2", "n3"} if name == "c-shutdown" else set())
 
 
-def test_a_plan_asks_nodes_how_long_elections_take_if_nobody_says_it(
+def test_a_plan_queries_the_election_timing_if_the_inventory_omits_it(
     hosts: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     asked: list[str] = []
@@ -186,9 +188,9 @@ def test_a_plan_asks_nodes_how_long_elections_take_if_nobody_says_it(
     hosts.write_text(INVENTORY.replace("robustmq_binary: simulator, robustmq_era: head", real))
     assert run(words) == 0
     assert asked == ["all"]
-    said = capsys.readouterr().out
-    assert "warning: say robustmq_era" in said
-    assert "at worst 45 s without a write" in said
+    printed = capsys.readouterr().out
+    assert "warning: say robustmq_era" in printed
+    assert "at worst 45 s without a write" in printed
 
 
 def test_a_plan_names_the_steps_that_a_host_cannot_do_and_what_to_install(
@@ -201,9 +203,9 @@ def test_a_plan_names_the_steps_that_a_host_cannot_do_and_what_to_install(
     monkeypatch.setattr("raftfleet.session.session.unsupported_faults", lambda *_: lacks)
     words = ["drill", "isolate-leader", "--plan", "-i", str(hosts)]
     assert run(words) == 6
-    said = capsys.readouterr().out
-    assert "warning: n1, n2: its host lacks nft: apt-get install it" in said
-    assert "it would skip 'Partition leader from the other nodes', and be inconclusive" in said
+    printed = capsys.readouterr().out
+    assert "warning: n1, n2: its host lacks nft: apt-get install it" in printed
+    assert "it would skip 'Partition leader from the other nodes', and be inconclusive" in printed
     assert run([*words, "-e", "victim=n3"]) == 0
     assert "it would skip" not in capsys.readouterr().out
 
@@ -219,7 +221,7 @@ def test_a_drill_that_heals_in_the_middle_can_be_planned(
     assert [(row[1], row[2][:4]) for row in rows[1:3]] == [("n2", "kill"), ("n2", "cd /")]
 
 
-def test_a_plan_waits_for_the_next_leader_that_is_to_be_struck(
+def test_a_plan_waits_for_the_new_leader_before_targeting_it(
     hosts: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     five = "".join(
@@ -315,7 +317,7 @@ def test_a_dry_run_shows_that_a_node_outside_of_the_limit_would_be_changed(
     ("name", "changed"),
     [("start.yml", set()), ("stop.yml", {"n1", "n2", "n3"}), ("clean.yml", {"n1", "n2", "n3"})],
 )
-def test_what_acts_on_every_node_keeps_to_the_limit(
+def test_playbooks_for_all_nodes_respect_the_limit(
     hosts: Path, capsys: pytest.CaptureFixture[str], name: str, changed: set[str]
 ) -> None:
     path = str(shipped("playbooks", name))

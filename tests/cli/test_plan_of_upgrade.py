@@ -1,4 +1,4 @@
-"""The plan of an upgrade shows the order, the versions, and what has no way back."""
+"""The plan of an upgrade shows the node order, the versions and whether a rollback is possible."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ class Plan:
         program.chmod(0o755)
 
     def write(self, **variables: str) -> None:
-        said = ", ".join(f"{name}: {value}" for name, value in variables.items())
+        printed = ", ".join(f"{name}: {value}" for name, value in variables.items())
         self.hosts.write_text(
-            f"all: {{children: {{raft: {{vars: {{ansible_user: nobody, {said}}}, hosts: {HOSTS}}}}}}}\n"
+            f"all: {{children: {{raft: {{vars: {{ansible_user: nobody, {printed}}}, hosts: {HOSTS}}}}}}}\n"
         )
 
     def __call__(self, *variables: str, code: int = 0) -> str:
@@ -50,15 +50,15 @@ def test_the_leader_comes_last(plan: Plan) -> None:
     assert "n3, n2, n1  upgrade to 3.7.1, 3 times" in plan()
 
 
-def test_an_order_of_ones_own_may_leave_nodes_out(plan: Plan) -> None:
+def test_a_custom_order_can_omit_nodes(plan: Plan) -> None:
     assert "n1, n3  upgrade to 3.7.1, 2 times" in plan("order=n1,n3")
     assert "it would fail: no node is called 'n4'" in plan("order=n1,n4", code=2)
 
 
-def test_after_the_first_node_it_goes_back(plan: Plan) -> None:
-    said = plan("back=true")
-    assert said.count("  n3  ") == 2
-    assert "n2" not in said
+def test_the_first_node_can_be_rolled_back(plan: Plan) -> None:
+    printed = plan("back=true")
+    assert printed.count("  n3  ") == 2
+    assert "n2" not in printed
 
 
 def test_nothing_else_is_taken_for_a_way_back(plan: Plan) -> None:
@@ -68,7 +68,7 @@ def test_nothing_else_is_taken_for_a_way_back(plan: Plan) -> None:
     assert "upgrade to 3.7.1, 3 times" in plan("back=false")
 
 
-def test_half_way_another_drill_runs_and_the_rest_follows(plan: Plan) -> None:
+def test_another_drill_runs_halfway_through_the_upgrade(plan: Plan) -> None:
     titles = [line for line in plan("then=crash").splitlines() if line.startswith("PLAN")]
     assert [title.partition("]")[0] for title in titles] == [
         "PLAN [upgrade",
@@ -78,7 +78,7 @@ def test_half_way_another_drill_runs_and_the_rest_follows(plan: Plan) -> None:
 
 
 @pytest.mark.needs("ssh")
-def test_nodes_of_others_need_a_way(plan: Plan) -> None:
+def test_externally_managed_nodes_need_an_upgrade_method(plan: Plan) -> None:
     plan.write(raft_system="nats", raft_service="nats-server")
     assert "no upgrade procedure" in plan(code=2)
     assert "cannot read one.yml" in plan("upgrade=one.yml", code=2)

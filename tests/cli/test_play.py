@@ -73,7 +73,7 @@ def test_a_task_that_fails_is_in_the_recap(
     assert (last["exit_code"], last["hosts"]["n1"]["failed"]) == (2, 1)
 
 
-def test_the_outcome_for_ci_is_written_whatever_happens(project: Path) -> None:
+def test_the_junit_file_is_always_written(project: Path) -> None:
     def cases(*words: str) -> list[str]:
         run(["play", *words, "--junit", "out/junit.xml"])
         root = ET.parse(project / "out" / "junit.xml").getroot()
@@ -84,7 +84,7 @@ def test_the_outcome_for_ci_is_written_whatever_happens(project: Path) -> None:
     assert cases("play.yml", "-i", "hosts.yml", "-l", "nobody") == ["error"]
 
 
-def test_a_file_for_ci_that_cannot_be_written_is_an_error(
+def test_an_unwritable_junit_file_is_an_error(
     project: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (project / "file").write_text("")
@@ -122,7 +122,7 @@ def test_report_shows_a_run_as_it_was_shown_then(
 
 
 @pytest.mark.usefixtures("project")
-def test_events_for_programs_end_with_the_recap(capsys: pytest.CaptureFixture[str]) -> None:
+def test_jsonl_output_ends_with_the_recap(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["play", "-i", "hosts.yml", "--output", "jsonl", "play.yml"]) == 0
     events = [json.loads(line) for line in capsys.readouterr().out.splitlines()]
     assert {"run.started", "task.result", "run.ended"} <= {event["event"] for event in events}
@@ -211,7 +211,7 @@ def test_lists_have_the_shape_of_ansible_playbook(
     assert capsys.readouterr().out == LISTED * 2
 
 
-def test_lists_for_programs_end_with_the_recap_of_nobody(
+def test_jsonl_listings_end_with_an_empty_recap(
     lists: list[str], capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run([*lists, "--output", "jsonl", "two.yml"]) == 0
@@ -222,7 +222,7 @@ def test_lists_for_programs_end_with_the_recap_of_nobody(
     assert recap == {"event": "recap", "hosts": {}, "exit_code": 0}
 
 
-def test_the_list_of_tags_names_what_never_runs_by_itself(
+def test_list_tags_includes_tasks_tagged_never(
     lists: list[str], project: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (project / "never.yml").write_text("- {hosts: e1, tasks: [{command: ls, tags: [never, n]}]}")
@@ -353,7 +353,7 @@ def test_a_task_of_the_second_playbook_may_be_started_at(
     assert recap(capsys)["ok"] == 2
 
 
-def test_without_an_inventory_there_is_this_machine(
+def test_localhost_is_used_without_an_inventory(
     project: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     text = "- {hosts: localhost, gather_facts: false, tasks: [{command: 'true'}]}\n"
@@ -409,7 +409,7 @@ def test_connection_options_count_unless_inventory_or_play_say_otherwise(
     assert all(words == ("-l", words[1], *rest) for words in asked)
 
 
-def test_who_logs_in_and_how_is_known_to_templates(
+def test_templates_see_the_login_user_and_connection(
     project: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (project / "hosts.yml").write_text("all: {hosts: {n1: , n2: {ansible_ssh_user: ann}}}\n")
@@ -429,7 +429,7 @@ def test_who_logs_in_and_how_is_known_to_templates(
     )
 
 
-def test_become_on_the_command_line_is_what_plays_do_unless_they_say_otherwise(
+def test_become_on_the_command_line_is_the_default_for_plays(
     project: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (project / "play.yml").write_text(
@@ -458,7 +458,7 @@ def test_a_quiet_assertion_shows_nothing(project: Path, capsys: pytest.CaptureFi
 
 
 @pytest.mark.usefixtures("project")
-def test_a_defect_in_a_view_is_reported_and_the_run_goes_on(
+def test_an_internal_error_in_the_live_output_does_not_stop_the_run(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def broken(*_: object, **__: object) -> list[str]:
@@ -466,5 +466,7 @@ def test_a_defect_in_a_view_is_reported_and_the_run_goes_on(
 
     monkeypatch.setattr("raftfleet.report.console.result_lines", broken)
     assert run(["play", "play.yml", "-i", "hosts.yml"]) == 0
-    said = capsys.readouterr().err
-    assert "internal error in raftfleet: the live output stopped early: TypeError: no order" in said
+    printed = capsys.readouterr().err
+    assert (
+        "internal error in raftfleet: the live output stopped early: TypeError: no order" in printed
+    )

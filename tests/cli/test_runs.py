@@ -1,4 +1,4 @@
-"""`runs`, `runs prune` and `compare` on run folders as they are stored."""
+"""`runs`, `runs prune` and `compare` on stored run directories."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def test_drills_are_listed_with_verdict_and_worst_failover(
     assert others == "1 runs without a drill: --all shows them"
 
 
-def test_old_runs_are_removed_and_the_latest_and_others_folders_stay(
+def test_prune_keeps_the_latest_run_and_unrelated_directories(
     project: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     old, middle, new = kept("1-a-aaaa", 60), kept("2-a-bbbb", 40), kept("3-a-cccc", 1)
@@ -58,13 +58,13 @@ def test_old_runs_are_removed_and_the_latest_and_others_folders_stay(
     assert "would remove 1 of 4 runs" in capsys.readouterr().out
     assert old.exists()
     assert run(["runs", "prune", "--keep", "0"]) == 0
-    said = capsys.readouterr().out
-    assert "kept 0-notes: it is not a run directory" in said
-    assert "kept 2-a-bbbb: it is the latest" in said
+    printed = capsys.readouterr().out
+    assert "kept 0-notes: it is not a run directory" in printed
+    assert "kept 2-a-bbbb: it is the latest" in printed
     assert [one.exists() for one in (old, middle, new)] == [False, True, False]
 
 
-def test_a_run_that_has_no_end_or_left_keys_is_needed(
+def test_prune_keeps_unfinished_runs_and_runs_with_residual_keys(
     project: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     del project
@@ -77,13 +77,13 @@ def test_a_run_that_has_no_end_or_left_keys_is_needed(
         then = time.time() - days * DAY
         os.utime(journal, (then, then))
     assert run(["runs", "prune", "--keep", "0"]) == 0
-    said = capsys.readouterr().out
-    assert "kept 1-a-aaaa: it may still be running" in said
-    assert "kept 2-a-bbbb: its test keys are still in the cluster" in said
+    printed = capsys.readouterr().out
+    assert "kept 1-a-aaaa: it may still be running" in printed
+    assert "kept 2-a-bbbb: its test keys are still in the cluster" in printed
 
 
 @pytest.mark.parametrize("words", [["prune"], ["prune", "--older-than", "soon"]])
-def test_what_is_to_go_has_to_be_said(words: list[str], project: Path) -> None:
+def test_prune_requires_a_criterion(words: list[str], project: Path) -> None:
     del project
     assert run(["runs", *words]) == 5
 
@@ -107,7 +107,7 @@ def test_latest_is_the_latest_drill_and_any_run_until_there_is_one(project: Path
     assert find_run("latest", runs).resolve() == drill.resolve()
 
 
-def test_the_pages_of_an_old_run_are_made_anew(
+def test_report_regenerates_the_pages_of_an_old_run(
     project: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     folder = kept("20261219T173205Z-a-remove-ed43")

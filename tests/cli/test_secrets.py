@@ -1,4 +1,4 @@
-"""A canary secret: every byte of every output and of the run folder is looked through for it."""
+"""A canary secret must not appear in any output or in any file of the run directory."""
 
 from __future__ import annotations
 

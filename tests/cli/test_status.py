@@ -1,4 +1,4 @@
-"""What `raftfleet status` and `heal` say follows what they see, and names the next step."""
+"""`raftfleet status` and `heal` report the observed state and suggest the next command."""
 
 from __future__ import annotations
 

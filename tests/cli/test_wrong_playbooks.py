@@ -1,4 +1,4 @@
-"""What is said of wrong playbooks: wrong_playbooks.md has the errors."""
+"""Error messages for invalid playbooks. The cases are in wrong_playbooks.md."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ CASES = (Path(__file__).parent / "wrong_playbooks.md").read_text(encoding="utf-8
 
 
 class Case(NamedTuple):
-    """One wrong playbook, and what is said of it."""
+    """An invalid playbook with its expected error message."""
 
     title: str
     playbook: str
@@ -46,8 +46,8 @@ def test_the_message_is_the_expected_one(
     monkeypatch.chdir(tmp_path)
     Path("play.yml").write_text(case.playbook, encoding="utf-8")
     code = run(["play", "play.yml", "-i", "n1,", "--syntax-check"])
-    said = capsys.readouterr()
-    assert (said.err, said.out, code) == (case.message, "", ExitCode.USAGE)
+    printed = capsys.readouterr()
+    assert (printed.err, printed.out, code) == (case.message, "", ExitCode.USAGE)
 
 
 def test_keywords_without_effect_get_one_warning(
@@ -57,9 +57,9 @@ def test_keywords_without_effect_get_one_warning(
     play = "- {hosts: all, collections: [a.b], strategy: free}\n"
     Path("play.yml").write_text(play * 2, encoding="utf-8")
     assert run(["play", "play.yml", "-i", "n1,", "--syntax-check"]) == ExitCode.PASSED
-    said = capsys.readouterr()
-    assert said.out == "playbook: play.yml\n"
-    assert said.err.splitlines() == [
+    printed = capsys.readouterr()
+    assert printed.out == "playbook: play.yml\n"
+    assert printed.err.splitlines() == [
         "warning: play.yml:1:16: collections: is accepted but has no effect: modules are looked up by the name in the task",
         "warning: play.yml:1:46: strategy free has no effect: every task runs on all hosts before the next one begins",
     ]

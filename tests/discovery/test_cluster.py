@@ -1,4 +1,4 @@
-"""Only nodes that are one whole cluster become an inventory, and it says what they need."""
+"""`init` writes an inventory only for nodes that form one complete cluster."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def node(name: str, voters: str = "", host: str = "", **added: Any) -> FoundNode
 SILENT = UnreachableError("n3 does not answer")
 
 
-def test_a_whole_cluster_is_accepted_also_beside_a_host_that_is_silent() -> None:
+def test_a_complete_cluster_is_accepted_despite_an_unreachable_host() -> None:
     check_one_cluster(FoundCluster(SYSTEM, (node("a", "a b"), node("b", "a b")), (), (SILENT,)))
     check_one_cluster(FoundCluster(SYSTEM, (node("a", "a b"), node("b")), ()))
 
@@ -52,7 +52,7 @@ def test_a_whole_cluster_is_accepted_also_beside_a_host_that_is_silent() -> None
         ([node("a"), node("b")], [SILENT], "n3 does not answer"),
     ],
 )
-def test_anything_else_is_refused(
+def test_incomplete_or_multiple_clusters_are_refused(
     nodes: list[FoundNode], silent: list[UnreachableError], message: str
 ) -> None:
     with pytest.raises((TaskError, UnreachableError), match=message):
@@ -65,7 +65,7 @@ def hosts_of(*nodes: FoundNode, with_hosts: bool) -> tuple[str, dict[str, Any], 
     return text, group["vars"], group["hosts"]
 
 
-def test_what_a_node_says_of_itself_stays_a_comment() -> None:
+def test_discovered_settings_are_written_as_comments() -> None:
     text, common, hosts = hosts_of(
         node("a", raft_service="x"), node("b", raft_service="x"), with_hosts=False
     )
@@ -75,7 +75,7 @@ def test_what_a_node_says_of_itself_stays_a_comment() -> None:
     assert "expected 0.8-2.1 s after" in text
 
 
-def test_nodes_of_one_host_get_names_of_their_own_and_its_address() -> None:
+def test_nodes_that_share_a_host_get_distinct_names_and_its_address() -> None:
     nodes = [node(f"h-{unit}", host="h", raft_service=unit) for unit in ("a", "b")]
     _, common, hosts = hosts_of(*nodes, with_hosts=False)
     assert common is None

@@ -1,4 +1,4 @@
-"""In a dry run a cluster behaves as a healthy one does, and nothing is touched."""
+"""The in-memory cluster of a dry run behaves like a healthy cluster."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def test_the_quorum_guard_refuses_in_a_dry_run_too(cluster: DryRunCluster) -> No
     assert cluster.burst("create", 5, ("n3",)) == 5
 
 
-def test_every_step_says_who_what_undo_and_how_long(cluster: DryRunCluster) -> None:
+def test_every_step_has_a_host_action_undo_and_duration(cluster: DryRunCluster) -> None:
     cluster.begin(DRILL)
     stop(cluster, "n3", "TERM")
     cluster.finish(DRILL)
@@ -136,14 +136,14 @@ def test_a_plan_shows_what_a_fault_waits_for(cluster: DryRunCluster) -> None:
 NODES = ("n1", "n2", "n3")
 
 
-def seen(votes: Votes, **said: dict[str, object]) -> DryRunCluster:
+def seen(votes: Votes, **printed: dict[str, object]) -> DryRunCluster:
     """Return a plan that begins with what three nodes say; n1 leads."""
     story = Story(NODES)
     described = story.recorder.cluster_state.cluster
     assert described
     story.record(replace(described, votes=votes))
     story.running()
-    for name, changes in said.items():
+    for name, changes in printed.items():
         story.say(name, **changes)
     system = FakeSystem(groups=("data",))
     system.votes = lambda _: votes  # type: ignore[method-assign]
@@ -154,7 +154,7 @@ def seen(votes: Votes, **said: dict[str, object]) -> DryRunCluster:
     return cluster
 
 
-def test_a_plan_refuses_to_strike_a_leader_whom_nobody_could_replace() -> None:
+def test_a_plan_refuses_to_target_a_leader_without_a_possible_successor() -> None:
     """Once n1 is back it could lead again: it did so before."""
     tagged = {"cannot_lead": "tagged"}
     stop(seen(STORE, n2=tagged), "n1")
@@ -172,7 +172,7 @@ def test_a_plan_refuses_to_strike_a_leader_whom_nobody_could_replace() -> None:
         stop(unknown, "n1")
 
 
-def test_who_led_and_was_stopped_can_lead_again_in_a_plan() -> None:
+def test_a_stopped_leader_can_be_elected_again_in_a_plan() -> None:
     sees = {"sees": ("n2", "n3")}
     cluster = seen(STORE, n1=sees, n2=sees, n3={**sees, "cannot_lead": "tagged"})
     stop(cluster, "n1")

@@ -1,4 +1,4 @@
-"""What ansible.cfg and the environment say: followed, or told that it is not."""
+"""Settings from ansible.cfg and the environment are either applied or cause a warning."""
 
 from __future__ import annotations
 
@@ -41,13 +41,15 @@ def _folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         CLEAN.replace("forks", "FORKS").replace("10", "'10' ; hosts").encode(),
     ],
 )
-def test_it_means_the_same_however_it_was_saved(tmp_path: Path, content: bytes) -> None:
+def test_encoding_and_line_endings_do_not_change_the_settings(
+    tmp_path: Path, content: bytes
+) -> None:
     (tmp_path / "ansible.cfg").write_bytes(content)
-    said = ansible_settings({})
-    assert said.role_paths == (tmp_path / "shared", tmp_path / "vendor")
-    assert said.forks == 10
-    assert said.variables == {"ansible_managed": "Zürich"}
-    assert not said.notices
+    loaded = ansible_settings({})
+    assert loaded.role_paths == (tmp_path / "shared", tmp_path / "vendor")
+    assert loaded.forks == 10
+    assert loaded.variables == {"ansible_managed": "Zürich"}
+    assert not loaded.notices
 
 
 @pytest.mark.parametrize(
@@ -86,7 +88,7 @@ def test_an_unreadable_line_is_refused_with_its_number(
         ("[ssh_connection]\nssh_args = -o Nonsense=1 -o ServerAliveInterval=5\n", "Nonsense"),
     ],
 )
-def test_settings_that_are_not_followed_get_a_notice(
+def test_unsupported_settings_cause_a_warning(
     tmp_path: Path, text: str, notice: str | None
 ) -> None:
     (tmp_path / "ansible.cfg").write_text(text)
@@ -101,8 +103,12 @@ def test_settings_that_are_not_followed_get_a_notice(
 def test_the_environment_outranks_the_file_and_names_another(tmp_path: Path) -> None:
     (tmp_path / "ansible.cfg").write_text("[defaults]\nforks = 3\nremote_user = here\n")
     (tmp_path / "other.cfg").write_text("[defaults]\nforks = 4\n")
-    said = ansible_settings({"ANSIBLE_REMOTE_USER": "me", "ANSIBLE_BECOME": "yes"})
-    assert (said.forks, said.connection["ansible_user"], said.play["become"]) == (3, "me", True)
+    loaded = ansible_settings({"ANSIBLE_REMOTE_USER": "me", "ANSIBLE_BECOME": "yes"})
+    assert (loaded.forks, loaded.connection["ansible_user"], loaded.play["become"]) == (
+        3,
+        "me",
+        True,
+    )
     assert ansible_settings({"ANSIBLE_CONFIG": "other.cfg"}).forks == 4
     with pytest.raises(UsageError, match="ANSIBLE_FORKS must be a number"):
         ansible_settings({"ANSIBLE_FORKS": "x"})
@@ -111,12 +117,12 @@ def test_the_environment_outranks_the_file_and_names_another(tmp_path: Path) -> 
 def test_a_file_in_a_world_writable_folder_is_not_read(tmp_path: Path) -> None:
     (tmp_path / "ansible.cfg").write_text("[defaults]\nforks = 3\n")
     tmp_path.chmod(0o777)
-    said = ansible_settings({})
-    assert said.forks is None
-    assert "world-writable" in said.notices[0]
+    loaded = ansible_settings({})
+    assert loaded.forks is None
+    assert "world-writable" in loaded.notices[0]
 
 
-def test_playbooks_that_ship_use_the_roles_that_ship(tmp_path: Path) -> None:
+def test_built_in_playbooks_use_the_built_in_roles(tmp_path: Path) -> None:
     ours, own = shipped("roles"), tmp_path / "roles"
     assert role_folders(tmp_path / "site.yml", [own]) == [own, ours]
     assert role_folders(shipped("playbooks", "deploy.yml"), [own]) == [ours, own]

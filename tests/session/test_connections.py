@@ -1,4 +1,4 @@
-"""One connection a host, made once for all who want it, within the time there is for it."""
+"""Threads share one connection attempt per host, and the attempt respects their timeout."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ def test_threads_that_wait_for_one_host_share_its_failure(
 
 
 @pytest.mark.parametrize(("timeout", "waits"), [(math.inf, 600), (60, 60), (3, 3)])
-def test_connecting_takes_no_longer_than_the_task_may(
+def test_connecting_respects_the_task_timeout(
     gone: Gone, connections: Connections, timeout: float, waits: float
 ) -> None:
     gone.over.set()

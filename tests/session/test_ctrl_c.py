@@ -1,4 +1,4 @@
-"""What is said to a signal is what has been seen: nothing is called stopped that may be up."""
+"""The message after a signal calls a node stopped only if its exit was observed."""
 
 from __future__ import annotations
 

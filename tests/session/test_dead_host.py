@@ -1,4 +1,4 @@
-"""One host that is dead holds nobody up: those that live are shown, and it is named."""
+"""An unreachable host is reported, and does not delay the results of the other hosts."""
 
 from __future__ import annotations
 

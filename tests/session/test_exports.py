@@ -1,4 +1,4 @@
-"""The ways out for metrics, from the command line."""
+"""Exporting metrics from the command line."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def passes(project: Path) -> float | None:
 # --- at the end of a run ---------------------------------------------------------------------
 
 
-def test_a_run_leaves_its_figures_in_its_folder_and_with_node_exporter(project: Path) -> None:
+def test_a_run_writes_metrics_to_its_directory_and_the_textfile_directory(project: Path) -> None:
     journal, folder = told(), project / "runs" / "one"
     exports = Exports(ExportOptions(textfile_dir=project / "textfile"), project / ".raftfleet")
     exports.deliver(judge(journal), journal, folder)
@@ -68,7 +68,7 @@ def test_a_run_leaves_its_figures_in_its_folder_and_with_node_exporter(project: 
     assert passes(project) == 1
 
 
-def test_what_fails_when_a_run_is_over_is_a_warning(
+def test_an_export_failure_after_the_run_is_a_warning(
     project: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (project / STATE).parent.mkdir(parents=True)
@@ -76,9 +76,9 @@ def test_what_fails_when_a_run_is_over_is_a_warning(
     journal, folder = told(), project / "runs" / "one"
     asked = ExportOptions(textfile_dir=project / "textfile", push_gateway="127.0.0.1:1")
     Exports(asked, project / ".raftfleet").deliver(judge(journal), journal, folder)
-    said = capsys.readouterr().err
-    assert said.startswith("warning: metrics:")
-    assert "raft.json is damaged" in said
+    printed = capsys.readouterr().err
+    assert printed.startswith("warning: metrics:")
+    assert "raft.json is damaged" in printed
     assert (project / STATE).read_text() == "not ours"
     assert b"raftfleet_failover_seconds_bucket{" in (folder / "raftfleet.prom").read_bytes()
     assert list((project / "textfile").iterdir()) == []
@@ -107,7 +107,7 @@ def test_a_defect_in_the_metrics_is_a_warning_and_the_rest_is_written(
     assert (folder / "raftfleet.prom").is_file()
 
 
-def test_a_run_without_a_cluster_counts_nowhere(project: Path) -> None:
+def test_a_run_without_a_cluster_is_not_counted(project: Path) -> None:
     assert run(["play", "-i", "hosts.yml", "--runs", "kept", "play.yml"]) == 0
     text = (project / "kept" / "latest" / "raftfleet.prom").read_text()
     assert 'raftfleet_task_results_total{cluster="",status="ok"} 1.0' in text
@@ -188,7 +188,7 @@ def test_export_counts_a_run_once_and_hands_it_out(
     assert passes(project) == 1
 
 
-def test_export_writes_the_seconds_of_a_run_and_counts_nothing(project: Path) -> None:
+def test_export_openmetrics_writes_samples_without_counting_the_run(project: Path) -> None:
     assert run(["export", "one", "--openmetrics", "out.om"]) == 0
     promtool("tsdb", "create-blocks-from", "openmetrics", "out.om", "data")
     assert not (project / STATE).exists()
@@ -202,7 +202,9 @@ def test_export_tells_a_run_that_was_cut_short(project: Path) -> None:
     assert figures.value("raftfleet_runs", "raft", "cut_short") == 1
 
 
-def test_export_says_what_it_needs(project: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_export_delete_requires_a_pushgateway(
+    project: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert run(["export", "one", "--delete"]) == 5
     assert "--delete requires --push-gateway" in capsys.readouterr().err
     assert run(["export", "two"]) == 5

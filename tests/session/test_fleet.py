@@ -1,4 +1,4 @@
-"""What an inventory says of reaching hosts is looked at first."""
+"""An inventory's connection variables are validated before a run starts."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def test_variables_without_effect_get_a_warning(name: str, warning: str) -> None
         "conection",
     ],
 )
-def test_what_means_something_or_is_a_variable_of_ones_own_is_left_alone(name: str) -> None:
+def test_valid_and_custom_variables_cause_no_warning(name: str) -> None:
     assert list(variable_warnings({name: "x"})) == []
 
 
@@ -59,9 +59,9 @@ def test_each_odd_variable_gets_one_warning_with_its_place(
     )
     (tmp_path / "play.yml").write_text("- {hosts: none, tasks: []}\n")
     assert run(["play", "-i", "hosts.yml", "--list-hosts", "play.yml"]) == 0
-    said = capsys.readouterr().err
-    assert said.count("ansible_connection") == 1
-    assert "(hosts.yml:3:24)" in said
+    printed = capsys.readouterr().err
+    assert printed.count("ansible_connection") == 1
+    assert "(hosts.yml:3:24)" in printed
 
 
 def test_another_method_than_sudo_is_refused_at_its_place(
@@ -73,8 +73,8 @@ def test_another_method_than_sudo_is_refused_at_its_place(
     )
     (tmp_path / "play.yml").write_text("- {hosts: all, tasks: []}\n")
     assert run(["play", "-i", "hosts.yml", "play.yml"]) == ExitCode.USAGE
-    said = capsys.readouterr().err
-    assert "hosts.yml:2:33: n1: ansible_become_method: su is not supported" in said
+    printed = capsys.readouterr().err
+    assert "hosts.yml:2:33: n1: ansible_become_method: su is not supported" in printed
 
 
 def described_in_inventory(folder: Path, text: str) -> Session:
@@ -98,7 +98,7 @@ def test_an_inventory_may_describe_the_system_itself(tmp_path: Path) -> None:
     assert writes.write(at, "register", "k", "v", timeout=1) == Ack()
 
 
-def test_a_mistake_in_it_is_found_in_the_inventory(tmp_path: Path) -> None:
+def test_an_error_in_an_inline_description_points_into_the_inventory(tmp_path: Path) -> None:
     with (
         described_in_inventory(tmp_path, STORE.replace("term:", "trem:")) as session,
         pytest.raises(SourceError, match="status has no key 'trem'") as wrong,

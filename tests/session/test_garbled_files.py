@@ -1,4 +1,4 @@
-"""Whatever stands in the files a user writes: they are read, or refused at a place inside them."""
+"""A corrupted configuration file is either read, or rejected with a position in the file."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`raftfleet.toml`: small, and never silently misread."""
+"""Reading and validating `raftfleet.toml`."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from raftfleet.session.options import RunOptions
 from raftfleet.session.raftfleet_toml import Settings, project_settings
 
 
-def test_a_project_without_settings_has_the_usual_ones(tmp_path: Path) -> None:
+def test_a_project_without_the_file_gets_the_defaults(tmp_path: Path) -> None:
     assert project_settings(tmp_path) == Settings()
 
 
@@ -21,7 +21,7 @@ def test_folders_are_relative_to_the_file(tmp_path: Path) -> None:
     assert project_settings(tmp_path).modules == (tmp_path / "mine",)
 
 
-def test_the_inventory_and_the_folder_of_runs_count_where_none_is_given(
+def test_inventory_and_runs_are_defaults_for_the_options(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)

@@ -1,4 +1,4 @@
-"""A series is its runs: it goes on after any end, and what does not count is made again."""
+"""A series can be resumed after any interruption, and runs that do not count are repeated."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ def test_as_many_runs_as_were_asked_for_are_made_and_judged_together(runs: Runs)
     assert find_run("latest", runs.folder.parent).resolve() == runs.folder.resolve()
 
 
-def test_what_a_run_was_made_with_is_freed_before_the_next(runs: Runs) -> None:
+def test_a_finished_run_is_freed_before_the_next_starts(runs: Runs) -> None:
     sessions = weakref.WeakSet()
 
     def run(series: Series) -> RunResult:
@@ -107,7 +107,7 @@ def test_earlier_runs_are_compressed_and_read_all_the_same(runs: Runs) -> None:
     assert read_series(runs.folder) == last
 
 
-def test_only_the_first_runs_that_did_not_pass_stay_as_they_are(
+def test_only_the_first_runs_that_did_not_pass_stay_uncompressed(
     runs: Runs, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def inconclusive(series: Series) -> RunResult:
@@ -126,7 +126,7 @@ def test_only_the_first_runs_that_did_not_pass_stay_as_they_are(
 
 
 @pytest.mark.parametrize("end", ["killed", "interrupted", "did not begin"])
-def test_a_run_that_came_to_nothing_ends_a_series_and_is_made_again(runs: Runs, end: str) -> None:
+def test_an_incomplete_run_stops_the_series_and_is_repeated_on_resume(runs: Runs, end: str) -> None:
     ends = iter(["", end])
     (_, last) = make_runs(
         runs.folder, read_series(runs.folder), lambda series: runs(series, next(ends))
@@ -146,7 +146,7 @@ def test_a_run_without_a_journal_does_not_count(runs: Runs) -> None:
     assert len(read_series(runs.folder).runs) == 0
 
 
-def test_only_the_same_drill_with_the_same_options_goes_on(runs: Runs) -> None:
+def test_a_series_continues_only_with_the_same_drills_and_options(runs: Runs) -> None:
     folder = runs.folder.parent
     other = Request(drills="crash", times=0, words={**ASKED.words, "-e": "victim=follower"})
     with pytest.raises(UsageError, match="started with -e victim=leader") as refused:

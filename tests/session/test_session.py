@@ -1,4 +1,4 @@
-"""A Python program does with a session what the command line does."""
+"""A `Session` gives Python programs the same behaviour as the command line."""
 
 from __future__ import annotations
 
@@ -103,7 +103,7 @@ def test_a_session_imports_nothing_of_the_command_line() -> None:
     assert done.stdout == "[]\n"
 
 
-def test_the_dry_run_of_the_page_prints_the_steps(fleet_project: Make) -> None:
+def test_the_documented_dry_run_example_prints_the_steps(fleet_project: Make) -> None:
     drill = "- {hosts: raft, drill: {id: d, expects: [starts]}, tasks: [{raft_stop: {node: n2}}]}"
     project = fleet_project({"hosts.yml": INVENTORY, "drill.yml": drill})
     page = (Path(__file__).parents[2] / "docs" / "python.md").read_text()
@@ -147,6 +147,8 @@ def test_a_login_in_an_address_is_not_recorded() -> None:
         "git@host:x",
     )
     assert without_secrets(argv) == (
-        *("--push-gateway", "http://***@push:9091/x"),
-        *("url=ftp://***@b", "git@host:x"),
+        "--push-gateway",
+        "http://***@push:9091/x",
+        "url=ftp://***@b",
+        "git@host:x",
     )

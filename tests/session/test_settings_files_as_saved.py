@@ -1,4 +1,4 @@
-"""Settings, rules and state as editors, Windows and web pages leave them: as the clean ones, or refused by the cause."""
+"""Settings files with unusual encodings or pasted characters are read correctly or rejected clearly."""
 
 from __future__ import annotations
 

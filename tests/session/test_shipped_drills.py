@@ -1,4 +1,4 @@
-"""Drills are found by what their playbooks declare, and a full run keeps its order."""
+"""Looking up the built-in drills, and the sequence of `drill full`."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ NAMED = {
 }  # fmt: skip
 
 
-def test_every_playbook_that_declares_a_drill_is_one_and_has_a_line() -> None:
+def test_every_playbook_with_a_drill_is_listed_with_a_description() -> None:
     known = drills()
     assert known.keys() >= NAMED
     assert not {"start", "clean", "deploy"} & known.keys()
@@ -48,7 +48,7 @@ def test_a_full_run_is_a_b_d_e_c_f_and_starts_what_c_left_down() -> None:
     }
 
 
-def test_only_asked_for_is_the_cluster_wiped() -> None:
+def test_the_cluster_is_wiped_only_with_clean() -> None:
     assert next(step.path.stem for step in steps_of(["full"], None, clean=False)) == "start"
     assert [step.path.stem for step in steps_of(["crash"], 3, clean=False)] == ["crash"]
     begun = steps_of(["crash"], None, clean=True)
@@ -64,8 +64,8 @@ def test_an_unknown_drill_is_refused_with_the_nearest_name() -> None:
 
 def test_the_list_needs_no_inventory(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["drill", "--list"]) == 0
-    said = capsys.readouterr().out
-    assert {line.split()[0] for line in said.splitlines()} >= NAMED
+    printed = capsys.readouterr().out
+    assert {line.split()[0] for line in printed.splitlines()} >= NAMED
 
 
 def test_the_list_describes_every_drill_in_complete_sentences(
@@ -102,10 +102,20 @@ def test_every_drill_states_the_evidence_that_its_verdict_needs(name: str) -> No
     assert evidence >= {"groups_seen", "watched_percent"}
     assert "log_lines" in evidence or "logs-clean" not in declared["expects"]
     assert evidence & {
-        *("stops", "kills", "starts", "strikes"),
-        *("faults", "pauses", "partitions", "full_disks", "bad_disks", "slow_links"),
+        "stops",
+        "kills",
+        "starts",
+        "strikes",
+        "faults",
+        "pauses",
+        "partitions",
+        "full_disks",
+        "bad_disks",
+        "slow_links",
         "power_cuts",
-        *("cpu_loads", "clock_jumps", "process_kills"),
+        "cpu_loads",
+        "clock_jumps",
+        "process_kills",
     }
     if "writes-survive" in declared["expects"]:
         assert evidence >= {"acknowledged_after", "nodes_read"}
