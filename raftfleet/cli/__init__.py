@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import importlib
 import io
+import logging
 import sys
 import traceback
 from contextlib import redirect_stdout
@@ -14,9 +15,12 @@ import click
 from click.shell_completion import CompletionItem
 
 from raftfleet import __version__
+from raftfleet.debug_log import internal_error_text, stop_debug
 from raftfleet.errors import ExitCode, RaftfleetError, nearest
+from raftfleet.redaction import escape_controls
 
 from .caller import Caller
+from .debug import DEBUG, add_debug_option
 from .output import error_event, wants_lines
 
 if TYPE_CHECKING:
@@ -26,6 +30,8 @@ if TYPE_CHECKING:
     from raftfleet.transport import Transport
 
 __all__ = ["main"]
+
+_log = logging.getLogger(__name__)
 
 # Command name -> (module in raftfleet.cli, summary for --help). The summaries are kept here so that
 # --help does not have to import every command.
@@ -83,6 +89,7 @@ class CommandTable(click.Group):
             return None
         module = importlib.import_module(f"raftfleet.cli.{COMMANDS[cmd_name][0]}")
         command: click.Command = module.command
+        add_debug_option(command)
         return command
 
     def resolve_command(
@@ -122,6 +129,9 @@ def root() -> None:
     """Run failover drills on replicated systems over SSH, and check the results."""
 
 
+add_debug_option(root)
+
+
 def main(argv: Sequence[str] | None = None) -> None:
     """Run the command line and exit the process with its exit code."""
     # Imported objects are never garbage, and scanning them takes a fifth of a short run.
@@ -134,14 +144,15 @@ def main(argv: Sequence[str] | None = None) -> None:
 
 
 def run(argv: list[str], transports: Mapping[str, Transport] | None = None) -> int:
-    """Run one command and return its exit code. Errors are printed without a traceback.
+    """Run one command and return its exit code. Only `--debug` prints tracebacks.
 
     ``transports`` provides existing transports by host name. Other hosts are connected normally.
 
     With `--output jsonl`, standard output contains only JSON Lines, and the final line is always
     written. All other output is redirected to standard error.
     """
-    if not (_WITH_EVENTS.intersection(argv[:1]) and wants_lines(argv)):
+    name = next((word for word in argv if word != DEBUG), "")
+    if not (name in _WITH_EVENTS and wants_lines(argv)):
         return _run(argv, Caller(transports=transports or {}))
     from raftfleet.report import JsonLines
 
@@ -165,16 +176,21 @@ def _run(argv: list[str], caller: Caller) -> int:
         _write_error(lines, error)
         return ExitCode.USAGE
     except (click.Abort, KeyboardInterrupt):
+        _log.debug("interrupted", exc_info=True)
         click.echo("interrupted", err=True)
         return ExitCode.INTERRUPTED
     except RaftfleetError as error:
+        _log.debug("the command failed", exc_info=True)
         return _show_error(error, lines)
     except BrokenPipeError:
         return ExitCode.PASSED
     except Exception as error:  # noqa: BLE001 - any other exception is reported as an internal error
-        click.echo(_internal_error_message(error), err=True)
+        _log.exception("internal error")
+        click.echo(internal_error_text(_internal_error_message(error)), err=True)
         _write_error(lines, error)
         return ExitCode.DEFECT
+    finally:
+        stop_debug()
 
 
 def _show_error(error: RaftfleetError, lines: JsonLines | None) -> ExitCode:
@@ -183,7 +199,7 @@ def _show_error(error: RaftfleetError, lines: JsonLines | None) -> ExitCode:
 
     errors = all_errors(error)
     for problem in errors:
-        click.echo(f"error: {problem}", err=True)
+        click.echo(escape_controls(f"error: {problem}"), err=True)
         _write_error(lines, problem)
     if len(errors) > 1:
         click.echo(f"{len(errors)} errors", err=True)

@@ -6,6 +6,8 @@ from pathlib import Path
 
 import click
 
+from raftfleet.debug_log import run_log
+
 from .options import RUNS
 
 
@@ -26,7 +28,7 @@ def command(recording: Path, runs: Path) -> int:
     clock = SystemClock()
     folder = make_run_folder(runs, source.id, clock)
     set_latest(folder)
-    with Recorder(folder, clock) as recorder:
+    with run_log(folder), Recorder(folder, clock) as recorder:
         source.write_journal(recorder)
     click.echo(folder)
     return 0

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import logging
 import os
 from threading import Thread
 from typing import TYPE_CHECKING, TypeVar
 
+from raftfleet.debug_log import internal_error_text
 from raftfleet.errors import RaftfleetError, UsageError
 from raftfleet.journal.run_folder import INDEX, REPORT, write_file
 
@@ -34,6 +36,8 @@ __all__ = [
     "write_series_junit",
     "write_series_page",
 ]
+
+_log = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
@@ -186,7 +190,10 @@ def _attempt(action: Callable[[], T], what: str = "metrics") -> T | None:
         warn(f"{what}: {error}")
     except Exception as error:  # noqa: BLE001 - an export failure must not change the verdict
         defect = f"{type(error).__name__}: {error}"
-        warn(f"{what}: internal error in raftfleet: {defect}; please report it")
+        _log.exception("%s: internal error", what)
+        warn(
+            internal_error_text(f"{what}: internal error in raftfleet: {defect}; please report it")
+        )
     return None
 
 

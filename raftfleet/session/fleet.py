@@ -14,6 +14,7 @@ from raftfleet.errors import RaftfleetError, SourceError, UsageError, nearest
 from raftfleet.inventory import load_inventory, mark_of
 from raftfleet.inventory.hash_behaviour import merged, replaced
 from raftfleet.playbook import Scope, has_template, trust_as_template
+from raftfleet.redaction import register_secrets
 from raftfleet.transport import CONNECTION_VARIABLES, add_defaults, options_from_variables
 
 from .messages import warn
@@ -64,6 +65,9 @@ class Fleet:
         self._extra_vars = {
             name: trust_as_template(value) for name, value in options.extra_vars.items()
         }
+        register_secrets(options.extra_vars)
+        for host in self.inventory.hosts.values():
+            register_secrets(host.variables)
         self._check_connections()
 
     def read_inventory(self) -> Inventory:
@@ -167,6 +171,7 @@ class Fleet:
         }
         if "ansible_ssh_host" in values:
             values["ansible_host"] = values["ansible_ssh_host"]
+        register_secrets(values)
         return add_defaults(values, self._options.connection)
 
     def _scope(self, host: Host) -> Scope:

@@ -1,18 +1,24 @@
-"""Prints messages that are not journal events to standard error."""
+"""Prints messages that are not journal events to standard error, escaping control characters in text from hosts."""
 
 from __future__ import annotations
 
+import logging
 import sys
 
+from raftfleet.redaction import escape_controls
+
 __all__ = ["say", "warn"]
+
+_log = logging.getLogger(__name__)
 
 
 def say(text: str) -> None:
     """Write a line to standard error."""
-    sys.stderr.write(f"{text}\n")
+    sys.stderr.write(f"{escape_controls(text)}\n")
     sys.stderr.flush()
 
 
 def warn(text: str) -> None:
     """Print a warning to standard error."""
+    _log.warning("%s", text)
     say(f"warning: {text}")

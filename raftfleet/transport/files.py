@@ -57,12 +57,15 @@ class _TransferJob(Record):
     timeout: float
     deadline: Deadline
 
-    def do(self, line: str, feed: Feed, out: Sink, action: Callable[[], str]) -> int:
+    def do(
+        self, line: str, feed: Feed, out: Sink, action: Callable[[], str], label: str = ""
+    ) -> int:
         """Run one command of the transfer and return its exit status, 0 or `shell.PART_GONE`.
 
-        Any other outcome raises an exception.
+        Any other outcome raises an exception. ``action`` describes the command in that error, and
+        in the debug log unless ``label`` is given.
         """
-        command = Command(line, become=self.become, label=action())
+        command = Command(line, become=self.become, label=label or action())
         outcome = self.perform(command, feed, out, self.deadline.left)
         if isinstance(outcome, Exited) and outcome.status in {0, shell.PART_GONE}:
             return outcome.status
@@ -145,6 +148,7 @@ class _Upload(Record):
                 feed,
                 Capture(),
                 lambda: f"send {self.target} ({feed.done} of {size} bytes)",
+                label=f"send {self.target} ({size - offset} bytes)",
             )
         return None if status else Transfer(changed=True, size=size, digest=digest)
 

@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import logging
+import sys
 from typing import TYPE_CHECKING
 
 import pytest
+
+from raftfleet.debug_log import TRACEBACK_HINT, start_debug, stop_debug
+from raftfleet.serve.log import log_to
 
 if TYPE_CHECKING:
     import io
@@ -34,3 +38,25 @@ def test_a_closed_standard_error_is_ignored(lines: io.StringIO) -> None:
     lines.close()
     log.info("nobody reads this")
     assert lines.closed
+
+
+def test_an_internal_error_explains_how_to_get_the_traceback(lines: io.StringIO) -> None:
+    log.error("internal error", exc_info=ValueError("planted"), extra={"error": "token=abc"})
+    assert f'hint="{TRACEBACK_HINT}"' in lines.getvalue()
+    assert "abc" not in lines.getvalue()
+
+
+def test_debug_logs_all_packages_once_in_the_same_format(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(logging.getLogger("raftfleet.serve"), "propagate", True)
+    start_debug(sys.stderr)
+    try:
+        log_to(sys.stderr)
+        logging.getLogger("raftfleet.transport").debug("fetch %s", "https://a:abc@host/")
+        log.error("internal error", exc_info=ValueError("planted"))
+    finally:
+        stop_debug()
+    command, error = capsys.readouterr().err.splitlines()
+    assert command.endswith('level=debug msg="fetch https://********@host/"')
+    assert 'traceback="Traceback' in error

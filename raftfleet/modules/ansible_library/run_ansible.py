@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import base64
 import json
+import logging
 import math
 import os
 import subprocess
@@ -41,6 +42,7 @@ __all__ = [
     "write_json",
 ]
 
+_log = logging.getLogger(__name__)
 _POLL: Final = 0.1  # seconds between checks for an interruption
 _ASYNC_GRACE: Final = 60.0  # extra seconds for Ansible to notice that an async job has finished
 _STOP_TIMEOUT: Final = 5.0  # seconds for Ansible to stop its child processes
@@ -139,6 +141,7 @@ class AnsibleRun:
             raise TaskError("Ansible is not installed", hint=INSTALL)
         # Ansible enforces the time limit of an async job itself.
         seconds = min(c.deadline + (c.poll + _ASYNC_GRACE if c.poll else 0) for c in contexts)
+        began = contexts[0].clock.monotonic()
         deadline = Deadline.after(seconds, contexts[0].clock)
         with (directory / "output").open("wb") as output:
             process = subprocess.Popen(
@@ -165,6 +168,14 @@ class AnsibleRun:
                         raise TaskError(message, hint="give the task a longer `timeout:`")
         finally:
             end(process)
+            hosts = ", ".join(context.host.name for context in contexts)
+            elapsed = contexts[0].clock.monotonic() - began
+            _log.debug(
+                "%s: exit status %s after %.3f s: ansible-playbook",
+                hosts,
+                process.returncode,
+                elapsed,
+            )
 
 
 def run_environment(directory: Path) -> dict[str, str]:

@@ -1,0 +1,39 @@
+"""The `--debug` option, which is accepted before and after the name of a command."""
+
+from __future__ import annotations
+
+import sys
+
+import click
+
+from raftfleet.debug_log import start_debug
+
+__all__ = ["DEBUG", "add_debug_option"]
+
+DEBUG = "--debug"
+
+
+def add_debug_option(command: click.Command) -> None:
+    """Add `--debug` to a command and its subcommands, unless they have it already.
+
+    A command that passes unknown options on to another program, as `sandbox ssh` does, is skipped.
+    """
+    passes_options_on = command.context_settings.get("ignore_unknown_options")
+    if not passes_options_on and not any(DEBUG in option.opts for option in command.params):
+        command.params.append(
+            click.Option(
+                [DEBUG],
+                is_flag=True,
+                is_eager=True,
+                expose_value=False,
+                callback=_start,
+                help="Log connections, remote commands and tracebacks to stderr.",
+            )
+        )
+    for subcommand in command.commands.values() if isinstance(command, click.Group) else ():
+        add_debug_option(subcommand)
+
+
+def _start(context: click.Context, _: click.Parameter, given: bool) -> None:  # noqa: FBT001 - click's signature
+    if given and not context.resilient_parsing:
+        start_debug(sys.stderr)
