@@ -1,7 +1,8 @@
-"""Metrics for Prometheus, drawn from a run's judgement and journal.
+"""Prometheus metrics, computed from a run's judgement and journal.
 
-`names` is the table of all metrics. Journals, pictures and state files give `Figures`; a
-`Collector` (in `collector`, which needs the slow prometheus_client) makes metric families of them.
+`names` defines all metrics. Journals, live cluster state and state files each provide their
+values as `Figures`. A `Collector` converts those to Prometheus metric families. It is not
+imported here, because prometheus_client is slow to import.
 """
 
 from __future__ import annotations

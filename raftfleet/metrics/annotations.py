@@ -1,7 +1,4 @@
-"""Annotations for graphs of a run: its drills, their faults, and elections.
-
-A pure function of the journal, like every figure.
-"""
+"""Grafana annotations for a run's drills, faults and elections, computed from its journal."""
 
 from __future__ import annotations
 
@@ -34,7 +31,7 @@ __all__ = ["Annotation", "marks"]
 
 
 class Annotation(Record, frozen=True):
-    """A mark on a graph: at ``begin``, or from there to ``end``, in Unix time."""
+    """A graph annotation at ``begin``, or from ``begin`` to ``end``. Both are in Unix time."""
 
     begin: float
     text: str
@@ -43,11 +40,11 @@ class Annotation(Record, frozen=True):
 
 
 def marks(judgement: Judgement, journal: Journal) -> tuple[Annotation, ...]:
-    """Return the marks of a run in the order of time; each is tagged with the run's name."""
+    """Return a run's annotations in chronological order, each tagged with the run's name."""
     events = journal.events
     if not events:
         return ()
-    # One offset for the whole run, as in its figures second by second.
+    # Use a single clock offset for the whole run, as the backfilled metrics do.
     offset = events[0].wall - events[0].t
     found = [*_drills(judgement), *_broken(events), *_elections(judgement, events)]
     described = journal.of(ClusterDescribed)
@@ -71,7 +68,7 @@ def _drills(judgement: Judgement) -> Iterator[Annotation]:
 
 
 def _broken(events: Sequence[Event]) -> Iterator[Annotation]:
-    """Yield signals to nodes until they exited, crashes, and faults until they were undone."""
+    """Yield annotations for signals (until the exit), crashes, and faults (until the undo)."""
     signals: dict[str, NodeSignalled] = {}
     faults: dict[str, tuple[FaultIntent, float | None]] = {}
     for event in events:
@@ -98,7 +95,7 @@ def _broken(events: Sequence[Event]) -> Iterator[Annotation]:
 
 
 def _fault(intent: FaultIntent, begin: float | None, end: float | None) -> Iterator[Annotation]:
-    """Yield a fault that was seen to hold."""
+    """Yield an annotation for a fault, unless the fault was never confirmed to be in effect."""
     if begin is not None:
         text = f"{intent.kind} of {', '.join(intent.targets)}"
         text += f" from {', '.join(intent.peers)}" if intent.peers else ""
@@ -107,7 +104,7 @@ def _fault(intent: FaultIntent, begin: float | None, end: float | None) -> Itera
 
 
 def _elections(judgement: Judgement, events: Sequence[Event]) -> Iterator[Annotation]:
-    """Yield each new leader: a node that leads by a greater vote than any leader before it."""
+    """Yield an annotation whenever a leader has a higher vote than all earlier leaders."""
     measured = {
         (failover.group, failover.new_term): failover
         for drill in judgement.drills
@@ -132,7 +129,7 @@ def _elections(judgement: Judgement, events: Sequence[Event]) -> Iterator[Annota
 
 
 def _after(failover: Failover | None) -> str:
-    """Return how long it took, where that was measured."""
+    """Return text with the failover's duration, or "" if it was not measured."""
     if failover is None or failover.elected is None or failover.unobserved:
         return ""
     seconds = failover.elected.middle

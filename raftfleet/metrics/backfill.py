@@ -1,11 +1,11 @@
-"""A finished run second by second, with timestamps, for Prometheus's own storage.
+"""Write a finished run as timestamped OpenMetrics, for backfilling into Prometheus.
 
     promtool tsdb create-blocks-from openmetrics metrics.om DATA
 
-What the nodes said is sampled once a second from the picture, as a scrape would have found it.
-Where such a series ends a NaN says so: files cannot hold Prometheus's own mark of staleness, and
-without any a leader would be shown for five more minutes. Results appear from the moment they
-existed, and are repeated once a minute.
+The cluster state is sampled once per second, as if it had been scraped. A series that ends gets
+a final NaN, because the file format has no staleness marker and Prometheus would otherwise show
+an old leader for five more minutes. Measurements appear at the time they were taken and are
+repeated once per minute.
 """
 
 from __future__ import annotations
@@ -34,26 +34,27 @@ if TYPE_CHECKING:
 __all__ = ["write_openmetrics"]
 
 _REPEATED = 60
-"""Seconds after which a result that did not change is written again."""
+"""The interval in seconds at which an unchanged measurement is written again."""
 _STATES = {"raftfleet_raft_role", "raftfleet_node_standing"}
-"""Metrics with a series for every state: those that never held are left out."""
+"""Metrics with one series per state. States that never occurred are omitted."""
 
 
 def write_openmetrics(judgement: Judgement, journal: Journal, path: Path) -> Path:
-    """Write a run's figures with their times; raise `JournalError` when that cannot be done.
+    """Write a run's metrics with timestamps to ``path``. Raise `JournalError` on failure.
 
-    Data is collected in a temporary file beside it: a run of a whole night does not fit into
-    memory.
+    The samples are buffered in a temporary file in the same directory, because an overnight run
+    does not fit into memory.
     """
     return write_file(path, _pieces(judgement, journal, path.parent), mode=0o644)
 
 
 def _pieces(judgement: Judgement, journal: Journal, folder: Path) -> Iterator[bytes]:
-    """Yield the file: every family that has points, in the order of the table."""
+    """Yield the file's content: each metric family that has samples, in the order of `METRICS`."""
     with Spool(folder) as spool:
         events = journal.events
         if events:
-            # One offset for the whole run: a wall clock that steps does not tear the graph.
+            # Use a single clock offset, so that a step of the wall clock does not distort the
+            # graph.
             offset = events[0].wall - events[0].t
             first = math.ceil(events[0].wall)
             last = max(first + 1, math.ceil(max(event.t for event in events) + offset))
@@ -65,7 +66,7 @@ def _pieces(judgement: Judgement, journal: Journal, folder: Path) -> Iterator[by
 
 
 def _seconds(spool: Spool, journal: Journal, seconds: range, offset: float) -> None:
-    """Add what the nodes said, once a second."""
+    """Add samples of the cluster state to the spool, once per second."""
     said = _LiveSeries(spool)
     cluster_state, progress, position = ClusterState(), DrillProgress(), 0
     events = journal.events
@@ -81,7 +82,7 @@ def _seconds(spool: Spool, journal: Journal, seconds: range, offset: float) -> N
 
 
 class _LiveSeries:
-    """Series that appear and disappear: their ends are marked, and states that never held left out."""
+    """Adds live series to a spool, marks their ends, and drops states that never occurred."""
 
     def __init__(self, spool: Spool) -> None:
         self._spool = spool
@@ -89,7 +90,7 @@ class _LiveSeries:
         self._held: set[tuple[str, Labels]] = set()
 
     def add(self, name: str, labels: Labels, value: float, second: int) -> None:
-        """Add what a series was at a second."""
+        """Add a series' value at a given second, and mark the start of any gap before it."""
         last = self._last.get((name, labels), second)
         if second > last + 1:
             self._mark(name, labels, last + 1)
@@ -99,7 +100,7 @@ class _LiveSeries:
             self._held.add((name, labels))
 
     def end(self) -> None:
-        """Mark the ends of all."""
+        """Mark the end of every series, and drop the series of states that never occurred."""
         for (name, labels), last in self._last.items():
             if name in _STATES and (name, labels) not in self._held:
                 self._spool.drop(name, labels)
@@ -112,7 +113,7 @@ class _LiveSeries:
 
 
 def _results(spool: Spool, judgement: Judgement, journal: Journal, seconds: range) -> None:
-    """Add what was measured, from the time of measurement; counters begin at 0."""
+    """Add each measurement from the time at which it was taken. Counters start at 0."""
     live = {sample.metric for sample in live_samples(ClusterState(), DrillProgress(), 0.0)}
     live |= spool.names
     reported = [one for one in samples(judgement, journal) if one.metric not in live]
@@ -137,7 +138,7 @@ def _results(spool: Spool, judgement: Judgement, journal: Journal, seconds: rang
 
 
 def _snapshot(spool: Spool, figures: Figures, shown: Figures, second: int) -> None:
-    """Add the current values of the series that are shown."""
+    """Add the current values of the series that ``shown`` contains."""
     for name, values in shown.values.items():
         for labels in values:
             spool.add(name, labels, figures.values[name][labels], second)

@@ -1,4 +1,4 @@
-"""The file names of a cluster's figures."""
+"""File names for a cluster's metrics files."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ __all__ = ["file_name", "file_of_cluster"]
 
 
 def file_name(cluster: str) -> str:
-    """Return a cluster's name as a valid file name; several clusters may get the same one."""
+    """Convert a cluster's name to a valid file name. Different names can map to the same result."""
     return re.sub(r"[^A-Za-z0-9_.-]+", "-", cluster).strip(".-") or "cluster"
 
 
 def file_of_cluster(plain: Path, cluster: str, owner: Callable[[Path], str | None]) -> Path:
-    """Return the file of a cluster: the plain one, or one beside it where that is another's.
+    """Return the path ``plain``, or a variant with a hash suffix if another cluster uses it.
 
-    ``owner`` returns the cluster of a file, None where there is no file or it cannot be read.
+    ``owner`` returns the cluster that a file belongs to, or None if it is missing or unreadable.
     """
     mark = hashlib.sha256(cluster.encode()).hexdigest()[:8]
     beside = plain.with_name(f"{plain.stem}-{mark}{plain.suffix}")

@@ -1,4 +1,4 @@
-"""Figures as Prometheus metric families, built at every scrape."""
+"""A prometheus_client collector that converts metric values to metric families on each scrape."""
 
 from __future__ import annotations
 
@@ -29,24 +29,24 @@ if TYPE_CHECKING:
 __all__ = ["Collector", "Point", "Source", "make_family", "make_registry"]
 
 Source: TypeAlias = "Callable[[], Figures]"
-"""Returns the current figures: of a state file, of a running run, or of a journal."""
+"""A function that returns the current metric values of a state file, a live run or a journal."""
 
 Point: TypeAlias = "tuple[Labels, float | Histogram, float | None]"
-"""What one series is: its labels, its value, and when that was (Unix time; None: now)."""
+"""One sample of a series: its labels, its value, and its Unix timestamp (None for now)."""
 
 
 class Collector:
-    """Const metrics from any number of sources.
+    """A stateless Prometheus collector that merges the metrics of several sources.
 
-    Every scrape reads the sources and nothing is kept between scrapes: a series that no source
-    names any more is gone. Where two sources have the same counter or histogram, they add up.
+    Every scrape reads the sources again, so a series disappears when no source reports it. If
+    two sources report the same counter or histogram, their values are added.
     """
 
     def __init__(self, *sources: Source) -> None:
         self._sources = sources
 
     def collect(self) -> Iterator[Family]:
-        """Yield every family that has a value, in the order of the table."""
+        """Yield each metric family that has a value, in the order of `METRICS`."""
         figures = Figures()
         for source in self._sources:
             figures.add(source())
@@ -67,7 +67,7 @@ def make_registry(*sources: Source) -> CollectorRegistry:
 
 
 def make_family(metric: Metric, points: Iterable[Point]) -> Family:
-    """Return a family with these points; those of one series have to follow each other."""
+    """Return a metric family with these samples. The samples of each series must be adjacent."""
     if metric.kind is Kind.HISTOGRAM:
         return _histograms(metric, points)
     if metric.kind is Kind.INFO:
@@ -104,7 +104,7 @@ def _histograms(metric: Metric, points: Iterable[Point]) -> Family:
 
 
 def _le(bound: float) -> str:
-    return str(floatToGoString(bound))  # type: ignore[no-untyped-call]  # the library's own
+    return str(floatToGoString(bound))  # type: ignore[no-untyped-call]  # untyped in prometheus_client
 
 
 def _example(histogram: Histogram, bound: float) -> Example | None:

@@ -1,4 +1,4 @@
-"""The figures of one drill."""
+"""Compute the metric samples of one drill: failovers, outages, exits, writes and findings."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ WRITES = ("ok", "refused", "unknown", "skipped")
 def drill_samples(
     drill: DrillJudgement, journal: Journal, span: Span, labels: Labels
 ) -> Iterator[Sample]:
-    """Yield the samples of one drill; ``labels`` are its cluster and its id."""
+    """Yield the metric samples of one drill. ``labels`` are the cluster's name and the drill's id."""
     offset = drill.ended_at - drill.end
     started = journal.events[span.start]
     yield from _outcome(drill, labels, offset)
@@ -121,7 +121,7 @@ def _failover(failover: Failover, labels: Labels, offset: float) -> Iterator[Sam
 
 
 def _phases(timeline: Timeline, labels: Labels) -> Iterator[Sample]:
-    """Yield the parts of each group's failover, as far as their order is certain."""
+    """Yield the duration of each failover phase whose start and end were both observed."""
     firsts = [first for first in timeline.first_writes.values() if first is not None]
     write = min(firsts, key=lambda first: first.hi, default=None)
     for moved in timeline.groups:

@@ -1,4 +1,4 @@
-"""Figures: values of series, made of samples, that add up over runs."""
+"""In-memory metric values, which are built from samples and can be accumulated over runs."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ if TYPE_CHECKING:
 __all__ = ["Exemplar", "Figures", "Histogram", "Labels", "Sample"]
 
 Labels: TypeAlias = tuple[str, ...]
-"""The values of a metric's labels, in the order of the table."""
+"""The values of a metric's labels, in the order in which `Metric.labels` lists them."""
 
 
 class Sample(Record, frozen=True):
-    """A value of one series.
+    """One value for a time series.
 
-    Several of one series are several observations of a histogram, what a counter adds up, and
-    what a gauge was one after another: its last is what it is. ``at`` is when that was (Unix
-    time), 0: at the end.
+    Several samples of the same series are observations of a histogram, increments of a counter,
+    or successive values of a gauge. ``at`` is the Unix time of the sample, or 0 for the end of
+    the run.
     """
 
     metric: str
@@ -35,7 +35,7 @@ class Sample(Record, frozen=True):
 
 
 class Exemplar(Record, frozen=True):
-    """One observation of a bucket, and the run it comes from."""
+    """An OpenMetrics exemplar: one observation in a histogram bucket, and the run it came from."""
 
     run_id: str
     value: float
@@ -43,7 +43,7 @@ class Exemplar(Record, frozen=True):
 
 
 class Histogram(Record):
-    """Observations in buckets: ``counts`` by upper bound, not cumulative, without empty ones."""
+    """A histogram's data. ``counts`` is keyed by upper bound, sparse, and not cumulative."""
 
     counts: dict[float, int] = field(default_factory=dict)
     total: float = 0.0
@@ -59,7 +59,7 @@ class Histogram(Record):
             self.exemplars[bound] = Exemplar(run_id, sample.value, sample.at)
 
     def add(self, later: Histogram) -> None:
-        """Add the observations of another; its exemplars are the newer ones."""
+        """Add the observations of a later histogram, whose exemplars replace the existing ones."""
         for bound, count in later.counts.items():
             self.counts[bound] = self.counts.get(bound, 0) + count
         self.total += later.total
@@ -67,9 +67,9 @@ class Histogram(Record):
 
 
 class Figures(Record):
-    """The values of any number of series, by metric and labels.
+    """The current values of a set of time series, keyed by metric name and label values.
 
-    ``values`` are those of counters, gauges and infos.
+    ``values`` holds counters, gauges and info metrics.
     """
 
     values: dict[str, dict[Labels, float]] = field(default_factory=dict)
@@ -77,7 +77,7 @@ class Figures(Record):
 
     @classmethod
     def of(cls, samples: Iterable[Sample], run_id: str = "") -> Self:
-        """Return the figures of these samples; observations carry the run as their exemplar."""
+        """Aggregate samples into metric values. Histogram observations get ``run_id`` as exemplar."""
         figures = cls()
         for sample in samples:
             metric = METRICS[sample.metric]
@@ -90,7 +90,7 @@ class Figures(Record):
         return figures
 
     def add(self, later: Figures) -> None:
-        """Add later figures: counters and histograms add up, gauges and infos are replaced."""
+        """Merge later values: add counters and histograms, and replace gauges and info metrics."""
         for name, series in later.values.items():
             for labels, value in series.items():
                 self._put(name, labels, value)
@@ -106,5 +106,5 @@ class Figures(Record):
         series[labels] = value
 
     def value(self, name: str, *labels: str) -> float | None:
-        """Return the value of one series that is no histogram, None when there is none."""
+        """Return the value of a counter, gauge or info series, or None if it does not exist."""
         return self.values.get(name, {}).get(labels)

@@ -1,8 +1,8 @@
-"""Annotations to Grafana's HTTP API: each is sent once, however often a run is exported.
+"""Send annotations to Grafana's HTTP API, without duplicates if a run is exported again.
 
-POST /api/annotations takes one, with times in milliseconds of Unix time; GET finds those that are
-there by their tags (Grafana's documentation, "Annotations HTTP API"). They belong to no dashboard:
-one that asks for the tag `raftfleet` shows them.
+POST /api/annotations creates one annotation, with times in Unix milliseconds. GET finds existing
+annotations by tag (see "Annotations HTTP API" in Grafana's documentation). The annotations are
+not tied to a dashboard. Any dashboard that queries the tag `raftfleet` shows them.
 """
 
 from __future__ import annotations
@@ -21,16 +21,17 @@ if TYPE_CHECKING:
 
 __all__ = ["TOKEN", "Grafana"]
 
-TOKEN = "RAFTFLEET_GRAFANA_TOKEN"  # noqa: S105 - the variable that holds it
+TOKEN = "RAFTFLEET_GRAFANA_TOKEN"  # noqa: S105 - the name of an environment variable
 _TIMEOUT = 10.0
 _MOST = 10_000
-"""How many annotations of one run are looked for at most."""
+"""The maximum number of a run's existing annotations to fetch when checking for duplicates."""
 
 
 class Grafana:
-    """A Grafana by its URL and the token of a service account that may edit annotations.
+    """A Grafana client. ``token`` belongs to a service account that can create annotations.
 
-    Raises `UsageError` for what is no URL of HTTP, for a login in it, and without a token.
+    Raises `UsageError` if the URL is not an HTTP(S) URL or contains credentials, or if the token
+    is missing.
     """
 
     def __init__(self, url: str, token: str, *, timeout: float = _TIMEOUT) -> None:
@@ -45,9 +46,9 @@ class Grafana:
             )
 
     def annotate(self, marks: Iterable[Annotation], run: str) -> str:
-        """Send the marks of a run that are not there yet, and say how many.
+        """Send the annotations of a run that Grafana does not have yet, and return a status text.
 
-        Raises `UsageError` when Grafana does not take them.
+        Raises `UsageError` if a request fails.
         """
         import requests  # noqa: PLC0415 - slow
 
@@ -55,7 +56,9 @@ class Grafana:
         sent = 0
         try:
             with requests.Session() as session:
-                session.auth = self._sign  # or a login in ~/.netrc would replace the token
+                session.auth = (
+                    self._sign
+                )  # otherwise credentials in ~/.netrc would replace the token
                 words = {"tags": ["raftfleet", run], "limit": str(_MOST), "type": "annotation"}
                 answer = self._ask(session, "GET", params=words)
                 there = {(one.get("time"), one.get("text")) for one in answer.json()}
@@ -112,7 +115,7 @@ def _address(url: str) -> str:
 
 
 def _error_text(error: Exception) -> str:
-    """Return what is wrong in one printable line: the answer may come from any kind of server."""
+    """Describe an error in one printable line. The response can come from any kind of server."""
     said, response = str(error), getattr(error, "response", None)
     if response is not None:
         try:

@@ -1,4 +1,4 @@
-"""`/metrics` over HTTP while a run lasts."""
+"""The HTTP server that exposes `/metrics` during a run (`--metrics-port`)."""
 
 from __future__ import annotations
 
@@ -15,18 +15,17 @@ __all__ = ["MetricsServer"]
 
 
 class _Quiet(WSGIRequestHandler):
-    """Says nothing about requests: the run's own output is on the terminal."""
+    """A request handler without an access log, which would interleave with the run's output."""
 
-    def log_message(self, format: str, *args: object) -> None:  # noqa: A002 - the base's name
-        """Say nothing."""
+    def log_message(self, format: str, *args: object) -> None:  # noqa: A002 - the base class's parameter name
+        """Discard the log message."""
 
 
 class MetricsServer:
-    """Serves figures on 127.0.0.1; OpenMetrics with exemplars to clients that accept it.
+    """Serves metrics on 127.0.0.1, as OpenMetrics with exemplars if the client accepts that.
 
-    The port is taken at once, so that a port in use is noticed before anything is done; answers
-    come from `start` on. Port 0 takes any that is free. Raises `UsageError` when the port cannot be
-    had.
+    The constructor binds the port, so that a port conflict raises `UsageError` before the run
+    changes anything. Port 0 selects a free port. Requests are served after `start` is called.
     """
 
     def __init__(self, port: int, *sources: Source) -> None:
@@ -51,16 +50,16 @@ class MetricsServer:
 
     @property
     def url(self) -> str:
-        """Where the metrics are."""
+        """The URL of the metrics endpoint."""
         return f"http://127.0.0.1:{self._server.server_port}/metrics"
 
     def start(self) -> Self:
-        """Start answering."""
+        """Start serving requests in a background thread."""
         self._thread.start()
         return self
 
     def close(self) -> None:
-        """Stop answering and close the port."""
+        """Stop serving requests and close the port."""
         if self._thread.is_alive():
             self._server.shutdown()
             self._thread.join()

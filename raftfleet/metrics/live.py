@@ -1,4 +1,4 @@
-"""The current state: a picture as samples, for a scrape or for one second of a backfill."""
+"""Metric samples of the current cluster state, for a scrape or for one second of a backfill."""
 
 from __future__ import annotations
 
@@ -24,13 +24,13 @@ __all__ = ["DrillProgress", "Live", "live_samples"]
 
 _WITHOUT_LEADER = (Role.PEER, Role.WAITING)
 _RECENT = 3.0
-"""Seconds for which the tick of a second says how nodes are watched."""
+"""The maximum age in seconds of a polling coverage sample that is still exported."""
 
 
 class DrillProgress:
-    """What the picture does not hold: the last second's coverage, and the phase of the drill.
+    """Tracks the active drills, the current drill phase and the latest polling coverage.
 
-    One thread adds events while others read, so containers are replaced and never changed.
+    One thread adds events while other threads read, so containers are replaced, never mutated.
     """
 
     def __init__(self) -> None:
@@ -39,7 +39,7 @@ class DrillProgress:
         self._broken = False
 
     def take(self, event: Event, cluster_state: ClusterState) -> None:
-        """Take an event and the picture after it."""
+        """Apply an event. ``cluster_state`` is the state after that event."""
         if isinstance(event, CoverageSampled):
             self.coverage = event
         elif isinstance(event, DrillStarted):
@@ -61,7 +61,7 @@ def _is_broken(cluster_state: ClusterState) -> bool:
 
 
 class Live:
-    """The figures of a run that is being recorded; `figures` is a source for a collector."""
+    """The live metrics of a run in progress. Its `figures` method is a source for a `Collector`."""
 
     def __init__(self, recorder: Recorder, clock: Clock) -> None:
         self._recorder = recorder
@@ -73,7 +73,7 @@ class Live:
         self._progress.take(event, self._recorder.cluster_state)
 
     def figures(self) -> Figures:
-        """Return the current figures."""
+        """Return the metric values for the current cluster state."""
         cluster_state = self._recorder.cluster_state
         return Figures.of(live_samples(cluster_state, self._progress, self._clock.monotonic()))
 
@@ -81,7 +81,7 @@ class Live:
 def live_samples(
     cluster_state: ClusterState, progress: DrillProgress, now: float
 ) -> Iterator[Sample]:
-    """Yield everything a picture says at ``now``; nodes that do not answer say nothing."""
+    """Yield the cluster state's samples at ``now``. Unresponsive nodes have no Raft metrics."""
     yield Sample("raftfleet_build", (__version__,), 1)
     if cluster_state.cluster is None:
         return

@@ -1,7 +1,8 @@
-"""Every metric there is: its name, its kind, its labels and what it means.
+"""The definitions of all metrics: name, type, labels and help text.
 
-Units are base units, and labels are bounded. The name of a run is only in one info metric and in
-exemplars, and `node` only on gauges, so that the series of a removed node disappear.
+Metrics use base units, and labels have bounded cardinality. A run's name appears only in one
+info metric and in exemplars. The `node` label appears only on gauges, so that the series of a
+removed node disappear.
 """
 
 from __future__ import annotations
@@ -19,19 +20,20 @@ _RATIO = 1.1
 
 
 LADDER = tuple(_START * _RATIO**step for step in range(80))
-"""Upper bounds of the histograms' buckets, in seconds: 0.05 to 93.1, each a tenth above the last.
+"""The histograms' bucket bounds: 0.05 to 93.1 seconds, each 10% above the previous bound.
 
-Quantiles are as exact at 35 s as at 0.2 s; the usual buckets end at 10 s and would hide a failover of
-half a minute. In 200 simulated sets of 300 failovers, 95 of 100 quantiles read from these buckets were
-within 2.5 % of the samples' own, and the worst was off by 3.5 %.
+Quantiles have the same relative error at 35 s as at 0.2 s. Prometheus's default buckets end at
+10 s and would hide a failover of half a minute. In 200 simulated sets of 300 failovers, 95% of the
+quantiles estimated from these buckets were within 2.5% of the exact value. The worst error was
+3.5%.
 """
 
 LONG_LADDER = tuple(_START * _RATIO**step for step in range(130))
-"""The same, going on to three hours, for what lasts as long as a whole drill."""
+"""Bucket bounds that continue up to three hours, for the durations of whole drills."""
 
 
 class Kind(enum.StrEnum):
-    """What kind of metric it is, in Prometheus's words."""
+    """A Prometheus metric type."""
 
     COUNTER = "counter"
     GAUGE = "gauge"
@@ -53,11 +55,11 @@ def _rounded(ladder: tuple[float, ...]) -> tuple[float, ...]:
 
 
 class Metric(Record, frozen=True):
-    """One metric; ``name`` is without the suffix that its kind adds.
+    """The definition of a metric. ``name`` omits the suffix of its type, such as `_total`.
 
-    A gauge is about the latest run of its drill, and is removed when the drill runs again without a
-    value for it; one that is ``kept`` stays until there is a newer value. ``ladder`` holds the
-    bounds of a histogram's buckets.
+    A gauge describes the latest run of its drill. It is removed if the drill runs again and
+    produces no value for it, unless it is marked ``kept``. ``ladder`` holds the bucket bounds of
+    a histogram.
     """
 
     name: str
@@ -69,17 +71,17 @@ class Metric(Record, frozen=True):
 
     @property
     def bounds(self) -> tuple[float, ...]:
-        """The bounds, rounded: four digits are enough to tell buckets apart."""
+        """The bucket bounds, rounded to four significant digits."""
         return _rounded(self.ladder)
 
     @property
     def fleeting(self) -> bool:
-        """Whether it is removed when a newer run has no value for it."""
+        """Whether the metric's series are removed when a newer run has no value for them."""
         return self.kind in {Kind.GAUGE, Kind.INFO} and not self.kept
 
     @property
     def series(self) -> tuple[str, ...]:
-        """The names under which Prometheus knows its series."""
+        """The series names that Prometheus sees, including suffixes such as `_total` or `_bucket`."""
         return tuple(self.name + suffix for suffix in _SUFFIXES[self.kind])
 
 
@@ -109,7 +111,7 @@ LABELS = {
     "page": "a page of `raftfleet serve`, `other` for those it has not",
     "code": "an HTTP status",
 }
-"""What each label means."""
+"""The meaning of each label."""
 
 _CLUSTER = ("cluster",)
 _DRILL = ("cluster", "drill")
@@ -118,7 +120,7 @@ _EXIT = (*_DRILL, "class")
 _NODE = ("cluster", "node")
 _RAFT = ("cluster", "group", "node")
 
-C, G, H, I = Kind.COUNTER, Kind.GAUGE, Kind.HISTOGRAM, Kind.INFO  # noqa: E741 - a table's columns
+C, G, H, I = Kind.COUNTER, Kind.GAUGE, Kind.HISTOGRAM, Kind.INFO  # noqa: E741 - abbreviations for the table below
 
 # fmt: off
 TABLE: dict[str, tuple[Metric, ...]] = {
@@ -313,8 +315,8 @@ TABLE: dict[str, tuple[Metric, ...]] = {
                     " controller), unreachable (host), late, overlap (with another schedule)."),
     ),
 }
-"""The table, by what its metrics are about."""
+"""All metrics, grouped by topic."""
 # fmt: on
 
 METRICS = {metric.name: metric for metrics in TABLE.values() for metric in metrics}
-"""The same by name."""
+"""All metrics, by name."""

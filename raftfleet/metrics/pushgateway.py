@@ -1,6 +1,6 @@
-"""Figures to a Pushgateway: one group for each cluster, replaced as a whole at every push.
+"""Push metrics to a Prometheus Pushgateway. Each push replaces one cluster's metrics group.
 
-A Pushgateway forgets nothing by itself, so a group is deleted only when somebody asks for it.
+A Pushgateway never expires metrics, so a group remains until the user deletes it.
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ _TIMEOUT = 10.0
 
 
 class Pushgateway:
-    """A Pushgateway by its URL, which may hold a user and a password.
+    """A Pushgateway client. The URL can contain a user and password for basic authentication.
 
-    Raises `UsageError` for what is no URL of HTTP.
+    Raises `UsageError` if the URL is not an HTTP(S) URL.
     """
 
     def __init__(self, url: str, *, timeout: float = _TIMEOUT) -> None:
@@ -48,7 +48,7 @@ class Pushgateway:
         self._timeout = timeout
 
     def push(self, figures: Figures, cluster: str) -> str:
-        """Replace a cluster's group by these figures and name it; `UsageError` when that fails."""
+        """Replace a cluster's metrics group and return a status text. Raise `UsageError` on failure."""
         from prometheus_client import push_to_gateway  # noqa: PLC0415 - slow
 
         from .collector import make_registry  # noqa: PLC0415
@@ -56,7 +56,7 @@ class Pushgateway:
         return self._send(push_to_gateway, cluster, registry=make_registry(lambda: figures))
 
     def delete(self, cluster: str) -> str:
-        """Delete a cluster's group and name it; raise `UsageError` when that fails."""
+        """Delete a cluster's metrics group and return a status text. Raise `UsageError` on failure."""
         from prometheus_client import delete_from_gateway  # noqa: PLC0415 - slow
 
         return self._send(delete_from_gateway, cluster)
@@ -99,5 +99,5 @@ class Pushgateway:
 
 
 def _shown(url: str) -> str:
-    """Return a URL without what may be a password."""
+    """Return a URL without its credentials, for error messages."""
     return url.rpartition("@")[2]

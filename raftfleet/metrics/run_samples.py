@@ -1,4 +1,4 @@
-"""The figures of a run: samples straight from its judgement and journal."""
+"""Compute the metric samples of a whole run from its judgement and journal."""
 
 from __future__ import annotations
 
@@ -35,12 +35,12 @@ __all__ = ["cluster_name", "cluster_of", "cluster_samples", "run_figures", "samp
 
 
 def cluster_name(described: ClusterDescribed | None) -> str:
-    """Return what a cluster is called in labels, empty when there is none."""
+    """Return the value of the `cluster` label for a cluster, or "" if there is no cluster."""
     return (described.cluster or described.system) if described else ""
 
 
 def cluster_of(journal: Journal) -> str:
-    """Return what the cluster of a journal is called in labels."""
+    """Return the value of the `cluster` label for the cluster that a journal describes."""
     described = journal.of(ClusterDescribed)
     return cluster_name(described[-1] if described else None)
 
@@ -54,7 +54,7 @@ def cluster_samples(described: ClusterDescribed) -> Iterator[Sample]:
 
 
 def run_figures(judgement: Judgement, journal: Journal) -> Figures:
-    """Return the figures of one run, its name as the exemplar of every observation."""
+    """Return a run's metric values, with the run's name as the exemplar of each observation."""
     return Figures.of(samples(judgement, journal), judgement.run)
 
 
@@ -103,10 +103,10 @@ def _status(event: TaskResult) -> str:
 
 
 def _left_down(journal: Journal, cluster: str) -> Iterator[Sample]:
-    """Yield which nodes drills stopped and left down though they were to leave them running.
+    """Yield for each node whether a drill stopped it and wrongly left it down.
 
-    Nodes that were down before, and that nobody touched, are left out: the run that stopped them
-    has reported them.
+    Nodes that were already down and that this run did not touch are omitted, because the run
+    that stopped them has reported them.
     """
     cluster_state, left = ClusterState(), set[str]()
     for event in journal.events:

@@ -1,8 +1,7 @@
-"""Sorts the points of many series for a file in which each series must be in one piece.
+"""Regroup samples from time order into series order, using a temporary file to bound memory.
 
-They arrive second by second and must be written series by series. Points of a few minutes are kept
-in memory; then the text of each series is appended to one file on the disk, and only its position
-is kept.
+Samples arrive second by second, but OpenMetrics requires each series to be contiguous. When the
+memory buffer is full, each series' text is appended to the file and only its position is kept.
 """
 
 from __future__ import annotations
@@ -28,23 +27,23 @@ if TYPE_CHECKING:
 __all__ = ["Spool"]
 
 MOST = 200_000
-"""How many points are held, some 20 MB of them."""
+"""The maximum number of samples that are buffered in memory, about 20 MB."""
 _HISTOGRAM = 40
-"""As how many points a histogram counts."""
+"""The number of samples that one histogram counts as against the buffer's size."""
 
 
 class _Series(Record):
-    """One series: what is held of it, and where in the file the text before that lies."""
+    """A series' buffered samples, and the (offset, size) of its earlier text in the file."""
 
     held: list[tuple[float | Histogram, int]] = field(default_factory=list)
     spans: list[tuple[int, int]] = field(default_factory=list)
 
 
 class Spool:
-    """Takes points in the order of time and returns families; a context manager.
+    """Accepts samples in time order and returns them grouped by series. Use as a context manager.
 
-    ``folder`` must have room for as much data as will be returned. Raises `OSError` when there is
-    not.
+    The temporary file is created in ``folder`` and grows to the size of the output. Raises
+    `OSError` if the disk is full.
     """
 
     def __init__(self, folder: Path, most: int = MOST) -> None:
@@ -62,15 +61,15 @@ class Spool:
 
     @property
     def names(self) -> set[str]:
-        """The metrics of which there is any point, dropped or not."""
+        """The names of all metrics that have received a sample, including dropped series."""
         return set(self._series)
 
     def has(self, name: str, labels: Labels) -> bool:
-        """Whether there is any point of a series."""
+        """Return whether a series has any samples."""
         return labels in self._series.get(name, {})
 
     def add(self, name: str, labels: Labels, value: float | Histogram, second: int) -> None:
-        """Take the next point of a series."""
+        """Add the next sample of a series."""
         known = self._series.setdefault(name, {})
         series = known.get(labels)
         if series is None:
@@ -81,11 +80,11 @@ class Spool:
             self._move_to_disk()
 
     def drop(self, name: str, labels: Labels) -> None:
-        """Forget a series."""
+        """Discard a series, so that it does not appear in the output."""
         del self._series[name][labels]
 
     def family(self, name: str) -> Iterator[bytes]:
-        """Yield the lines of a metric, its head first; nothing when it never had a point."""
+        """Yield a metric's OpenMetrics text, header first. Yield nothing if it never had a sample."""
         if name not in self._series:
             return
         yield _rendered(name, (), [])[0]
@@ -96,7 +95,7 @@ class Spool:
             yield _rendered(name, labels, series.held)[1]
 
     def _move_to_disk(self) -> None:
-        """Write what is held of every series to the file."""
+        """Append the buffered samples of all series to the temporary file."""
         self._file.seek(self._end)
         for name, known in self._series.items():
             for labels, series in known.items():
@@ -112,7 +111,7 @@ class Spool:
 def _rendered(
     name: str, labels: Labels, points: list[tuple[float | Histogram, int]]
 ) -> tuple[bytes, bytes]:
-    """Return the head of a metric and the lines of some points of one of its series."""
+    """Return a metric's OpenMetrics header, and the lines for these samples of one series."""
     from prometheus_client.openmetrics.exposition import generate_latest  # noqa: PLC0415 - slow
 
     from .collector import make_family  # noqa: PLC0415 - slow
@@ -126,10 +125,10 @@ def _rendered(
 
 
 class _Only(Record, frozen=True):
-    """A collector of one family."""
+    """A Prometheus collector that returns a single, fixed metric family."""
 
     family: Family
 
     def collect(self) -> Iterator[Family]:
-        """Yield it."""
+        """Yield the metric family."""
         yield self.family

@@ -1,4 +1,4 @@
-"""Figures accumulated over runs: one state file for each cluster, shared by all who run drills."""
+"""Accumulate metrics over runs, in one state file per cluster that concurrent runs can share."""
 
 from __future__ import annotations
 
@@ -36,23 +36,23 @@ __all__ = ["MetricsState", "add_run", "state_path"]
 
 
 REMEMBERED = 2000
-"""Runs whose names are kept, so that none is counted twice; older ones are taken for counted."""
+"""The number of run names kept to prevent double counting. Older runs are treated as counted."""
 _LOCK_TIMEOUT = 10.0
 _RETRY_EVERY = 0.02
 
 
 def state_path(project: Path, cluster: str) -> Path:
-    """Return where the figures of a cluster are kept: one file below the project's folder."""
+    """Return the path of a cluster's metrics state file in the project directory."""
     return file_of_cluster(
         project / "metrics" / f"{file_name(cluster)}.json", cluster, cluster_kept
     )
 
 
 class MetricsState:
-    """The figures of a cluster over all its runs, in a file.
+    """A cluster's metrics, accumulated over all its runs and stored in a file.
 
-    The file is replaced in one step, under a lock beside it: a reader finds all of a run or
-    nothing, also when the writer is killed. ``lock_timeout`` is how long to wait for the lock.
+    The file is replaced atomically under a lock, so a reader sees either all of a run or none of
+    it, even if the writer is killed. ``lock_timeout`` is the time in seconds to wait for the lock.
     """
 
     def __init__(
@@ -64,18 +64,18 @@ class MetricsState:
         self._seen: tuple[tuple[int, int, int], Kept] | None = None
 
     def figures(self) -> Figures:
-        """Return all figures; a source for a collector, which reads the file when it changed.
+        """Return the accumulated metrics. The file is read again only if it has changed.
 
-        Raises `UsageError` when the file is damaged or none of ours.
+        Raises `UsageError` if the file is damaged or is not a metrics state file.
         """
         figures = self._read().figures()
         figures.add(Figures.of([Sample("raftfleet_build", (__version__,), 1)]))
         return figures
 
     def begin(self, described: ClusterDescribed, drill: str) -> Figures | None:
-        """Add the missing counters of a drill at 0; return all figures, None without a change.
+        """Initialize a drill's missing counters to 0. Return all metrics, or None if none changed.
 
-        Raises what `absorb` does.
+        Raises the same errors as `absorb`.
         """
         cluster, nodes = cluster_name(described), tuple(node.name for node in described.nodes)
         with self._locked():
@@ -90,10 +90,10 @@ class MetricsState:
             return self.figures()
 
     def absorb(self, judgement: Judgement, journal: Journal) -> Figures:
-        """Count a run, unless it was counted before, and return all figures.
+        """Add a run's metrics, unless the run was already counted, and return all metrics.
 
-        Raises `UsageError` when the file is damaged, of another cluster or held by another process,
-        and `JournalError` when it cannot be written; the file is not changed then.
+        Raises `UsageError` if the file is damaged, belongs to another cluster or stays locked, and
+        `JournalError` if it cannot be written. The file is unchanged in these cases.
         """
         described = journal.of(ClusterDescribed)
         if not described or not judgement.run:
@@ -179,13 +179,13 @@ def _try_lock(held: int) -> bool:
 
 
 def _sweep(path: Path) -> None:
-    """Remove what writers that were killed left: nobody else writes while we hold the lock."""
+    """Remove temporary files of killed writers. This is safe because the caller holds the lock."""
     for part in path.parent.glob(f".{path.name}-*"):
         part.unlink(missing_ok=True)
 
 
 def _is_older_than_remembered(run: str, runs: tuple[str, ...]) -> bool:
-    """Whether a run is older than the oldest whose name is kept: names begin with their time."""
+    """Return whether a run predates all remembered runs. Run names start with a timestamp."""
     return len(runs) >= REMEMBERED and run < runs[0]
 
 
@@ -193,14 +193,14 @@ _STAMPS = (
     "raftfleet_run_last_start_timestamp_seconds",
     "raftfleet_drill_last_start_timestamp_seconds",
 )
-"""Metrics by which two runs of a cluster, or of a drill, are ordered."""
+"""The metrics that determine which of two runs of a cluster or drill is newer."""
 
 
 def add_run(before: Figures, run: Figures, nodes: Iterable[str]) -> Figures:
-    """Return all figures: counters add up, figures of the latest run are replaced.
+    """Merge a run into the accumulated metrics: add its counters and replace the gauges.
 
-    A run that is older than what is there (one that is exported late) counts and replaces nothing.
-    ``nodes`` are all that the cluster has now: the series of others are removed.
+    A run that is exported after a newer run adds to counters and histograms, but replaces no
+    gauges. ``nodes`` are the cluster's current nodes. The series of other nodes are removed.
     """
     reported = [(name, labels) for name, series in run.values.items() for labels in series]
     scopes = {scope(METRICS[name], labels) for name, labels in reported}
@@ -219,14 +219,14 @@ def add_run(before: Figures, run: Figures, nodes: Iterable[str]) -> Figures:
 
 
 def scope(metric: Metric, labels: Labels) -> Labels:
-    """Return what a series is about: a drill of a cluster, or the cluster."""
+    """Return the labels that identify a series' scope: (cluster, drill), or only (cluster,)."""
     return labels[: 2 if "drill" in metric.labels else 1]
 
 
 def _values_to_add(
     name: str, run: Figures, before: Figures, newer: set[Labels]
 ) -> dict[Labels, float]:
-    """Return the part of a run's metric to add: all of a counter, of others only what is newer."""
+    """Return a run's values to merge for one metric: all counter values, but only newer gauges."""
     metric, series = METRICS[name], run.values[name]
     if metric.kind is Kind.COUNTER:
         return dict(series)

@@ -1,7 +1,7 @@
-"""The state file: figures that have accumulated, as JSON, and what is refused when it is read.
+"""The JSON format of the metrics state file, and its validation.
 
-A counter that falls back to 0 looks like a restart to Prometheus, and weeks of observations are
-lost. So a file that cannot be understood is never replaced: a person has to look at it.
+A file that cannot be parsed is never overwritten, and the user has to inspect it. Overwriting it
+would reset the counters to 0 and lose weeks of observations.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ VERSION = 1
 
 
 class Value(msgspec.Struct, frozen=True):
-    """A counter, a gauge or an info."""
+    """The stored value of one counter, gauge or info series."""
 
     metric: str
     labels: tuple[str, ...]
@@ -38,7 +38,7 @@ class Value(msgspec.Struct, frozen=True):
 
 
 class Buckets(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A histogram: counts by upper bound, not cumulative; an exemplar is (run, value, time)."""
+    """A stored histogram. Counts are by upper bound, and an exemplar is (run, value, time)."""
 
     metric: str
     labels: tuple[str, ...]
@@ -48,7 +48,7 @@ class Buckets(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Kept(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """What a state file holds: of one cluster, the runs that were counted, and the figures."""
+    """The content of a state file: the cluster, the runs already counted, and the metric values."""
 
     format: str = FORMAT
     version: int = VERSION
@@ -59,7 +59,7 @@ class Kept(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
     histograms: tuple[Buckets, ...] = ()
 
     def figures(self) -> Figures:
-        """Return the figures of the metrics that still exist."""
+        """Return the stored values, without metrics that this version does not define."""
         figures = Figures()
         for row in self.values:
             if row.metric in METRICS:
@@ -93,7 +93,7 @@ def encode(
 
 
 def cluster_kept(path: Path) -> str | None:
-    """Return whose figures a file holds, None for a file that cannot be read."""
+    """Return the name of the cluster that a state file belongs to, or None if it is unreadable."""
     try:
         return msgspec.json.decode(read_text(path, str(path)), type=_Head).cluster or None
     except (UsageError, msgspec.MsgspecError):
@@ -101,9 +101,9 @@ def cluster_kept(path: Path) -> str | None:
 
 
 def load(path: Path) -> Kept:
-    """Return what a state file holds.
+    """Read and validate a state file.
 
-    Raises `UsageError` for one that is not ours, is damaged or cannot be read.
+    Raises `UsageError` if the file is unreadable, is damaged or is not a metrics state file.
     """
     try:
         content = read_text(path, str(path))
@@ -137,12 +137,12 @@ def _unusable(path: Path, why: str) -> UsageError:
 
 
 def _check(kept: Kept) -> None:
-    """Raise ValueError for impossible figures."""
+    """Raise `ValueError` if a stored value contradicts the definition of its metric."""
     rows: tuple[Value | Buckets, ...] = (*kept.values, *kept.histograms)
     for row in rows:
         metric = METRICS.get(row.metric)
         if metric is None:
-            continue  # a newer raftfleet may have dropped it
+            continue  # the metric may have been removed since the file was written
         if len(row.labels) != len(metric.labels):
             raise ValueError(f"{row.metric} has {len(row.labels)} labels")
         if isinstance(row, Buckets) != (metric.kind is Kind.HISTOGRAM):

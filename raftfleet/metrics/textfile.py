@@ -18,10 +18,10 @@ _CLUSTER = re.compile(r'[{,]cluster="((?:[^"\\]|\\.)*)"')
 
 
 def write_figures(figures: Figures, path: Path, *, head: str = "") -> Path:
-    """Write figures in one step; a reader finds all of it or nothing.
+    """Atomically write metrics in the Prometheus text format. Raise `JournalError` on failure.
 
-    It may be read by everybody: a collector runs as another user. ``head`` is a comment before
-    them. Raises `JournalError` when it cannot be written.
+    The file is world-readable, because node_exporter runs as another user. ``head`` is a comment
+    that is written before the metrics.
     """
     from prometheus_client import generate_latest  # noqa: PLC0415 - slow
 
@@ -34,11 +34,12 @@ def write_figures(figures: Figures, path: Path, *, head: str = "") -> Path:
 def write_shared(
     figures: Figures, directory: Path, cluster: str, counted_in: Path | None = None
 ) -> Path:
-    """Write a cluster's figures into the directory that node_exporter reads.
+    """Write a cluster's metrics into node_exporter's textfile directory.
 
-    Every cluster has a file of its own there, so what has no label of the cluster is left out:
-    node_exporter refuses a series that two files hold. ``counted_in`` is the state file behind
-    them. Raises `UsageError` when another one, of a cluster of the same name, is written there too.
+    Each cluster has its own file. Metrics without a `cluster` label are omitted, because
+    node_exporter rejects a series that occurs in two files. ``counted_in`` is the state file that
+    the metrics come from. Raises `UsageError` if the textfile was written from another state
+    file, which means that two clusters have the same name.
     """
     values = {name: series for name, series in figures.values.items() if name != "raftfleet_build"}
     path = file_of_cluster(directory / f"raftfleet-{file_name(cluster)}.prom", cluster, _cluster_in)
@@ -70,7 +71,7 @@ def _text(path: Path) -> str:
 
 
 def _is_there(path: str) -> bool:
-    """Whether a project still counts there; one that was moved away does not."""
+    """Return whether a state file still exists. If that cannot be checked, assume that it does."""
     try:
         return Path(path).exists()
     except OSError:

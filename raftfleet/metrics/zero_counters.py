@@ -1,9 +1,8 @@
-"""Counters before their first event: at 0, so that the first one shows as an increase.
+"""Initialize counters to 0, so that Prometheus sees their first event as an increase.
 
-Prometheus's `increase()` and `rate()` ignore the value with which a series first appears: a first
-forced exit would raise no alert. So every counter of a drill exists from the start of the drill,
-with every value that its labels may take. Histograms, of 80 series each, begin with what they
-measure.
+`increase()` and `rate()` ignore the first value of a series, so a first forced exit would not
+raise an alert. Every counter of a drill therefore exists from the start of the drill, for all
+possible label values. Histograms have 80 series each, and appear only with their first observation.
 """
 
 from __future__ import annotations
@@ -27,13 +26,13 @@ if TYPE_CHECKING:
 __all__ = ["zeros"]
 
 _LIVED = {*ISOLATING, LOST, PROCESS_KILL}
-"""Faults that a process survives: no rejoin follows them."""
+"""The faults that a process survives, and that are therefore not followed by a rejoin."""
 _POLLS = ("polls", "missed_polls")
 _STATUSES = ("ok", "changed", "failed", "skipped", "unreachable", "ignored", "rescued")
 
 
 def zeros(cluster: str, groups: Iterable[str], drills: Iterable[str]) -> Figures:
-    """Return every counter of a cluster with these Raft groups, and of its drills, at 0."""
+    """Return all counters for a cluster and the given Raft groups and drills, with the value 0."""
     groups = tuple(groups)
     found = Figures.of(_of_runs(cluster))
     for drill in drills:

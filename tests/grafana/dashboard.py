@@ -1,6 +1,6 @@
-"""The dashboard, made by code.
+"""Generate the Grafana dashboard.
 
-python -m tests.grafana.dashboard writes config/grafana/dashboards/raftfleet.json anew.
+`python -m tests.grafana.dashboard` rewrites config/grafana/dashboards/raftfleet.json.
 """
 
 from __future__ import annotations
@@ -96,7 +96,7 @@ def _drills() -> Iterator[Builder[model.Panel]]:
 
 
 def _ago(metric: str, by: str) -> str:
-    """An instant as Grafana takes it, in milliseconds."""
+    """Return a query for a timestamp metric in milliseconds, as Grafana expects."""
     return f"1000 * {last(metric, by, DRILL)}"
 
 
@@ -282,7 +282,7 @@ def _live() -> Iterator[Builder[model.Panel]]:
 
 
 def _annotations() -> Iterator[tuple[build.AnnotationQuery, str]]:
-    """Every annotation with the text of its marks."""
+    """Yield each annotation query with the template of its text."""
     term = last("raftfleet_raft_term", "cluster, group", RAFT)
     before = f"max by (cluster, group) (raftfleet_raft_term{{{RAFT}}} offset $__interval)"
     down = f'{CLUSTER},standing=~"stopping|down"'
@@ -338,7 +338,7 @@ def _variables() -> Iterator[Builder[model.VariableModel]]:
 
 
 def dashboard() -> dict[str, Any]:
-    """The dashboard as Grafana reads it."""
+    """Return the dashboard's JSON model."""
     made = build.Dashboard("raftfleet").uid("raftfleet").tags(["raftfleet"]).readonly()
     made = made.description("Failovers, exits and outages in drills, and the cluster under drill.")
     made = made.time("now-7d", "now").refresh("1m").timezone("browser")
@@ -363,13 +363,13 @@ def dashboard() -> dict[str, Any]:
     for place, panel in enumerate(told["panels"], 1):
         panel["id"] = place
     for annotation in told["annotations"]["list"]:
-        if "expr" in annotation:  # the library does not know what more Prometheus's have
+        if "expr" in annotation:  # the SDK has no builder for this Prometheus field
             annotation["textFormat"] = texts[annotation["name"]]
     return told
 
 
 def rendered() -> str:
-    """The file's text."""
+    """Return the content of the dashboard file."""
     return JSONEncoder(sort_keys=True, indent=2).encode(dashboard()) + "\n"
 
 

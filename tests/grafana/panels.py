@@ -1,4 +1,4 @@
-"""The sorts of panels that the dashboard is made of."""
+"""Builders for the panel types that the dashboard uses."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ if TYPE_CHECKING:
 
 SOURCE = model.DataSourceRef(type_val="prometheus", uid="${datasource}")
 Targets: TypeAlias = "dict[str, str]"
-"""Queries by what their series are called in the legend."""
+"""PromQL queries, keyed by their legend format."""
 
 
 def target(
     expression: str, legend: str, place: int, shape: PromQueryFormat = PromQueryFormat.TIME_SERIES
 ) -> prometheus.Dataquery:
-    """A query; of a table only its latest values."""
+    """Return a range query, or an instant query for the table format."""
     query = prometheus.Dataquery().expr(expression).legend_format(legend)
     query = query.ref_id(chr(ord("A") + place)).datasource(SOURCE).format(shape)
     return query.instant() if shape is PromQueryFormat.TABLE else query.range()
@@ -55,7 +55,7 @@ def lines(
     dashed: str = "",
     stacked: bool = False,
 ) -> Builder[model.Panel]:
-    """Lines over time; those whose names match ``dashed`` are limits."""
+    """Return a time series panel. Series whose names match ``dashed`` are drawn dashed."""
     panel: timeseries.Panel = _equipped(timeseries.Panel(), title, text, targets, size)
     legend = common.VizLegendOptions().display_mode(style.LegendDisplayMode.LIST)
     legend = legend.placement(style.LegendPlacement.BOTTOM).show_legend(True)
@@ -74,7 +74,7 @@ def lines(
 def states(
     title: str, text: str, targets: Targets, names: dict[str, str], size: tuple[int, int] = (12, 8)
 ) -> Builder[model.Panel]:
-    """What held when: ``names`` are the states, from 1 on, with their colours."""
+    """Return a state timeline panel. ``names`` maps the states, numbered from 1, to colours."""
     panel: statetimeline.Panel = _equipped(statetimeline.Panel(), title, text, targets, size)
     panel = panel.mappings([_mapping(names)]).merge_values(True).row_height(0.8)
     return panel.show_value(style.VisibilityMode.NEVER).fill_opacity(80)
@@ -89,7 +89,7 @@ def numbers(
     size: tuple[int, int] = (8, 4),
     colours: dict[str, str] | None = None,
 ) -> Builder[model.Panel]:
-    """The latest values, large."""
+    """Return a stat panel that shows the latest values."""
     panel: stat.Panel = _equipped(stat.Panel(), title, text, targets, size)
     panel = panel.unit(unit).reduce_options(common.ReduceDataOptions().calcs(["lastNotNull"]))
     panel = panel.graph_mode(style.BigValueGraphMode.NONE)
@@ -101,7 +101,7 @@ def numbers(
 
 
 def heat(title: str, text: str, expression: str, size: tuple[int, int]) -> Builder[model.Panel]:
-    """A histogram over time; exemplars lead to runs."""
+    """Return a heatmap of a histogram over time, with exemplars that identify runs."""
     panel: heatmap.Panel = _equipped(heatmap.Panel(), title, text, {}, size)
     query = target(expression, "{{le}}", 0, PromQueryFormat.HEATMAP).exemplar(True)
     colours = heatmap.HeatmapColorOptions().mode(HeatmapColorMode.SCHEME).scheme("Oranges")
@@ -116,9 +116,10 @@ def rows(
     named: dict[str, dict[str, str]],
     size: tuple[int, int] = (24, 7),
 ) -> Builder[model.Panel]:
-    """A table: by column its query and its unit; by column or label the colours of values.
+    """Return a table panel.
 
-    A query without a unit is there for its labels.
+    ``columns`` maps each column to its query and unit. A query without a unit contributes only
+    its labels. ``named`` maps a column or label to the colours of its values.
     """
     panel: table.Panel = _equipped(table.Panel(), title, text, {}, size)
     renamed, hidden = {}, {"Time": True}
@@ -146,7 +147,7 @@ def rows(
 def parts(
     title: str, text: str, expression: str, row: str, column: tuple[str, tuple[str, ...]]
 ) -> Builder[model.Panel]:
-    """Bars made of parts: a bar for every value of ``row``, the parts in their order."""
+    """Return a stacked bar chart with one bar per value of the label ``row``."""
     label, order = column
     panel: barchart.Panel = _equipped(barchart.Panel(), title, text, {}, (12, 9))
     panel = panel.with_target(target(expression, "", 0, PromQueryFormat.TABLE))
@@ -173,5 +174,5 @@ def _mapping(names: dict[str, str]) -> model.ValueMap:
 
 
 def row(title: str) -> build.Row:
-    """The title of the panels below it."""
+    """Return a dashboard row, which is the heading of the panels that follow it."""
     return build.Row(title)
