@@ -1,5 +1,5 @@
-# What Prometheus scrapes of raftfleet, however it exports its metrics; a target that does not exist is
-# shown as down and does no harm. Everything is on loopback; change the addresses to yours.
+# One scrape job for each way in which raftfleet can export metrics. A target that you do not use is
+# shown as down, which is harmless. All addresses are on loopback: replace them with your own.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -14,7 +14,7 @@ scrape_configs:
     static_configs:
       - targets: ["127.0.0.1:9100"]
 
-  # A run while it lasts: drill --metrics-port 17401.
+  # Live metrics of a run in progress: drill --metrics-port 17401.
   - job_name: raftfleet-run
     scrape_interval: 1s
     static_configs:
@@ -26,13 +26,13 @@ scrape_configs:
     static_configs:
       - targets: ["127.0.0.1:17400"]
 
-  # drill --push-gateway http://127.0.0.1:9091. The labels that were pushed are the ones that count.
+  # drill --push-gateway http://127.0.0.1:9091. honor_labels keeps the pushed labels.
   - job_name: pushgateway
     honor_labels: true
     static_configs:
       - targets: ["127.0.0.1:9091"]
 
-  # One look at each cluster of the inventory, by the name of its group: serve.
+  # On-demand probes through `raftfleet serve`. Each target is the inventory group of a cluster.
   # - job_name: raftfleet-probe
   #   metrics_path: /probe
   #   static_configs:

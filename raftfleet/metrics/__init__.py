@@ -9,15 +9,15 @@ from __future__ import annotations
 
 from .figures import Figures, Histogram, Sample
 from .live import Live
-from .names import LABELS, LADDER, LONG_LADDER, METRICS, TABLE, Kind, Metric
+from .names import BUCKETS, LABELS, LONG_BUCKETS, METRICS, TABLE, Kind, Metric
 from .run_samples import run_figures
 from .state import MetricsState, state_path
 from .textfile import write_figures
 
 __all__ = [
+    "BUCKETS",
     "LABELS",
-    "LADDER",
-    "LONG_LADDER",
+    "LONG_BUCKETS",
     "METRICS",
     "TABLE",
     "Figures",

@@ -46,18 +46,18 @@ def marks(judgement: Judgement, journal: Journal) -> tuple[Annotation, ...]:
         return ()
     # Use a single clock offset for the whole run, as the backfilled metrics do.
     offset = events[0].wall - events[0].t
-    found = [*_drills(judgement), *_broken(events), *_elections(judgement, events)]
+    annotations = [*_drills(judgement), *_faults(events), *_elections(judgement, events)]
     described = journal.of(ClusterDescribed)
     cluster = cluster_name(described[-1]) if described else ""
     common = ("raftfleet", *((cluster,) if cluster else ()))
     return tuple(
         Annotation(
-            one.begin + offset,
-            one.text,
-            (*common, *one.tags, judgement.run),
-            one.end + offset if one.end is not None else None,
+            annotation.begin + offset,
+            annotation.text,
+            (*common, *annotation.tags, judgement.run),
+            annotation.end + offset if annotation.end is not None else None,
         )
-        for one in sorted(found, key=lambda one: one.begin)
+        for annotation in sorted(annotations, key=lambda annotation: annotation.begin)
     )
 
 
@@ -67,7 +67,7 @@ def _drills(judgement: Judgement) -> Iterator[Annotation]:
         yield Annotation(drill.start, text, ("drill", drill.drill), drill.end)
 
 
-def _broken(events: Sequence[Event]) -> Iterator[Annotation]:
+def _faults(events: Sequence[Event]) -> Iterator[Annotation]:
     """Yield annotations for signals (until the exit), crashes, and faults (until the undo)."""
     signals: dict[str, NodeSignalled] = {}
     faults: dict[str, tuple[FaultIntent, float | None]] = {}
@@ -77,7 +77,7 @@ def _broken(events: Sequence[Event]) -> Iterator[Annotation]:
         elif isinstance(event, NodeExited):
             gone, signalled = event.at.middle, signals.pop(event.node, None)
             if signalled is None:
-                yield Annotation(gone, f"{event.node} exited by itself", ("fault", "exit"))
+                yield Annotation(gone, f"{event.node} exited unexpectedly", ("fault", "exit"))
             else:
                 text = f"{signalled.signal} to {event.node}, until it exited"
                 yield Annotation(signalled.at.middle, text, ("fault", "signal"), gone)
@@ -123,7 +123,7 @@ def _elections(judgement: Judgement, events: Sequence[Event]) -> Iterator[Annota
                 before, vote = votes.get(group), cluster_state.vote(event.node, status.term)
                 votes[group] = max(vote, before or vote)
                 if before is not None and vote > before:
-                    text = f"{group}: {event.node} leads in term {status.term}"
+                    text = f"{group}: {event.node} is leader in term {status.term}"
                     text += _after(measured.get((group, status.term)))
                     yield Annotation((event.since + event.t) / 2, text, ("election", group))
 

@@ -67,7 +67,7 @@ def _pieces(judgement: Judgement, journal: Journal, folder: Path) -> Iterator[by
 
 def _seconds(spool: Spool, journal: Journal, seconds: range, offset: float) -> None:
     """Add samples of the cluster state to the spool, once per second."""
-    said = _LiveSeries(spool)
+    live_series = _LiveSeries(spool)
     cluster_state, progress, position = ClusterState(), DrillProgress(), 0
     events = journal.events
     for second in seconds:
@@ -77,8 +77,8 @@ def _seconds(spool: Spool, journal: Journal, seconds: range, offset: float) -> N
             progress.take(events[position], cluster_state)
             position += 1
         for sample in live_samples(cluster_state, progress, now):
-            said.add(sample.metric, sample.labels, float(sample.value), second)
-    said.end()
+            live_series.add(sample.metric, sample.labels, float(sample.value), second)
+    live_series.end()
 
 
 class _LiveSeries:
@@ -116,7 +116,7 @@ def _results(spool: Spool, judgement: Judgement, journal: Journal, seconds: rang
     """Add each measurement from the time at which it was taken. Counters start at 0."""
     live = {sample.metric for sample in live_samples(ClusterState(), DrillProgress(), 0.0)}
     live |= spool.names
-    reported = [one for one in samples(judgement, journal) if one.metric not in live]
+    reported = [sample for sample in samples(judgement, journal) if sample.metric not in live]
     reported.sort(key=lambda sample: min(sample.at, seconds[-1]) or seconds[-1])
     for sample in reported:
         kind = METRICS[sample.metric].kind

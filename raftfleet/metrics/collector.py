@@ -53,7 +53,10 @@ class Collector:
         for name, metric in METRICS.items():
             points: list[Point] = [
                 *((labels, value, None) for labels, value in figures.values.get(name, {}).items()),
-                *((labels, one, None) for labels, one in figures.histograms.get(name, {}).items()),
+                *(
+                    (labels, data, None)
+                    for labels, data in figures.histograms.get(name, {}).items()
+                ),
             ]
             if points:
                 yield make_family(metric, points)
@@ -76,7 +79,7 @@ def make_family(metric: Metric, points: Iterable[Point]) -> Family:
     family = maker(metric.name, metric.help, labels=metric.labels)
     for labels, value, at in points:
         if isinstance(value, Histogram):
-            raise TypeError(f"{metric.name} is no histogram")
+            raise TypeError(f"{metric.name} is not a histogram")
         family.add_metric(labels, value, timestamp=at)
     return family
 

@@ -78,8 +78,8 @@ def _outcome(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[S
 
 
 def _findings(drill: DrillJudgement, labels: Labels) -> Iterator[Sample]:
-    found = Counter((finding.check, finding.severity) for finding in drill.findings)
-    for (check, severity), count in sorted(found.items()):
+    counts = Counter((finding.check, finding.severity) for finding in drill.findings)
+    for (check, severity), count in sorted(counts.items()):
         if severity in COUNTED:
             series = (*labels, check, str(severity))
             yield Sample("raftfleet_findings", series, count)
@@ -150,29 +150,29 @@ def _known(interval: Interval | None) -> bool:
 
 def _exits(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[Sample]:
     for kind in ExitClass if drill.exits else ():
-        count = sum(one.kind is kind for one in drill.exits)
+        count = sum(exit_.kind is kind for exit_ in drill.exits)
         yield Sample("raftfleet_exits", (*labels, str(kind)), count)
-    for one in drill.exits:
-        if one.latency is not None and one.kind is not ExitClass.NONE:
-            series, seconds = (*labels, str(one.kind)), one.latency.middle
-            at = one.at.hi + offset if one.at else 0.0
+    for exit_ in drill.exits:
+        if exit_.latency is not None and exit_.kind is not ExitClass.NONE:
+            series, seconds = (*labels, str(exit_.kind)), exit_.latency.middle
+            at = exit_.at.hi + offset if exit_.at else 0.0
             yield Sample("raftfleet_exit_latency_seconds", series, seconds, at)
             yield Sample("raftfleet_exit_latency_last_seconds", series, seconds, at)
 
 
 def _rejoins(drill: DrillJudgement, labels: Labels, offset: float) -> Iterator[Sample]:
-    for one in drill.rejoins:
-        series, lasted = (*labels, one.cause), one.lasted
+    for rejoin in drill.rejoins:
+        series, lasted = (*labels, rejoin.cause), rejoin.lasted
         yield Sample("raftfleet_rejoins_censored", series, lasted is None)
-        if lasted is not None and one.caught_up is not None:
-            at = one.caught_up.hi + offset
+        if lasted is not None and rejoin.caught_up is not None:
+            at = rejoin.caught_up.hi + offset
             yield Sample("raftfleet_rejoin_seconds", series, lasted.middle, at)
             yield Sample("raftfleet_rejoin_last_seconds", series, lasted.middle, at)
 
 
 def _logs(journal: Journal, span: Span, labels: Labels) -> Iterator[Sample]:
     last = journal.seqs[span.until - 1]
-    described = [one for one in journal.of(ClusterDescribed) if one.seq <= last]
+    described = [event for event in journal.of(ClusterDescribed) if event.seq <= last]
     rules = {rule.name: str(rule.judge) for rule in described[-1].log_rules} if described else {}
     lines: Counter[tuple[str, str]] = Counter()
     for _, event in journal.notable_between(span.start, span.until):

@@ -41,8 +41,8 @@ class Grafana:
         if not self._token or not self._token.isascii() or not self._token.isprintable():
             raise UsageError(
                 f"--grafana-url needs the token of a service account in {TOKEN}"
-                + (", and what is there is none" if token else ""),
-                hint="Grafana: Administration, Service accounts, role Editor, Add token",
+                + (", but its value is not a valid token" if token else ""),
+                hint="in Grafana, create a service account with the role Editor under Administration > Service accounts, and add a token",
             )
 
     def annotate(self, marks: Iterable[Annotation], run: str) -> str:
@@ -59,27 +59,31 @@ class Grafana:
                 session.auth = (
                     self._sign
                 )  # otherwise credentials in ~/.netrc would replace the token
-                words = {"tags": ["raftfleet", run], "limit": str(_MOST), "type": "annotation"}
-                answer = self._ask(session, "GET", params=words)
-                there = {(one.get("time"), one.get("text")) for one in answer.json()}
+                query = {"tags": ["raftfleet", run], "limit": str(_MOST), "type": "annotation"}
+                response = self._request(session, "GET", params=query)
+                existing = {(item.get("time"), item.get("text")) for item in response.json()}
                 for body in bodies:
-                    if (body["time"], body["text"]) not in there:
-                        self._ask(session, "POST", json=body)
+                    if (body["time"], body["text"]) not in existing:
+                        self._request(session, "POST", json=body)
                         sent += 1
         except (requests.RequestException, ValueError, AttributeError, TypeError) as error:
             raise UsageError(
-                f"Grafana at {self.url} took {sent} of {len(bodies)} annotations: {_error_text(error)}",
-                hint="the run is not affected; send them later: raftfleet export RUN --grafana-url URL",
+                f"Grafana at {self.url} accepted only {sent} of {len(bodies)} annotations: {_error_text(error)}",
+                hint="the run is not affected; to retry, run `raftfleet export RUN --grafana-url URL`",
             ) from None
-        return f"{self.url} ({sent} annotations, {len(bodies) - sent} were there)"
+        return f"{self.url} ({sent} annotations sent, {len(bodies) - sent} already existed)"
 
-    def _ask(self, session: requests.Session, method: str, **words: Any) -> requests.Response:
+    def _request(self, session: requests.Session, method: str, **options: Any) -> requests.Response:
         url = f"{self.url}/api/annotations"
-        answer = session.request(method, url, timeout=self._timeout, allow_redirects=False, **words)
-        answer.raise_for_status()
-        if answer.is_redirect:
-            raise ValueError(f"it redirects to {answer.headers['Location']}; name that address")
-        return answer
+        response = session.request(
+            method, url, timeout=self._timeout, allow_redirects=False, **options
+        )
+        response.raise_for_status()
+        if response.is_redirect:
+            raise ValueError(
+                f"the server redirects to {response.headers['Location']}; use that URL instead"
+            )
+        return response
 
     def _sign(self, request: requests.PreparedRequest) -> requests.PreparedRequest:
         request.headers["Authorization"] = f"Bearer {self._token}"
@@ -103,12 +107,12 @@ def _address(url: str) -> str:
     if not good or parts.query or parts.fragment:
         shown = url.rpartition("@")[2]
         raise UsageError(
-            f"--grafana-url {shown!r} is no address",
-            hint="http://HOST:PORT, for instance http://127.0.0.1:3000",
+            f"--grafana-url {shown!r} is not a valid HTTP URL",
+            hint="use http://HOST:PORT, for example http://127.0.0.1:3000",
         )
     if "@" in parts.netloc:
         raise UsageError(
-            f"--grafana-url holds a login: {parts.netloc.rpartition('@')[2]} needs a token",
+            f"--grafana-url must not contain credentials: use a token for {parts.netloc.rpartition('@')[2]}",
             hint=f"put the token of a service account into {TOKEN}",
         )
     return urlunsplit((parts.scheme, parts.netloc, parts.path.rstrip("/"), "", ""))
@@ -116,11 +120,11 @@ def _address(url: str) -> str:
 
 def _error_text(error: Exception) -> str:
     """Describe an error in one printable line. The response can come from any kind of server."""
-    said, response = str(error), getattr(error, "response", None)
+    text, response = str(error), getattr(error, "response", None)
     if response is not None:
         try:
             why = response.json()["message"]
         except (ValueError, KeyError, TypeError):
             why = response.reason
-        said = f"HTTP {response.status_code} {why}"
-    return "".join(one if one.isprintable() else " " for one in said)[:300]
+        text = f"HTTP {response.status_code} {why}"
+    return "".join(char if char.isprintable() else " " for char in text)[:300]

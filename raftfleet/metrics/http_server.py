@@ -44,7 +44,7 @@ class MetricsServer:
         except OSError as error:
             raise UsageError(
                 f"cannot serve metrics on 127.0.0.1:{port}: {error.strerror}",
-                hint="choose another port, or 0 for any that is free",
+                hint="choose another port, or use port 0 to select a free port",
             ) from None
         self._thread = threading.Thread(target=self._server.serve_forever, daemon=True)
 

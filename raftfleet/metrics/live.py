@@ -67,9 +67,9 @@ class Live:
         self._recorder = recorder
         self._clock = clock
         self._progress = DrillProgress()
-        recorder.subscribe(self._heard)
+        recorder.subscribe(self._on_event)
 
-    def _heard(self, event: Event) -> None:
+    def _on_event(self, event: Event) -> None:
         self._progress.take(event, self._recorder.cluster_state)
 
     def figures(self) -> Figures:
@@ -131,8 +131,8 @@ def _node(
         ratio = (polls - misses) / polls if polls else 0.0
         yield Sample("raftfleet_observer_coverage_ratio", labels, ratio)
     if current in {ProcessState.ALIVE, ProcessState.STOPPING}:
-        for group, sight in node.groups.items():
-            yield from _view(sight.status, (cluster, group, name))
+        for group, observation in node.groups.items():
+            yield from _view(observation.status, (cluster, group, name))
 
 
 def _view(status: GroupStatus, labels: tuple[str, str, str]) -> Iterator[Sample]:
@@ -145,7 +145,7 @@ def _view(status: GroupStatus, labels: tuple[str, str, str]) -> Iterator[Sample]
             yield Sample(name, labels, value)
     if status.role is not None:
         leaderless = status.role in _WITHOUT_LEADER
-        for role in (one for one in Role if (one in _WITHOUT_LEADER) is leaderless):
+        for role in (kind for kind in Role if (kind in _WITHOUT_LEADER) is leaderless):
             yield Sample("raftfleet_raft_role", (*labels, str(role)), role is status.role)
     if status.voters is not None:
         voters = {name for part in status.voters for name in part}

@@ -12,14 +12,14 @@ from functools import cache
 
 from raftfleet.record import Record
 
-__all__ = ["LABELS", "LADDER", "LONG_LADDER", "METRICS", "TABLE", "Kind", "Metric"]
+__all__ = ["BUCKETS", "LABELS", "LONG_BUCKETS", "METRICS", "TABLE", "Kind", "Metric"]
 
 
 _START = 0.05
 _RATIO = 1.1
 
 
-LADDER = tuple(_START * _RATIO**step for step in range(80))
+BUCKETS = tuple(_START * _RATIO**step for step in range(80))
 """The histograms' bucket bounds: 0.05 to 93.1 seconds, each 10% above the previous bound.
 
 Quantiles have the same relative error at 35 s as at 0.2 s. Prometheus's default buckets end at
@@ -28,7 +28,7 @@ quantiles estimated from these buckets were within 2.5% of the exact value. The 
 3.5%.
 """
 
-LONG_LADDER = tuple(_START * _RATIO**step for step in range(130))
+LONG_BUCKETS = tuple(_START * _RATIO**step for step in range(130))
 """Bucket bounds that continue up to three hours, for the durations of whole drills."""
 
 
@@ -50,15 +50,15 @@ _SUFFIXES = {
 
 
 @cache
-def _rounded(ladder: tuple[float, ...]) -> tuple[float, ...]:
-    return tuple(float(f"{bound:.4g}") for bound in ladder)
+def _rounded(buckets: tuple[float, ...]) -> tuple[float, ...]:
+    return tuple(float(f"{bound:.4g}") for bound in buckets)
 
 
 class Metric(Record, frozen=True):
     """The definition of a metric. ``name`` omits the suffix of its type, such as `_total`.
 
     A gauge describes the latest run of its drill. It is removed if the drill runs again and
-    produces no value for it, unless it is marked ``kept``. ``ladder`` holds the bucket bounds of
+    produces no value for it, unless it is marked ``kept``. ``buckets`` holds the bucket bounds of
     a histogram.
     """
 
@@ -67,15 +67,15 @@ class Metric(Record, frozen=True):
     labels: tuple[str, ...]
     help: str
     kept: bool = False
-    ladder: tuple[float, ...] = LADDER
+    buckets: tuple[float, ...] = BUCKETS
 
     @property
     def bounds(self) -> tuple[float, ...]:
         """The bucket bounds, rounded to four significant digits."""
-        return _rounded(self.ladder)
+        return _rounded(self.buckets)
 
     @property
-    def fleeting(self) -> bool:
+    def expires(self) -> bool:
         """Whether the metric's series are removed when a newer run has no value for them."""
         return self.kind in {Kind.GAUGE, Kind.INFO} and not self.kept
 
@@ -86,29 +86,29 @@ class Metric(Record, frozen=True):
 
 
 LABELS = {
-    "cluster": "what the cluster is called: `raft_cluster` in the inventory, else its group there",
+    "cluster": "the cluster's name: `raft_cluster` in the inventory, or else its inventory group",
     "drill": "the id of the drill",
     "group": "a Raft group",
     "node": "a node, by its name in the inventory; only on gauges",
-    "cause": "stop, kill, crash, or the kind of fault (pause, partition...); of a rejoin also gone, start",
+    "cause": "stop, kill, crash, or the kind of fault (pause, partition...); for a rejoin also gone or start",
     "class": "the class of an exit: graceful, slow, forced, killed, crashed, none, unknown",
     "result": "of a write: ok, refused, unknown, skipped; of a run: the name of its exit code, or cut_short",
     "verdict": "of a drill: pass, fail, inconclusive; of log lines: benign, note, problem, unknown",
-    "check": "the check that found something",
+    "check": "the check that reported a finding",
     "severity": "violation, gap or warning",
     "status": "of a task on a host: ok, changed, failed, skipped, unreachable, ignored, rescued",
     "phase": "of a failover: exit, detection, election, agreement, write; of a drill: steady, broken, healed",
-    "kind": "of evidence (what `evidence:` may name), of members (voter, learner), of faults",
+    "kind": "of evidence (a key of a drill's `evidence:`), of members (voter, learner), of faults",
     "level": "error, warn, info, debug, trace, other",
     "role": "leader, follower, candidate, learner, stopped",
     "standing": "alive, stopping, down, unknown",
-    "run_id": "the name of a run folder; only in raftfleet_run_info and in exemplars",
+    "run_id": "the name of a run directory; only in raftfleet_run_info and in exemplars",
     "version": "the version of raftfleet",
-    "system": "the product under drill",
-    "build": "its build, where that is known; `simulator` if any node is simulated",
-    "reason": "why something could not be done, one of a few words",
+    "system": "the product under test",
+    "build": "the product's build, if known; `simulator` if any node is simulated",
+    "reason": "the reason for a failure or a skipped run, from a fixed set of values",
     "schedule": "a schedule of `raftfleet serve`, by its name",
-    "page": "a page of `raftfleet serve`, `other` for those it has not",
+    "page": "a page of `raftfleet serve`, or `other` for unknown paths",
     "code": "an HTTP status",
 }
 """The meaning of each label."""
@@ -126,193 +126,224 @@ C, G, H, I = Kind.COUNTER, Kind.GAUGE, Kind.HISTOGRAM, Kind.INFO  # noqa: E741 -
 TABLE: dict[str, tuple[Metric, ...]] = {
     "Runs": (
         Metric("raftfleet_build", I, ("version",),
-               help="The raftfleet that made these figures."),
+               help="The version of raftfleet that produced these metrics."),
         Metric("raftfleet_run", I, (*_CLUSTER, "run_id", "version"),
-               help="The latest run that these figures contain."),
+               help="The latest run that is included in these metrics."),
         Metric("raftfleet_cluster", I, (*_CLUSTER, "system", "build"),
-               help="The cluster that is drilled."),
+               help="The product and build of the cluster under test."),
         Metric("raftfleet_cluster_simulated", G, _CLUSTER,
                help="1 if any node runs a simulator instead of the real product, else 0."),
         Metric("raftfleet_runs", C, (*_CLUSTER, "result"),
-               help="Runs, by result."),
+               help="Number of runs, by result."),
         Metric("raftfleet_run_last_duration_seconds", G, _CLUSTER,
-               help="Wall time of the latest run."),
+               help="Wall-clock duration of the latest run."),
         Metric("raftfleet_run_last_overhead_seconds", G, _CLUSTER,
-               help="Wall time of the latest run minus its waits for the cluster."),
+               help="Duration of the latest run, excluding time spent waiting for the cluster."),
         Metric("raftfleet_run_last_start_timestamp_seconds", G, _CLUSTER, kept=True,
-               help="When the latest run began (Unix time)."),
+               help="Unix time at which the latest run started."),
         Metric("raftfleet_run_last_completion_timestamp_seconds", G, _CLUSTER, kept=True,
-               help="When a run last ended, whatever its result (Unix time)."),
+               help="Unix time at which a run last ended, regardless of its result."),
         Metric("raftfleet_task_results", C, (*_CLUSTER, "status"),
-               help="Results of tasks on hosts."),
+               help="Number of playbook task results, counted per host, by status."),
         Metric("raftfleet_node_left_down", G, _NODE,
-               help="1 for a node that a drill stopped and left down though it should run, else 0."),
+               help="1 if a drill stopped the node and left it down although it should be "
+                    "running, else 0."),
     ),
     "Drills": (
         Metric("raftfleet_drills", C, (*_DRILL, "verdict"),
-               help="Drills, by verdict."),
+               help="Number of drills, by verdict."),
         Metric("raftfleet_drill_verdict", G, (*_DRILL, "verdict"),
-               help="1 for the drill's latest verdict, 0 for the others."),
-        Metric("raftfleet_drill_duration_seconds", H, _DRILL, ladder=LONG_LADDER,
-               help="How long drills took."),
+               help="1 for the drill's latest verdict, 0 for the other verdicts."),
+        Metric("raftfleet_drill_duration_seconds", H, _DRILL, buckets=LONG_BUCKETS,
+               help="Duration of drills."),
         Metric("raftfleet_drill_last_duration_seconds", G, _DRILL,
-               help="How long the drill took last."),
+               help="Duration of the drill's latest run."),
         Metric("raftfleet_drill_last_start_timestamp_seconds", G, _DRILL, kept=True,
-               help="When the drill last began (Unix time)."),
+               help="Unix time at which the drill last started."),
         Metric("raftfleet_drill_last_completion_timestamp_seconds", G, _DRILL, kept=True,
-               help="When the drill last ran to its end, whatever its verdict (Unix time)."),
+               help="Unix time at which the drill last ran to completion, regardless of its "
+                    "verdict."),
         Metric("raftfleet_drill_last_success_timestamp_seconds", G, _DRILL, kept=True,
-               help="When the drill last passed (Unix time)."),
+               help="Unix time at which the drill last passed."),
         Metric("raftfleet_drill_findings", G, (*_DRILL, "check", "severity"),
-               help="What checks found in the drill last: violations, gaps in evidence, warnings."),
+               help="Number of findings in the drill's latest run: violations, missing evidence "
+                    "(gap) and warnings."),
         Metric("raftfleet_findings", C, (*_DRILL, "check", "severity"),
-               help="What checks found: violations, gaps in evidence, warnings."),
+               help="Number of findings in all runs: violations, missing evidence (gap) and "
+                    "warnings."),
         Metric("raftfleet_drill_evidence", G, (*_DRILL, "kind"),
-               help="What the drill's last verdict rests on: how many of each kind there were."),
+               help="Number of events of each kind, such as stops or acknowledged writes, in the "
+                    "drill's latest run."),
         Metric("raftfleet_drill_evidence_needed", G, (*_DRILL, "kind"),
-               help="How many of each kind the drill asks for; fewer leave it inconclusive."),
+               help="Minimum number of events of each kind that the drill requires. With fewer it "
+                    "is inconclusive."),
         Metric("raftfleet_evidence", C, (*_DRILL, "kind"),
-               help="What happened in drills: stops, failovers, acknowledged writes, polls..."),
+               help="Number of events in all runs of the drill, by kind, such as stops, failovers "
+                    "or acknowledged writes."),
         Metric("raftfleet_drill_watched_ratio", G, _DRILL,
-               help="The part of the drill in which somebody watched the nodes, the last time it ran."),
+               help="Fraction of the drill's latest run during which the nodes were observed."),
         Metric("raftfleet_drill_active", G, _DRILL,
-               help="1 while the drill runs, else 0."),
+               help="1 while the drill is running, else 0."),
         Metric("raftfleet_drill_phase", G, (*_DRILL, "phase"),
-               help="1 for where the drill is: steady (nothing broken yet), broken, healed; else 0."),
+               help="1 for the drill's current phase, else 0: steady (before the first fault), "
+                    "broken (a fault is active) or healed (all faults are undone)."),
     ),
     "Failovers": (
         Metric("raftfleet_failover_seconds", H, _FAILOVER,
-               help="From the exit of a group's leader to the election of the next; censored and "
-                    "unobserved ones left out."),
+               help="Time from the loss of a Raft group's leader to the election of the next "
+                    "leader. Excludes failovers that did not complete or were not observed."),
         Metric("raftfleet_failover_last_seconds", G, _FAILOVER,
-               help="The latest failover of a group (middle of its interval)."),
+               help="Duration of the Raft group's latest failover (midpoint of the measured "
+                    "range)."),
         Metric("raftfleet_failover_agreed_seconds", H, _FAILOVER,
-               help="From the exit of a group's leader until a majority of the live voters named the "
-                    "next."),
+               help="Time from the loss of a Raft group's leader until a majority of the live "
+                    "voters reported the new leader."),
         Metric("raftfleet_failover_agreed_last_seconds", G, _FAILOVER,
-               help="The latest time until a majority of the live voters named a group's next leader."),
+               help="Time until a majority of the live voters reported the new leader, in the "
+                    "latest failover."),
         Metric("raftfleet_failover_predicted_min_seconds", G, _FAILOVER,
-               help="The shortest failover that the system's timing promises for the latest one's "
-                    "elections."),
+               help="Lower bound of the latest failover's expected duration, from the cluster's "
+                    "configuration and the number of elections."),
         Metric("raftfleet_failover_predicted_max_seconds", G, _FAILOVER,
-               help="The longest failover that the system's timing promises for the latest one's "
-                    "elections."),
+               help="Upper bound of the latest failover's expected duration, from the cluster's "
+                    "configuration and the number of elections."),
         Metric("raftfleet_failover_budget_seconds", G, _DRILL,
-               help="How long the drill allows a failover to take, where it says so."),
+               help="The drill's limit for the duration of a failover, if it has one."),
         Metric("raftfleet_failover_phase_last_seconds", G, (*_FAILOVER, "phase"),
-               help="The parts of the latest failover: exit (signal to exit), detection (to a higher "
-                    "term), election (to a leader), agreement (to a majority that names it), write (to "
-                    "the first write acknowledged after)."),
+               help="Duration of each phase of the latest failover: exit (signal to process "
+                    "exit), detection (until a higher term), election (until a new leader), "
+                    "agreement (until a majority reports it), write (until the first acknowledged "
+                    "write)."),
         Metric("raftfleet_failovers_censored", C, _FAILOVER,
-               help="Failovers that nobody had completed when watching ended."),
+               help="Number of failovers in which no leader had been elected when observation "
+                    "ended."),
         Metric("raftfleet_failovers_not_exercised", C, _FAILOVER,
-               help="Failovers that did not take place: the old leader was back first, or no quorum was "
-                    "left."),
+               help="Number of leader losses without a failover, because the old leader came back "
+                    "first or there was no quorum."),
         Metric("raftfleet_failovers_split", C, _FAILOVER,
-               help="Failovers that took more than one election."),
+               help="Number of failovers that needed more than one election."),
         Metric("raftfleet_failovers_unobserved", C, _DRILL,
-               help="Failovers that fell into an observation gap. Their durations are not exported."),
+               help="Number of failovers that overlap an observation gap. Their durations are not "
+                    "exported."),
     ),
     "Outages": (
         Metric("raftfleet_outage_seconds", H, _DRILL,
-               help="From the last acknowledged write to the next one, through any node; censored "
-                    "and unobserved ones left out."),
+               help="Duration of write outages, in which no node acknowledged a write. Excludes "
+                    "outages that did not end or were not fully observed."),
         Metric("raftfleet_outage_last_seconds", G, _DRILL,
-               help="The latest outage of the drill."),
+               help="Duration of the drill's latest write outage."),
         Metric("raftfleet_outage_longest_seconds", G, _DRILL,
-               help="The longest outage of the drill's latest run, including observation gaps; 0 if "
-                    "there was none."),
+               help="Longest write outage in the drill's latest run, including observation gaps. "
+                    "0 if there was no outage."),
         Metric("raftfleet_outage_longest_min_seconds", G, _DRILL,
-               help="The lower bound of the longest outage. It is smaller only if there were "
-                    "observation gaps."),
+               help="Lower bound of the longest write outage. It is below "
+                    "raftfleet_outage_longest_seconds only if there were observation gaps."),
         Metric("raftfleet_outage_counted_min_seconds", G, _DRILL,
-               help="The lower bound of the longest outage without the time in which the drill left no "
-                    "quorum. Compare this with the budget."),
+               help="Lower bound of the longest write outage, excluding time in which the drill "
+                    "itself had broken the quorum. Compare it with "
+                    "raftfleet_outage_budget_seconds."),
         Metric("raftfleet_outage_budget_seconds", G, _DRILL,
-               help="How long the drill allows writes to stand still, where it says so."),
+               help="The drill's limit for the duration of a write outage, if it has one."),
         Metric("raftfleet_outages_censored", C, _DRILL,
-               help="Outages that had not ended when the writers stopped."),
+               help="Number of write outages that had not ended when the workload stopped."),
         Metric("raftfleet_outages_unobserved", C, _DRILL,
-               help="Outages and possible outages that overlap an observation gap."),
+               help="Number of confirmed or possible write outages that overlap an observation "
+                    "gap."),
         Metric("raftfleet_writes", C, (*_DRILL, "result"),
-               help="Writes, by result: ok, refused, unknown, skipped (could not be sent)."),
+               help="Number of writes, by result: ok, refused, unknown, or skipped (could not be "
+                    "sent)."),
     ),
     "Nodes": (
         Metric("raftfleet_exit_latency_seconds", H, _EXIT,
-               help="From the signal to the exit of a node's process, by class of exit."),
+               help="Time from the signal to the exit of a node's process, by exit class."),
         Metric("raftfleet_exit_latency_last_seconds", G, _EXIT,
-               help="The latest exit latency by class of exit (middle of its interval)."),
+               help="Time from the signal to the latest process exit, by exit class (midpoint of "
+                    "the measured range)."),
         Metric("raftfleet_exits", C, _EXIT,
-               help="Exits, and signals that no exit followed."),
+               help="Number of process exits, by class. The class none counts processes that did "
+                    "not exit after a signal."),
         Metric("raftfleet_exit_bound_seconds", G, _CLUSTER,
-               help="How long a graceful exit may take."),
+               help="Maximum duration of a shutdown that counts as graceful."),
         Metric("raftfleet_rejoin_seconds", H, (*_DRILL, "cause"),
-               help="From the start of a node until it was ready and had caught up."),
+               help="Time from the start of a node until it was ready and had caught up."),
         Metric("raftfleet_rejoin_last_seconds", G, (*_DRILL, "cause"),
-               help="The latest rejoin (middle of its interval)."),
+               help="Time until the most recently started node was ready and had caught up "
+                    "(midpoint of the measured range)."),
         Metric("raftfleet_rejoins_censored", C, (*_DRILL, "cause"),
-               help="Nodes that had not caught up when they were stopped again or watching ended."),
+               help="Number of times that a node had not caught up when it was stopped again or "
+                    "observation ended."),
         Metric("raftfleet_log_lines", C, (*_DRILL, "level", "verdict"),
-               help="Lines of the nodes' logs, by level and by what their rule says of them."),
+               help="Number of lines in the nodes' logs, by level and by the verdict of the "
+                    "matching log rule."),
     ),
     "Live": (
         Metric("raftfleet_raft_role", G, (*_RAFT, "role"),
-               help="1 for the role the node says it has in the group, 0 for the others."),
+               help="1 for the role that the node reports in the Raft group, 0 for the other "
+                    "roles."),
         Metric("raftfleet_raft_term", G, _RAFT,
-               help="The group's term as the node sees it."),
+               help="The Raft group's current term, as reported by the node."),
         Metric("raftfleet_raft_last_log_index", G, _RAFT,
-               help="The last index of the node's log."),
+               help="Index of the last entry in the node's log."),
         Metric("raftfleet_raft_last_applied_index", G, _RAFT,
-               help="The last index the node has applied."),
+               help="Index of the last log entry that the node has applied."),
         Metric("raftfleet_raft_members", G, (*_RAFT, "kind"),
-               help="How many voters and learners the node counts in the group."),
+               help="Number of voters and learners in the Raft group, as reported by the node."),
         Metric("raftfleet_raft_leader_info", G, _RAFT,
-               help="1 for the leader of the group: it says so, and a majority of the live voters names it."),
+               help="1 for the node that reports itself as leader and that a majority of the live "
+                    "voters reports as leader."),
         Metric("raftfleet_raft_has_leader", G, (*_CLUSTER, "group"),
-               help="Whether the group has a leader that a majority of the live voters names; without leaders, whether a node takes writes."),
+               help="1 if a majority of the live voters reports the same leader, else 0. For "
+                    "leaderless products, 1 if any node accepts writes."),
         Metric("raftfleet_node_standing", G, (*_NODE, "standing"),
-               help="1 for how the node is doing, 0 for the others."),
+               help="1 for the node's current process state (alive, stopping, down or unknown), 0 "
+                    "for the other states."),
         Metric("raftfleet_observer_coverage_ratio", G, _NODE,
-               help="The part of the last second's polls that the node answered."),
+               help="Fraction of the status polls in the last second to which the node responded."),
         Metric("raftfleet_observer_silence_seconds", G, _NODE,
-               help="Seconds since the node last answered."),
+               help="Time since the node's last status response."),
         Metric("raftfleet_faults_active", G, (*_CLUSTER, "kind"),
-               help="Faults that are meant to hold and are not undone, by kind."),
+               help="Number of injected faults that have not been undone yet, by kind."),
     ),
     "Serve": (
         Metric("raftfleet_serve_start_timestamp_seconds", G, (),
-               help="When this `raftfleet serve` began (Unix time)."),
+               help="Unix time at which this `raftfleet serve` process started."),
         Metric("raftfleet_serve_state_readable", G, (),
-               help="1 when the figures of past drills could be read at this scrape, else 0."),
+               help="1 if the stored metrics of past drills could be read during this scrape, "
+                    "else 0."),
         Metric("raftfleet_config_last_reload_successful", G, (),
-               help="1 when its files were sound when last read (at the start, on SIGHUP), else 0."),
+               help="1 if the configuration was valid when it was last loaded (at startup or on "
+                    "SIGHUP), else 0."),
         Metric("raftfleet_config_last_reload_success_timestamp_seconds", G, (),
-               help="When its files were last read and found sound (Unix time)."),
+               help="Unix time at which the configuration was last loaded successfully."),
         Metric("raftfleet_serve_requests", C, ("page", "code"),
-               help="Requests that were answered."),
+               help="Number of HTTP requests served, by page and status code."),
         Metric("raftfleet_serve_connections", G, (),
-               help="Connections of clients right now, this scrape's included."),
+               help="Number of open client connections, including this scrape."),
         Metric("raftfleet_serve_connections_refused", C, ("reason",),
-               help="Connections that ended without an answer: crowded (made room for others), slow"
-                    " (their time was over), broken."),
+               help="Number of connections closed without a response, by reason: crowded (too "
+                    "many connections), slow (timeout) or broken."),
         Metric("raftfleet_cluster_steady", G, _CLUSTER,
-               help="1 while every node is up and all agree in every group, else 0."),
+               help="1 while all nodes are up and agree on the state of every Raft group, else 0."),
         Metric("raftfleet_observer_age_seconds", G, _CLUSTER,
-               help="Seconds since the observer last took note of anything; its tick is a second."),
+               help="Time since the cluster observer last recorded an event. It normally records "
+                    "one every second."),
         Metric("raftfleet_host_reachable", G, _NODE,
-               help="1 when the node's host could be asked last time, else 0."),
+               help="1 if the latest check of the node's host succeeded, else 0."),
         Metric("raftfleet_host_trouble", G, (*_NODE, "reason"),
-               help="1 for why the node's host cannot be asked: unreachable, authentication, host_key,"
-                    " certificate, forwarding, failed (it answers, and not as it should)."),
+               help="1 for the reason why the node's host cannot be queried: unreachable, "
+                    "authentication, host_key, certificate, forwarding, or failed (unexpected "
+                    "response)."),
         Metric("raftfleet_schedule_active", G, ("schedule",),
-               help="1 while the schedule's drills run, else 0."),
+               help="1 while the schedule's drills are running, else 0."),
         Metric("raftfleet_schedule_next_timestamp_seconds", G, ("schedule",),
-               help="When the schedule is due next (Unix time)."),
+               help="Unix time at which the schedule is next due."),
         Metric("raftfleet_schedule_runs", C, ("schedule", "result"),
-               help="Runs that a schedule began: pass, fail, inconclusive, interrupted, error."),
+               help="Number of runs that the schedule started, by result: pass, fail, "
+                    "inconclusive, interrupted or error."),
         Metric("raftfleet_schedule_skips", C, ("schedule", "reason"),
-               help="Times that a schedule was due and not begun: unsteady (cluster), locked (by another"
-                    " controller), unreachable (host), late, overlap (with another schedule)."),
+               help="Number of scheduled runs that were skipped, by reason: unsteady (cluster not "
+                    "healthy), locked (by another controller), unreachable (host), late, or "
+                    "overlap (with another schedule)."),
     ),
 }
 """All metrics, grouped by topic."""

@@ -37,8 +37,8 @@ class Pushgateway:
             parts = urlsplit("")
         if parts.scheme not in {"http", "https"} or not host or parts.query or parts.fragment:
             raise UsageError(
-                f"the Pushgateway {_shown(url)!r} is no address",
-                hint="http://HOST:PORT, for instance http://127.0.0.1:9091",
+                f"the Pushgateway {_shown(url)!r} is not a valid HTTP URL",
+                hint="use http://HOST:PORT, for example http://127.0.0.1:9091",
             )
         address = f"[{host}]" if ":" in host else host
         address += f":{port}" if port is not None else ""
@@ -74,8 +74,8 @@ class Pushgateway:
             )
         except (OSError, HTTPException) as error:
             raise UsageError(
-                f"the Pushgateway {self.url} did not take it: {error}",
-                hint="the run is not affected; push it later: raftfleet export RUN --push-gateway URL",
+                f"the request to the Pushgateway {self.url} failed: {error}",
+                hint="the run is not affected; to retry, run `raftfleet export RUN --push-gateway URL`",
             ) from None
         return f"{self.url} (job {_JOB}, cluster {cluster})"
 

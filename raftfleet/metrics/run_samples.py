@@ -64,14 +64,14 @@ def samples(judgement: Judgement, journal: Journal) -> Iterator[Sample]:
     described = journal.of(ClusterDescribed)[-1:]
     cluster = cluster_of(journal)
     yield from _run(judgement, journal, cluster)
-    for one in described:
-        yield from cluster_samples(one)
-        yield Sample("raftfleet_exit_bound_seconds", (cluster,), one.exit_bound)
+    for description in described:
+        yield from cluster_samples(description)
+        yield Sample("raftfleet_exit_bound_seconds", (cluster,), description.exit_bound)
         yield from _left_down(journal, cluster)
     newest = {drill.drill: drill for drill in judgement.drills}
     for drill, span in zip(judgement.drills, journal.spans, strict=True):
         for sample in drill_samples(drill, journal, span, (cluster, drill.drill)):
-            if drill is newest[drill.drill] or not METRICS[sample.metric].fleeting:
+            if drill is newest[drill.drill] or not METRICS[sample.metric].expires:
                 yield replace(sample, at=sample.at or drill.ended_at)
 
 

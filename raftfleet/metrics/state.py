@@ -18,7 +18,7 @@ from .cluster_files import file_name, file_of_cluster
 from .figures import Figures, Sample
 from .names import METRICS, Kind
 from .run_samples import cluster_name, cluster_of, run_figures
-from .state_file import Kept, cluster_kept, encode, load
+from .state_file import StateFile, encode, load, stored_cluster
 from .zero_counters import zeros
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ _RETRY_EVERY = 0.02
 def state_path(project: Path, cluster: str) -> Path:
     """Return the path of a cluster's metrics state file in the project directory."""
     return file_of_cluster(
-        project / "metrics" / f"{file_name(cluster)}.json", cluster, cluster_kept
+        project / "metrics" / f"{file_name(cluster)}.json", cluster, stored_cluster
     )
 
 
@@ -61,7 +61,7 @@ class MetricsState:
         self.path = path
         self._lock_timeout = lock_timeout
         self._clock = clock or SystemClock()
-        self._seen: tuple[tuple[int, int, int], Kept] | None = None
+        self._seen: tuple[tuple[int, int, int], StateFile] | None = None
 
     def figures(self) -> Figures:
         """Return the accumulated metrics. The file is read again only if it has changed.
@@ -97,7 +97,7 @@ class MetricsState:
         """
         described = journal.of(ClusterDescribed)
         if not described or not judgement.run:
-            raise UsageError("a run without a name or without a cluster cannot be counted")
+            raise UsageError("cannot add this run to the metrics: it has no name or no cluster")
         cluster, nodes = cluster_of(journal), tuple(node.name for node in described[-1].nodes)
         with self._locked():
             kept = self._read()
@@ -108,7 +108,9 @@ class MetricsState:
                 run = run_figures(judgement, journal)
                 run.values.pop("raftfleet_build", None)
                 run.add(
-                    zeros(cluster, described[-1].groups, {one.drill for one in judgement.drills})
+                    zeros(
+                        cluster, described[-1].groups, {drill.drill for drill in judgement.drills}
+                    )
                 )
                 runs = tuple(sorted({*kept.runs, judgement.run})[-REMEMBERED:])
                 self._write(add_run(kept.figures(), run, nodes), cluster, nodes, runs)
@@ -120,26 +122,26 @@ class MetricsState:
         content = encode(figures, cluster=cluster, nodes=nodes, runs=runs)
         write_file(self.path, content, mode=0o644, durable=True)
 
-    def _read(self) -> Kept:
+    def _read(self) -> StateFile:
         try:
-            found = self.path.stat()
-            mark = (found.st_mtime_ns, found.st_ino, found.st_size)
+            stat = self.path.stat()
+            mark = (stat.st_mtime_ns, stat.st_ino, stat.st_size)
             if self._seen is None or self._seen[0] != mark:
                 self._seen = (mark, load(self.path))
         except FileNotFoundError:
-            return Kept()
+            return StateFile()
         except OSError as error:
             raise UsageError(f"cannot read {self.path}: {error.strerror}") from None
         return self._seen[1]
 
-    def _check(self, kept: Kept, cluster: str, nodes: tuple[str, ...]) -> None:
+    def _check(self, kept: StateFile, cluster: str, nodes: tuple[str, ...]) -> None:
         if not kept.nodes:
             return
         if kept.cluster != cluster or not set(kept.nodes) & set(nodes):
             raise UsageError(
-                f"{self.path} is of another cluster: {kept.cluster} with the nodes"
-                f" {', '.join(kept.nodes)}; this run's is {cluster} with {', '.join(nodes)}",
-                hint="give each cluster a name of its own: raft_cluster: NAME in its inventory",
+                f"{self.path} belongs to another cluster: {kept.cluster} with the nodes"
+                f" {', '.join(kept.nodes)}. This run used {cluster} with {', '.join(nodes)}",
+                hint="give each cluster a unique name by setting `raft_cluster: NAME` in its inventory",
             )
 
     @contextmanager
@@ -162,9 +164,9 @@ class MetricsState:
         while not _try_lock(held):
             if deadline.passed:
                 raise UsageError(
-                    f"{self.path} is being written by another process for {self._lock_timeout:g} s",
-                    hint="its lock is gone when that process is; this run can be counted later: "
-                    "raftfleet export RUN",
+                    f"{self.path} is still locked by another process after {self._lock_timeout:g} s",
+                    hint="the lock is released when that process exits; "
+                    "then add this run with `raftfleet export RUN`",
                 )
             with condition:
                 self._clock.wait(condition, _RETRY_EVERY)
@@ -204,13 +206,17 @@ def add_run(before: Figures, run: Figures, nodes: Iterable[str]) -> Figures:
     """
     reported = [(name, labels) for name, series in run.values.items() for labels in series]
     scopes = {scope(METRICS[name], labels) for name, labels in reported}
-    newer = {one for one in scopes if _stamp(run, one) >= _stamp(before, one)}
+    newer = {
+        series_scope
+        for series_scope in scopes
+        if _stamp(run, series_scope) >= _stamp(before, series_scope)
+    }
     after = Figures()
     after.add(before)
     for name, series in after.values.items():
         metric = METRICS[name]
         for labels in [*series]:
-            old = metric.fleeting and scope(metric, labels) in newer
+            old = metric.expires and scope(metric, labels) in newer
             if old or not _present(metric, labels, nodes):
                 del series[labels]
     after.add(Figures({name: _values_to_add(name, run, before, newer) for name in run.values}))
@@ -236,8 +242,8 @@ def _values_to_add(
     return {labels: value for labels, value in series.items() if scope(metric, labels) in newer}
 
 
-def _stamp(figures: Figures, one: Labels) -> float:
-    return max(figures.value(name, *one) or 0.0 for name in _STAMPS)
+def _stamp(figures: Figures, series_scope: Labels) -> float:
+    return max(figures.value(name, *series_scope) or 0.0 for name in _STAMPS)
 
 
 def _present(metric: Metric, labels: Labels, nodes: Iterable[str]) -> bool:

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from .names import Metric
 
-__all__ = ["FORMAT", "VERSION", "Kept", "cluster_kept", "encode", "load"]
+__all__ = ["FORMAT", "VERSION", "StateFile", "encode", "load", "stored_cluster"]
 
 FORMAT = "raftfleet metrics state"
 VERSION = 1
@@ -47,7 +47,7 @@ class Buckets(msgspec.Struct, frozen=True, omit_defaults=True):
     exemplars: dict[str, tuple[str, float, float]] = {}
 
 
-class Kept(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class StateFile(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The content of a state file: the cluster, the runs already counted, and the metric values."""
 
     format: str = FORMAT
@@ -64,9 +64,11 @@ class Kept(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
         for row in self.values:
             if row.metric in METRICS:
                 figures.values.setdefault(row.metric, {})[row.labels] = row.value
-        for one in self.histograms:
-            if one.metric in METRICS:
-                figures.histograms.setdefault(one.metric, {})[one.labels] = _histogram(one)
+        for buckets in self.histograms:
+            if buckets.metric in METRICS:
+                figures.histograms.setdefault(buckets.metric, {})[buckets.labels] = _histogram(
+                    buckets
+                )
         return figures
 
 
@@ -82,7 +84,7 @@ def encode(
     figures: Figures, *, cluster: str, nodes: tuple[str, ...], runs: tuple[str, ...]
 ) -> bytes:
     """Return the content of a state file."""
-    kept = Kept(
+    kept = StateFile(
         cluster=cluster,
         nodes=nodes,
         runs=runs,
@@ -92,7 +94,7 @@ def encode(
     return msgspec.json.format(msgspec.json.encode(kept), indent=1) + b"\n"
 
 
-def cluster_kept(path: Path) -> str | None:
+def stored_cluster(path: Path) -> str | None:
     """Return the name of the cluster that a state file belongs to, or None if it is unreadable."""
     try:
         return msgspec.json.decode(read_text(path, str(path)), type=_Head).cluster or None
@@ -100,7 +102,7 @@ def cluster_kept(path: Path) -> str | None:
         return None
 
 
-def load(path: Path) -> Kept:
+def load(path: Path) -> StateFile:
     """Read and validate a state file.
 
     Raises `UsageError` if the file is unreadable, is damaged or is not a metrics state file.
@@ -116,13 +118,14 @@ def load(path: Path) -> Kept:
     except msgspec.MsgspecError as error:
         raise _unusable(path, f"is damaged: {error}") from None
     if head.format != FORMAT:
-        raise _unusable(path, "is not a state of raftfleet's metrics")
+        raise _unusable(path, "is not a raftfleet metrics state file")
     if head.version != VERSION:
         raise _unusable(
-            path, f"is of format version {head.version}; this raftfleet knows {VERSION}"
+            path,
+            f"has format version {head.version}, but this raftfleet supports only version {VERSION}",
         )
     try:
-        kept = msgspec.json.decode(content, type=Kept)
+        kept = msgspec.json.decode(content, type=StateFile)
         _check(kept)
     except (msgspec.MsgspecError, ValueError) as error:
         raise _unusable(path, f"is damaged: {error}") from None
@@ -132,11 +135,11 @@ def load(path: Path) -> Kept:
 def _unusable(path: Path, why: str) -> UsageError:
     return UsageError(
         f"{path} {why}",
-        hint="it was left as it is; to start counting from zero, move the file away",
+        hint="the file was not changed; to restart all counters from zero, move it away",
     )
 
 
-def _check(kept: Kept) -> None:
+def _check(kept: StateFile) -> None:
     """Raise `ValueError` if a stored value contradicts the definition of its metric."""
     rows: tuple[Value | Buckets, ...] = (*kept.values, *kept.histograms)
     for row in rows:
@@ -146,7 +149,7 @@ def _check(kept: Kept) -> None:
         if len(row.labels) != len(metric.labels):
             raise ValueError(f"{row.metric} has {len(row.labels)} labels")
         if isinstance(row, Buckets) != (metric.kind is Kind.HISTOGRAM):
-            raise ValueError(f"{row.metric} is no {metric.kind}")
+            raise ValueError(f"{row.metric} is not stored as a {metric.kind}")
         if isinstance(row, Buckets):
             _check_buckets(row, metric)
         elif not math.isfinite(row.value) or (metric.kind is Kind.COUNTER and row.value < 0):
@@ -159,7 +162,7 @@ def _check_buckets(row: Buckets, metric: Metric) -> None:
     if unknown:
         raise ValueError(f"{row.metric} has no bucket {min(unknown)}")
     if any(count < 0 for count in row.counts.values()) or not math.isfinite(row.total):
-        raise ValueError(f"{row.metric} counts what cannot be")
+        raise ValueError(f"{row.metric} has a negative count or an invalid sum")
 
 
 def _values(figures: Figures) -> Iterator[Value]:
@@ -170,13 +173,13 @@ def _values(figures: Figures) -> Iterator[Value]:
 
 def _buckets(figures: Figures) -> Iterator[Buckets]:
     for name, series in sorted(figures.histograms.items()):
-        for labels, one in sorted(series.items()):
-            counts = {_name(bound): count for bound, count in sorted(one.counts.items())}
+        for labels, histogram in sorted(series.items()):
+            counts = {_name(bound): count for bound, count in sorted(histogram.counts.items())}
             exemplars = {
                 _name(bound): (exemplar.run_id, exemplar.value, exemplar.at)
-                for bound, exemplar in sorted(one.exemplars.items())
+                for bound, exemplar in sorted(histogram.exemplars.items())
             }
-            yield Buckets(name, labels, one.total, counts, exemplars)
+            yield Buckets(name, labels, histogram.total, counts, exemplars)
 
 
 def _histogram(row: Buckets) -> Histogram:

@@ -46,20 +46,22 @@ def write_shared(
     state = "" if counted_in is None else str(counted_in.resolve())
     before = _text(path).partition("\n")[0]
     other = before.removeprefix(_COUNTED_IN) if before.startswith(_COUNTED_IN) else ""
-    if state and other not in {"", state} and _is_there(other):
+    if state and other not in {"", state} and _exists(other):
         raise UsageError(
-            f"{path} is of another cluster that is called {cluster} as well: {other} counts it",
-            hint="give each cluster a name of its own: raft_cluster: NAME in its inventory;"
-            f" where that one is no more, remove {path}",
+            f"{path} belongs to another cluster that is also named {cluster}, whose state file is {other}",
+            hint="give each cluster a unique name by setting `raft_cluster: NAME` in its inventory;"
+            f" if the other cluster no longer exists, remove {path}",
         )
     head = f"{_COUNTED_IN}{state}\n" if state else ""
     return write_figures(Figures(values, figures.histograms), path, head=head)
 
 
 def _cluster_in(path: Path) -> str | None:
-    found = _CLUSTER.search(_text(path))
+    match = _CLUSTER.search(_text(path))
     return (
-        re.sub(r"\\(.)", lambda one: "\n" if one[1] == "n" else one[1], found[1]) if found else None
+        re.sub(r"\\(.)", lambda escape: "\n" if escape[1] == "n" else escape[1], match[1])
+        if match
+        else None
     )
 
 
@@ -70,7 +72,7 @@ def _text(path: Path) -> str:
         return ""
 
 
-def _is_there(path: str) -> bool:
+def _exists(path: str) -> bool:
     """Return whether a state file still exists. If that cannot be checked, assume that it does."""
     try:
         return Path(path).exists()

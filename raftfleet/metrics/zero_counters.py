@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 __all__ = ["zeros"]
 
-_LIVED = {*ISOLATING, LOST, PROCESS_KILL}
+_SURVIVED = {*ISOLATING, LOST, PROCESS_KILL}
 """The faults that a process survives, and that are therefore not followed by a rejoin."""
 _POLLS = ("polls", "missed_polls")
 _STATUSES = ("ok", "changed", "failed", "skipped", "unreachable", "ignored", "rescued")
@@ -34,10 +34,10 @@ _STATUSES = ("ok", "changed", "failed", "skipped", "unreachable", "ignored", "re
 def zeros(cluster: str, groups: Iterable[str], drills: Iterable[str]) -> Figures:
     """Return all counters for a cluster and the given Raft groups and drills, with the value 0."""
     groups = tuple(groups)
-    found = Figures.of(_of_runs(cluster))
+    counters = Figures.of(_of_runs(cluster))
     for drill in drills:
-        found.add(Figures.of(_of_drill((cluster, drill), groups)))
-    return found
+        counters.add(Figures.of(_of_drill((cluster, drill), groups)))
+    return counters
 
 
 def _of_runs(cluster: str) -> Iterator[Sample]:
@@ -57,7 +57,7 @@ def _of_drill(drill: Labels, groups: tuple[str, ...]) -> Iterator[Sample]:
         "raftfleet_failovers_unobserved": [()],
         "raftfleet_writes": [(result,) for result in WRITES],
         "raftfleet_exits": [(str(kind),) for kind in ExitClass],
-        "raftfleet_rejoins_censored": [(c,) for c in (*CAUSES, "start") if c not in _LIVED],
+        "raftfleet_rejoins_censored": [(c,) for c in (*CAUSES, "start") if c not in _SURVIVED],
         "raftfleet_log_lines": [
             (le, v) for le in LEVELS for v in (*map(str, LogVerdict), "unknown")
         ],

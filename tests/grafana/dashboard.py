@@ -41,7 +41,7 @@ def _drills() -> Iterator[Builder[model.Panel]]:
     by = "cluster, drill"
     yield states(
         "Real or simulated nodes",
-        "Measurements of a simulated cluster are not those of the real product. Use the cluster variable to leave it out.",
+        "Measurements of a simulated cluster do not apply to the real product. Use the cluster variable to exclude it.",
         {"{{cluster}}": f"1 + {SIMULATED}"},
         {"real": "green", "simulated": "orange"},
         size=(24, 3),
@@ -57,12 +57,12 @@ def _drills() -> Iterator[Builder[model.Panel]]:
     )
     yield numbers(
         "Last failover",
-        "The slowest of a group's latest failovers, from the exit of its leader to the next.",
+        "Time from the loss of a Raft group's leader to the next election. Shows the slowest of the drills' latest failovers.",
         {"{{group}}": last("raftfleet_failover_last_seconds", "group", FAILOVER)},
     )
     yield numbers(
         "Longest outage of the last run",
-        "From the last acknowledged write to the next.",
+        "The longest time in which no node acknowledged a write.",
         {"{{drill}}": last("raftfleet_outage_longest_seconds", "drill", DRILL)},
     )
     columns = {
@@ -72,25 +72,25 @@ def _drills() -> Iterator[Builder[model.Panel]]:
             "dateTimeFromNow",
         ),
         "last run": (_ago("raftfleet_drill_last_start_timestamp_seconds", by), "dateTimeFromNow"),
-        "took": (last("raftfleet_drill_last_duration_seconds", by, DRILL), "s"),
+        "duration": (last("raftfleet_drill_last_duration_seconds", by, DRILL), "s"),
         "longest outage": (last("raftfleet_outage_longest_seconds", by, DRILL), "s"),
-        "watched": (last("raftfleet_drill_watched_ratio", by, DRILL), "percentunit"),
+        "observed": (last("raftfleet_drill_watched_ratio", by, DRILL), "percentunit"),
     }
-    text = "The last verdict of each drill. One that never passed has no last success."
+    text = "The last verdict of each drill. A drill that has never passed has no last success."
     yield rows("Drills", text, columns, {"verdict": VERDICTS})
     verdicts = state("raftfleet_drill_verdict", "verdict", tuple(VERDICTS), by, DRILL)
     yield states(
         "Verdicts",
-        "A drill's verdict holds until it runs again.",
+        "Each drill's verdict over time. It is shown until the drill runs again.",
         {"{{drill}}": verdicts},
         VERDICTS,
     )
-    found = last("raftfleet_drill_findings", f"{by}, check, severity", DRILL)
+    findings = last("raftfleet_drill_findings", f"{by}, check, severity", DRILL)
     none = f"0 * {last('raftfleet_drill_last_duration_seconds', by, DRILL)}"
     yield lines(
         "Findings",
-        "What checks found when a drill last ran; 0 when they found nothing.",
-        {"{{drill}} {{check}} {{severity}}": f"{found} or on (cluster, drill) {none}"},
+        "The number of findings in each drill's latest run, by check and severity.",
+        {"{{drill}} {{check}} {{severity}}": f"{findings} or on (cluster, drill) {none}"},
         unit="short",
     )
 
@@ -105,30 +105,30 @@ def _failovers() -> Iterator[Builder[model.Panel]]:
     latest = f"raftfleet_failover_last_seconds{{{FAILOVER}}}"
     least = last("raftfleet_failover_predicted_min_seconds", by, FAILOVER)
     most = last("raftfleet_failover_predicted_max_seconds", by, FAILOVER)
-    promised = {"{{group}} {{cause}} promised at most": most}
+    expected = {"{{group}} {{cause}} expected max": most}
     yield lines(
         "Failover by group",
-        "The latest failover of every drill, beside the least and the most that the system's timing promises.",
+        "The latest failover of every drill, and the range expected from the cluster's configuration.",
         {
             "{{group}} {{cause}} {{drill}}": last(
                 "raftfleet_failover_last_seconds", f"{by}, drill", FAILOVER
             ),
-            **promised,
-            "{{group}} {{cause}} promised at least": least,
+            **expected,
+            "{{group}} {{cause}} expected min": least,
         },
-        dashed=".*promised.*",
+        dashed=".*expected.*",
         size=(12, 9),
     )
     yield lines(
         "Failover quantiles",
-        "Over all drills within the window. Causes are never mixed. Censored failovers are in no quantile: look at their count.",
+        "Quantiles over all drills within the window, separately for each cause. Failovers that never completed (censored) are excluded, so check their count too.",
         {
             "{{group}} {{cause}} p50": quantile(0.5, buckets, by),
             "{{group}} {{cause}} p95": quantile(0.95, buckets, by),
             "{{group}} {{cause}} max": f"max by ({by}) (max_over_time({latest}[$window]))",
-            **promised,
+            **expected,
         },
-        dashed=".*promised.*",
+        dashed=".*expected.*",
         size=(12, 9),
     )
     yield heat(
@@ -140,21 +140,21 @@ def _failovers() -> Iterator[Builder[model.Panel]]:
     phases = last("raftfleet_failover_phase_last_seconds", f"{by}, drill, phase", FAILOVER)
     yield parts(
         "Phases of the latest failovers",
-        "Signal to exit, to a higher term, to a leader, to a majority that names it, to the first write.",
+        "exit: signal to process exit. detection: until a higher term. election: until a new leader. agreement: until a majority reports it. write: until the first acknowledged write.",
         f'label_join({phases}, "failover", " ", "drill", "group", "cause")',
         "failover",
         ("phase", PHASES),
     )
     yield lines(
         "Phases over time",
-        "The same over time, of the slowest drill and group for each phase.",
+        "The duration of each failover phase over time, taking the maximum over drills and Raft groups.",
         {"{{phase}}": last("raftfleet_failover_phase_last_seconds", "phase", FAILOVER)},
         stacked=True,
     )
     kinds = {"censored": "censored", "not exercised": "not_exercised", "split votes": "split"}
     yield lines(
-        "Failovers that are in no quantile, and split votes",
-        "Censored: nobody led when watching ended. Not exercised: the old leader was back first, or no quorum was left.",
+        "Unmeasured failovers and split votes",
+        "Censored: no leader had been elected when observation ended. Not exercised: the old leader came back first, or there was no quorum.",
         {
             f"{{{{group}}}} {{{{cause}}}} {name}": f"sum by ({by}) (raftfleet_failovers_{kind}_total{{{FAILOVER}}})"
             for name, kind in kinds.items()
@@ -168,7 +168,7 @@ def _writes() -> Iterator[Builder[model.Panel]]:
     budget = last("raftfleet_outage_budget_seconds", by, DRILL)
     yield lines(
         "Outages",
-        "How long writes stood still, and how long the drill allows it where it says so.",
+        "The time in which no node acknowledged a write, and the drill's limit (budget) if it has one.",
         {
             "{{drill}} longest": last("raftfleet_outage_longest_seconds", by, DRILL),
             "{{drill}} p95": quantile(0.95, buckets, by),
@@ -178,7 +178,7 @@ def _writes() -> Iterator[Builder[model.Panel]]:
     )
     yield lines(
         "Writes within the window",
-        "Skipped ones could not be sent.",
+        "The number of writes by result. Skipped writes could not be sent.",
         {"{{result}}": f"sum by (result) ({within(f'raftfleet_writes_total{{{DRILL}}}')})"},
         unit="short",
     )
@@ -189,7 +189,7 @@ def _nodes() -> Iterator[Builder[model.Panel]]:
     bound = last("raftfleet_exit_bound_seconds", "cluster", CLUSTER)
     yield lines(
         "Exit latency by class",
-        "From the signal to the exit, over all drills within the window, beside how long a graceful exit may take.",
+        "Time from the signal to the process exit, over all drills within the window. The dashed line is the limit for a graceful exit.",
         {
             "{{class}} last": last("raftfleet_exit_latency_last_seconds", by, DRILL),
             "{{class}} p50": quantile(0.5, buckets, by),
@@ -200,14 +200,14 @@ def _nodes() -> Iterator[Builder[model.Panel]]:
     )
     yield lines(
         "Exits within the window",
-        "A forced exit was the watchdog's; none is a signal that no exit followed.",
+        "The number of exits by class. forced: the node's watchdog terminated the process. none: the process did not exit after the signal.",
         {"{{class}}": f"sum by (class) ({within(f'raftfleet_exits_total{{{DRILL}}}')})"},
         unit="short",
     )
     again = f"raftfleet_rejoin_seconds_bucket{{{DRILL}}}"
     yield lines(
         "Rejoin",
-        "From the start of a node until it was ready and had caught up.",
+        "Time from the start of a node until it was ready and had caught up.",
         {
             "{{cause}} last": last("raftfleet_rejoin_last_seconds", "cluster, cause", DRILL),
             "{{cause}} p50": quantile(0.5, again, "cluster, cause"),
@@ -216,7 +216,7 @@ def _nodes() -> Iterator[Builder[model.Panel]]:
     )
     yield lines(
         "Nodes that did not catch up",
-        "They were stopped again before, or watching ended.",
+        "Restarted nodes that had not caught up when they were stopped again or observation ended.",
         {"{{cause}}": f"sum by (cluster, cause) (raftfleet_rejoins_censored_total{{{DRILL}}})"},
         unit="short",
     )
@@ -225,12 +225,17 @@ def _nodes() -> Iterator[Builder[model.Panel]]:
 def _live() -> Iterator[Builder[model.Panel]]:
     by = "cluster, group, node"
     roles = state("raftfleet_raft_role", "role", tuple(ROLES), by, RAFT)
-    yield states("Roles", "What nodes say of themselves.", {"{{group}} {{node}}": roles}, ROLES)
+    yield states(
+        "Roles",
+        "The role that each node reports in each Raft group.",
+        {"{{group}} {{node}}": roles},
+        ROLES,
+    )
     nodes = state("raftfleet_node_standing", "standing", tuple(STANDINGS), "cluster, node", CLUSTER)
     yield states("Nodes", "The state of each node.", {"{{node}}": nodes}, STANDINGS)
     yield lines(
         "Terms",
-        "As nodes see them; a step is an election.",
+        "The term that each node reports. An increase indicates an election.",
         {"{{group}} {{node}}": last("raftfleet_raft_term", by, RAFT)},
         unit="short",
     )
@@ -238,21 +243,21 @@ def _live() -> Iterator[Builder[model.Panel]]:
     applied = last("raftfleet_raft_last_applied_index", by, RAFT)
     yield lines(
         "Index lag",
-        "How far what a node has applied is behind the longest log of the group.",
+        "The number of entries by which a node's applied index is behind the longest log in its Raft group.",
         {"{{group}} {{node}}": f"{ahead} - on (cluster, group) group_right () {applied}"},
         unit="short",
     )
     leads = "1 + min by (cluster, group) (raftfleet_raft_has_leader{" + RAFT + "})"
     yield states(
         "Leaders",
-        "Whether a majority of the live voters names one.",
+        "Whether a majority of the live voters reports the same leader.",
         {"{{group}}": leads},
         {"none": "red", "leader": "green"},
         (12, 6),
     )
     yield lines(
         "Members",
-        "How many voters and learners nodes count: the fewest and the most.",
+        "The minimum and maximum number of voters and learners that the nodes report.",
         {
             f"{{{{group}}}} {{{{kind}}}} {word}": f"{word} by (cluster, group, kind) (raftfleet_raft_members{{{RAFT}}})"
             for word in ("min", "max")
@@ -262,7 +267,7 @@ def _live() -> Iterator[Builder[model.Panel]]:
     )
     yield lines(
         "Observer coverage",
-        "The part of the last second's polls that a node answered.",
+        "The fraction of status polls in the last second to which each node responded.",
         {"{{node}}": last("raftfleet_observer_coverage_ratio", "cluster, node", CLUSTER)},
         unit="percentunit",
         size=(12, 6),
@@ -270,8 +275,8 @@ def _live() -> Iterator[Builder[model.Panel]]:
     faults = f"sum by (cluster, kind) (raftfleet_faults_active{{{CLUSTER}}})"
     none = f"0 * {last('raftfleet_cluster_info', 'cluster', CLUSTER)}"
     yield lines(
-        "Drills and faults right now",
-        "1 while a drill runs; how many faults hold, 0 without any.",
+        "Active drills and faults",
+        "Drills are 1 while they run. Faults show the number of injected faults that have not been undone.",
         {
             "drill {{drill}}": last("raftfleet_drill_active", "cluster, drill", DRILL),
             "faults {{kind}}": f"{faults} or on (cluster) {none}",
@@ -310,21 +315,27 @@ def _annotations() -> Iterator[tuple[build.AnnotationQuery, str]]:
     ):
         query = build.AnnotationQuery().name(name).datasource(SOURCE).enable(True)
         yield query.expr(expression).icon_color(colour), text
-    told = build.AnnotationTarget().limit(1000).match_any(False).tags(["raftfleet"]).type("tags")
-    own = model.DataSourceRef(type_val="grafana", uid="-- Grafana --")
-    query = build.AnnotationQuery().name("Told by runs").datasource(own).enable(True).hide(False)
-    yield query.target(told).icon_color("green"), ""
+    tagged = build.AnnotationTarget().limit(1000).match_any(False).tags(["raftfleet"]).type("tags")
+    grafana = model.DataSourceRef(type_val="grafana", uid="-- Grafana --")
+    query = (
+        build.AnnotationQuery()
+        .name("Sent by raftfleet runs")
+        .datasource(grafana)
+        .enable(True)
+        .hide(False)
+    )
+    yield query.target(tagged).icon_color("green"), ""
 
 
 def _variables() -> Iterator[Builder[model.VariableModel]]:
     yield build.DatasourceVariable("datasource").label("data source").type("prometheus")
-    for name, found in {
+    for name, metric in {
         "cluster": "raftfleet_cluster_info",
         "drill": f"raftfleet_drill_verdict{{{CLUSTER}}}",
         "group": f"raftfleet_failovers_censored_total{{{DRILL}}}",
     }.items():
         asked: dict[str, object] = {
-            "query": f"label_values({found}, {name})",
+            "query": f"label_values({metric}, {name})",
             "refId": "PrometheusVariableQueryEditor-VariableQuery",
         }
         variable = build.QueryVariable(name).label(name).datasource(SOURCE).query(asked)
@@ -340,7 +351,9 @@ def _variables() -> Iterator[Builder[model.VariableModel]]:
 def dashboard() -> dict[str, Any]:
     """Return the dashboard's JSON model."""
     made = build.Dashboard("raftfleet").uid("raftfleet").tags(["raftfleet"]).readonly()
-    made = made.description("Failovers, exits and outages in drills, and the cluster under drill.")
+    made = made.description(
+        "Failovers, exits and outages in drills, and the live state of the cluster under test."
+    )
     made = made.time("now-7d", "now").refresh("1m").timezone("browser")
     made = made.tooltip(model.DashboardCursorSync.CROSSHAIR)
     for variable in _variables():
@@ -359,13 +372,13 @@ def dashboard() -> dict[str, Any]:
         made = made.with_row(row(title))
         for panel in panels:
             made = made.with_panel(panel)
-    told: dict[str, Any] = json.loads(JSONEncoder().encode(made.build()))
-    for place, panel in enumerate(told["panels"], 1):
+    content: dict[str, Any] = json.loads(JSONEncoder().encode(made.build()))
+    for place, panel in enumerate(content["panels"], 1):
         panel["id"] = place
-    for annotation in told["annotations"]["list"]:
+    for annotation in content["annotations"]["list"]:
         if "expr" in annotation:  # the SDK has no builder for this Prometheus field
             annotation["textFormat"] = texts[annotation["name"]]
-    return told
+    return content
 
 
 def rendered() -> str:

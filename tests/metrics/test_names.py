@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from raftfleet.metrics import LABELS, LONG_LADDER, METRICS, TABLE, Kind, Metric
+from raftfleet.metrics import LABELS, LONG_BUCKETS, METRICS, TABLE, Kind, Metric
 
 ALL = list(METRICS.values())
 UNBOUNDED = {"run", "run_id", "host", "item", "task", "path", "version", "build", "message"}
@@ -67,5 +67,5 @@ def test_every_label_is_used() -> None:
 
 
 def test_a_drill_of_two_hours_is_not_lost_in_the_last_bucket() -> None:
-    assert METRICS["raftfleet_drill_duration_seconds"].ladder is LONG_LADDER
-    assert LONG_LADDER[-1] > 7200
+    assert METRICS["raftfleet_drill_duration_seconds"].buckets is LONG_BUCKETS
+    assert LONG_BUCKETS[-1] > 7200

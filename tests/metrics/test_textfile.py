@@ -13,7 +13,7 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from raftfleet.checks import judge
 from raftfleet.journal import events as ev
-from raftfleet.metrics import LADDER, METRICS, run_figures, write_figures
+from raftfleet.metrics import BUCKETS, METRICS, run_figures, write_figures
 from raftfleet.testing.journal import Story
 from tests.metrics.golden import GOLDEN, exposition
 
@@ -143,10 +143,10 @@ def test_a_drill_that_ran_twice_shows_what_it_came_to_last(tmp_path: Path) -> No
 
 
 def test_the_ladder_rises_by_a_tenth_and_reaches_past_90_seconds() -> None:
-    assert LADDER[0] == 0.05
-    assert LADDER[-1] >= 90
-    assert len(LADDER) == 80
-    for lower, upper in itertools.pairwise(LADDER):
+    assert BUCKETS[0] == 0.05
+    assert BUCKETS[-1] >= 90
+    assert len(BUCKETS) == 80
+    for lower, upper in itertools.pairwise(BUCKETS):
         assert upper / lower == pytest.approx(1.1)
 
 
@@ -158,7 +158,7 @@ def test_buckets_are_cumulative_and_end_with_all(tmp_path: Path) -> None:
         if name == "raftfleet_failover_seconds_bucket"
     ]
     buckets.sort()
-    assert len(buckets) == len(LADDER) + 1
+    assert len(buckets) == len(BUCKETS) + 1
     for bound, count in buckets:
         assert count == (1 if bound >= 4.99 else 0)
     assert buckets[-1] == (float("inf"), 1)

@@ -1,4 +1,4 @@
-# The same figure may be exported in several ways (textfile, serve, Pushgateway): `max without` makes them one.
+# The same metric can be exported in several ways (textfile, serve, Pushgateway). `max without` merges the duplicates.
 groups:
   - name: raftfleet-drills
     rules:
@@ -8,15 +8,15 @@ groups:
           severity: critical
         annotations:
           summary: "Drill {{ $labels.drill }} failed on {{ $labels.cluster }}"
-          description: "A check found a violation. `raftfleet analyze latest` says which, raftfleet_drill_findings counts them."
+          description: "A check found a violation. Run `raftfleet analyze latest` for details. The metric raftfleet_drill_findings counts violations by check."
 
       - alert: RaftfleetDrillInconclusive
         expr: max without (instance, job) (raftfleet_drill_verdict{verdict="inconclusive"}) == 1
         labels:
           severity: warning
         annotations:
-          summary: "Drill {{ $labels.drill }} proved nothing on {{ $labels.cluster }}"
-          description: "It ran, but evidence is missing. `raftfleet analyze latest` names it."
+          summary: "Drill {{ $labels.drill }} was inconclusive on {{ $labels.cluster }}"
+          description: "The drill ran, but did not collect enough evidence to pass or fail. Run `raftfleet analyze latest` to see what is missing."
 
       - alert: RaftfleetDrillStale
         expr: |
@@ -30,7 +30,7 @@ groups:
           severity: warning
         annotations:
           summary: "Drill {{ $labels.drill }} has not passed on {{ $labels.cluster }} for {{ $value | humanizeDuration }}"
-          description: "Either it does not run any more, or it does not pass; of one that never passed the time is since its last start."
+          description: "The drill is no longer being run, or it keeps failing. Check its schedule and `raftfleet runs`. If it has never passed, the time is counted from its last start."
 
       - alert: RaftfleetFailoverBudgetBroken
         expr: |
@@ -54,8 +54,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Failover on {{ $labels.cluster }} took {{ $value | humanize }} in drill {{ $labels.drill }}: over its budget ({{ $labels.budget }})"
-          description: "outage: writes stood still longer than the drill allows. timing: longer than the system's own timing promises. watch: nobody led when watching ended (the value counts these)."
+          summary: "Failover on {{ $labels.cluster }} exceeded its {{ $labels.budget }} budget in drill {{ $labels.drill }} (value {{ $value | humanize }})"
+          description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet analyze latest` for details."
 
       - alert: RaftfleetExitForced
         expr: |
@@ -64,8 +64,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A node of {{ $labels.cluster }} did not stop by itself in drill {{ $labels.drill }} ({{ $labels.class }})"
-          description: "forced: its watchdog ended it, or its log lacks the lines of a shutdown. none: it was alive when its grace was over."
+          summary: "A node of {{ $labels.cluster }} did not shut down gracefully in drill {{ $labels.drill }} ({{ $labels.class }})"
+          description: "forced: the node's watchdog terminated the process, or its log shows no orderly shutdown. none: the process was still running after the grace period. Check the node's log in the run directory."
 
       - alert: RaftfleetNodeLeftDown
         expr: max without (instance, job) (raftfleet_node_left_down) == 1
@@ -74,7 +74,7 @@ groups:
           severity: critical
         annotations:
           summary: "A run stopped {{ $labels.node }} of {{ $labels.cluster }} and left it down"
-          description: "`raftfleet heal -i INVENTORY` starts what dead runs left stopped."
+          description: "Run `raftfleet heal -i INVENTORY` to start the nodes that an interrupted run left stopped."
 
   - name: raftfleet-watching
     rules:
@@ -88,8 +88,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "No status of {{ with $labels.node }}{{ . }} of {{ end }}{{ $labels.cluster }}{{ with $labels.drill }} in drill {{ . }}{{ end }}"
-          description: "A node that is not known to be down does not answer, or a drill was watched for less than 95 % of its time: what happened meanwhile is not in evidence."
+          summary: "Observation gap on {{ with $labels.node }}{{ . }} of {{ end }}{{ $labels.cluster }}{{ with $labels.drill }} in drill {{ . }}{{ end }}"
+          description: "A node that is not known to be down gives no status response, or the nodes were observed for less than 95% of a drill. Events in that time may have been missed. Check the node, the network path to it and the load on the controller."
 
       - alert: RaftfleetNoLeader
         expr: max without (instance, job) (raftfleet_raft_has_leader) == 0
@@ -98,4 +98,4 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.group }} of {{ $labels.cluster }} has no leader"
-          description: "No node leads it that a majority of the live voters names."
+          description: "No node is reported as leader of this Raft group by a majority of the live voters. Run `raftfleet status -i INVENTORY` to see the state of each node."

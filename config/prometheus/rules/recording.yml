@@ -1,8 +1,8 @@
-# level:metric:operations. Four weeks, because a drill a day is few samples; by group and cause,
-# because a percentile over a mixture changes with the mixture.
+# Rules are named level:metric:operations. The window is four weeks, because a daily drill yields few
+# samples. Failovers are kept apart by Raft group and cause, because their distributions differ.
 #
-# Counters and histograms are summed over instances: scrape each cluster's by one way only. That does
-# not matter for quantiles and ratios.
+# Counters and histograms are summed over instances, so export each cluster's metrics in only one way.
+# Duplicates would inflate the counts, but not the quantiles and ratios.
 groups:
   - name: raftfleet
     interval: 1m
@@ -13,7 +13,7 @@ groups:
         expr: sum without (instance, job, drill) (increase(raftfleet_failover_seconds_count[28d]))
       - record: cluster_group_cause:raftfleet_failover_seconds:p50_28d
         expr: histogram_quantile(0.5, cluster_group_cause:raftfleet_failover_seconds_bucket:increase28d)
-      # Of fewer than 59 samples the upper limit of a 95th percentile is not known: look at the count.
+      # With fewer than 59 samples, a 95th percentile has no upper confidence bound. Check the count too.
       - record: cluster_group_cause:raftfleet_failover_seconds:p95_28d
         expr: histogram_quantile(0.95, cluster_group_cause:raftfleet_failover_seconds_bucket:increase28d)
       - record: cluster_group_cause:raftfleet_failovers_censored_per_failovers:ratio_increase28d
@@ -44,7 +44,7 @@ groups:
           sum without (instance, job, verdict) (increase(raftfleet_drills_total{verdict="pass"}[28d]))
           / sum without (instance, job, verdict) (increase(raftfleet_drills_total[28d]))
 
-      # How far the slowest node that answers is behind the longest log.
+      # The number of entries by which the slowest responding node is behind the longest log.
       - record: cluster_group:raftfleet_raft_index_lag:max
         expr: |
           max without (instance, job, node) (raftfleet_raft_last_log_index)

@@ -4,7 +4,7 @@ rule_files:
 evaluation_interval: 1m
 
 tests:
-  - name: a failed drill is told at once, by whatever ways it comes, and forgotten when it passes
+  - name: a failed drill fires immediately, once for all export methods, and resolves when it passes
     interval: 1m
     input_series:
       - series: raftfleet_drill_verdict{cluster="raft",drill="a-remove",verdict="fail",job="node",instance="c:9100"}
@@ -23,7 +23,7 @@ tests:
           - exp_labels: {severity: critical, cluster: raft, drill: a-remove, verdict: fail}
             exp_annotations:
               summary: Drill a-remove failed on raft
-              description: A check found a violation. `raftfleet analyze latest` says which, raftfleet_drill_findings counts them.
+              description: A check found a violation. Run `raftfleet analyze latest` for details. The metric raftfleet_drill_findings counts violations by check.
       - alertname: RaftfleetDrillFailed
         eval_time: 3m
         exp_alerts: []
@@ -42,10 +42,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: raft, drill: a-remove, verdict: inconclusive}
             exp_annotations:
-              summary: Drill a-remove proved nothing on raft
-              description: It ran, but evidence is missing. `raftfleet analyze latest` names it.
+              summary: Drill a-remove was inconclusive on raft
+              description: The drill ran, but did not collect enough evidence to pass or fail. Run `raftfleet analyze latest` to see what is missing.
 
-  - name: writes that stand still longer than the drill allows break its budget
+  - name: a write outage above the drill's limit exceeds the budget
     interval: 1m
     input_series:
       - series: raftfleet_outage_longest_seconds{cluster="raft",drill="a-remove"}
@@ -61,10 +61,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, cluster: raft, drill: a-remove, budget: outage}
             exp_annotations:
-              summary: "Failover on raft took 41 in drill a-remove: over its budget (outage)"
-              description: "outage: writes stood still longer than the drill allows. timing: longer than the system's own timing promises. watch: nobody led when watching ended (the value counts these)."
+              summary: "Failover on raft exceeded its outage budget in drill a-remove (value 41)"
+              description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet analyze latest` for details."
 
-  - name: an observation gap or a planned loss of quorum does not
+  - name: an observation gap or a planned loss of quorum does not exceed the budget
     interval: 1m
     input_series:
       - series: raftfleet_outage_longest_seconds{cluster="raft",drill="a-remove"}
@@ -78,7 +78,7 @@ tests:
         eval_time: 0m
         exp_alerts: []
 
-  - name: a failover that is longer than promised breaks its budget
+  - name: a failover that is slower than expected exceeds the budget
     interval: 1m
     input_series:
       - series: raftfleet_failover_last_seconds{cluster="raft",drill="a-remove",group="data",cause="stop"}
@@ -94,10 +94,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, cluster: raft, drill: a-remove, group: data, cause: stop, budget: timing}
             exp_annotations:
-              summary: "Failover on raft took 50 in drill a-remove: over its budget (timing)"
-              description: "outage: writes stood still longer than the drill allows. timing: longer than the system's own timing promises. watch: nobody led when watching ended (the value counts these)."
+              summary: "Failover on raft exceeded its timing budget in drill a-remove (value 50)"
+              description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet analyze latest` for details."
 
-  - name: and one that nobody completed
+  - name: a failover that never completed exceeds the budget
     interval: 1m
     input_series:
       - series: raftfleet_failovers_censored_total{cluster="raft",drill="a-remove",group="data",cause="stop"}
@@ -111,10 +111,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, cluster: raft, drill: a-remove, group: data, cause: stop, budget: watch}
             exp_annotations:
-              summary: "Failover on raft took 1 in drill a-remove: over its budget (watch)"
-              description: "outage: writes stood still longer than the drill allows. timing: longer than the system's own timing promises. watch: nobody led when watching ended (the value counts these)."
+              summary: "Failover on raft exceeded its watch budget in drill a-remove (value 1)"
+              description: "The label `budget` gives the reason. outage: writes stalled for longer than the drill's limit (value in seconds). timing: the election took longer than expected from the cluster's configuration (value in seconds). watch: no leader had been elected when observation ended (the value counts these failovers). Run `raftfleet analyze latest` for details."
 
-  - name: a forced exit is told as long as it is the drill's latest
+  - name: a forced exit fires as long as it is the drill's latest
     interval: 1m
     input_series:
       - series: raftfleet_exit_latency_last_seconds{cluster="raft",drill="c-shutdown",class="forced"}
@@ -130,13 +130,13 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: raft, drill: c-shutdown, class: forced}
             exp_annotations:
-              summary: A node of raft did not stop by itself in drill c-shutdown (forced)
-              description: "forced: its watchdog ended it, or its log lacks the lines of a shutdown. none: it was alive when its grace was over."
+              summary: A node of raft did not shut down gracefully in drill c-shutdown (forced)
+              description: "forced: the node's watchdog terminated the process, or its log shows no orderly shutdown. none: the process was still running after the grace period. Check the node's log in the run directory."
       - alertname: RaftfleetExitForced
         eval_time: 3m
         exp_alerts: []
 
-  - name: a node that did not exit has no latency and is told all the same
+  - name: a node that did not exit has no latency but still fires
     interval: 1m
     input_series:
       - series: raftfleet_exits_total{cluster="raft",drill="c-shutdown",class="none"}
@@ -149,8 +149,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: raft, drill: c-shutdown, class: none}
             exp_annotations:
-              summary: A node of raft did not stop by itself in drill c-shutdown (none)
-              description: "forced: its watchdog ended it, or its log lacks the lines of a shutdown. none: it was alive when its grace was over."
+              summary: A node of raft did not shut down gracefully in drill c-shutdown (none)
+              description: "forced: the node's watchdog terminated the process, or its log shows no orderly shutdown. none: the process was still running after the grace period. Check the node's log in the run directory."
 
   - name: a node that stays down
     interval: 1m
@@ -169,7 +169,7 @@ tests:
           - exp_labels: {severity: critical, cluster: raft, node: n2}
             exp_annotations:
               summary: A run stopped n2 of raft and left it down
-              description: "`raftfleet heal -i INVENTORY` starts what dead runs left stopped."
+              description: "Run `raftfleet heal -i INVENTORY` to start the nodes that an interrupted run left stopped."
 
   - name: a node that is silent and not known to be down
     interval: 10s
@@ -193,10 +193,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: raft, node: n1}
             exp_annotations:
-              summary: No status of n1 of raft
-              description: "A node that is not known to be down does not answer, or a drill was watched for less than 95 % of its time: what happened meanwhile is not in evidence."
+              summary: Observation gap on n1 of raft
+              description: "A node that is not known to be down gives no status response, or the nodes were observed for less than 95% of a drill. Events in that time may have been missed. Check the node, the network path to it and the load on the controller."
 
-  - name: a drill that nobody watched
+  - name: a drill that was not observed for long enough
     interval: 30s
     input_series:
       - series: raftfleet_drill_watched_ratio{cluster="raft",drill="a-remove"}
@@ -210,8 +210,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: raft, drill: a-remove}
             exp_annotations:
-              summary: No status of raft in drill a-remove
-              description: "A node that is not known to be down does not answer, or a drill was watched for less than 95 % of its time: what happened meanwhile is not in evidence."
+              summary: Observation gap on raft in drill a-remove
+              description: "A node that is not known to be down gives no status response, or the nodes were observed for less than 95% of a drill. Events in that time may have been missed. Check the node, the network path to it and the load on the controller."
 
   - name: a group without a leader
     interval: 1m
@@ -228,7 +228,7 @@ tests:
           - exp_labels: {severity: critical, cluster: raft, group: data}
             exp_annotations:
               summary: data of raft has no leader
-              description: No node leads it that a majority of the live voters names.
+              description: No node is reported as leader of this Raft group by a majority of the live voters. Run `raftfleet status -i INVENTORY` to see the state of each node.
       - alertname: RaftfleetNoLeader
         eval_time: 4m
         exp_alerts: []

@@ -24,9 +24,9 @@ tests:
           - exp_labels: {severity: warning, cluster: raft, drill: a-remove}
             exp_annotations:
               summary: Drill a-remove has not passed on raft for 1d 0h 30m 0s
-              description: Either it does not run any more, or it does not pass; of one that never passed the time is since its last start.
+              description: The drill is no longer being run, or it keeps failing. Check its schedule and `raftfleet runs`. If it has never passed, the time is counted from its last start.
 
-  - name: so is one that never passed
+  - name: a drill that never passed is stale
     interval: 5m
     input_series:
       - series: raftfleet_drill_last_start_timestamp_seconds{cluster="raft",drill="new"}
@@ -41,4 +41,4 @@ tests:
           - exp_labels: {severity: warning, cluster: raft, drill: new}
             exp_annotations:
               summary: Drill new has not passed on raft for 1d 1h 0m 0s
-              description: Either it does not run any more, or it does not pass; of one that never passed the time is since its last start.
+              description: The drill is no longer being run, or it keeps failing. Check its schedule and `raftfleet runs`. If it has never passed, the time is counted from its last start.

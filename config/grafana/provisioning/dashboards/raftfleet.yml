@@ -1,4 +1,4 @@
-# Where Grafana finds the dashboard. Copied or linked into /etc/grafana/provisioning/dashboards.
+# Provisions the dashboard. Copy or link this file into /etc/grafana/provisioning/dashboards.
 apiVersion: 1
 
 providers:
@@ -6,5 +6,5 @@ providers:
     type: file
     allowUiUpdates: false
     options:
-      # The folder config/grafana/dashboards of a checkout or of an installed raftfleet.
+      # The directory config/grafana/dashboards of a checkout or of an installed raftfleet.
       path: $RAFTFLEET_DASHBOARDS

@@ -1,4 +1,4 @@
-# The Prometheus that the dashboard asks. Copied or linked into /etc/grafana/provisioning/datasources.
+# The dashboard's data source. Copy or link this file into /etc/grafana/provisioning/datasources.
 apiVersion: 1
 
 datasources:
