@@ -37,7 +37,7 @@ class Pushgateway:
             parts = urlsplit("")
         if parts.scheme not in {"http", "https"} or not host or parts.query or parts.fragment:
             raise UsageError(
-                f"the Pushgateway {_shown(url)!r} is not a valid HTTP URL",
+                f"the Pushgateway address {_shown(url)!r} is not a valid HTTP URL",
                 hint="use http://HOST:PORT, for example http://127.0.0.1:9091",
             )
         address = f"[{host}]" if ":" in host else host

@@ -135,7 +135,7 @@ def load(path: Path) -> StateFile:
 def _unusable(path: Path, why: str) -> UsageError:
     return UsageError(
         f"{path} {why}",
-        hint="the file was not changed; to restart all counters from zero, move it away",
+        hint="the file was not changed; to restart all counters from zero, move the file away",
     )
 
 

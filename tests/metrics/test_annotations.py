@@ -30,7 +30,7 @@ def test_a_drill_with_a_failover() -> None:
     assert list(found) == [
         "drill told: pass",
         "INT to n1, until it exited",
-        "data: n2 leads in term 2, 5.09 s after the exit of n1",
+        "data: n2 is leader in term 2, 5.09 s after the exit of n1",
     ]
     drill, stop, election = found.values()
     assert drill.begin == pytest.approx(begun)
@@ -62,21 +62,21 @@ def test_a_node_that_resists_and_one_that_dies_by_itself() -> None:
     story = Story().running().drill("exits-graceful").resist("n3")
     found = journal_of_run(story.gone("n2", status=-6).end())
     assert found["INT to n3, which did not exit"].end is None
-    assert found["n2 exited by itself"].tags[2:4] == ("fault", "exit")
+    assert found["n2 exited unexpectedly"].tags[2:4] == ("fault", "exit")
 
 
 def test_a_leader_deposed_without_a_departure_is_an_election_too() -> None:
     story = Story().running().drill("leader-undisturbed").elect("n3", term=4)
     found = journal_of_run(story.say("n3", term=4).let(1).end())
-    assert "data: n3 leads in term 4" in found
+    assert "data: n3 is leader in term 4" in found
 
 
 def test_what_begins_anew_is_no_election() -> None:
     story = Story().running().drill("starts").elect("n2", term=7)
     story.record(ev.ClusterGeneration(generation=2))
     story.say("n2", term=1, role=Role.FOLLOWER).elect("n1", term=1).let(1)
-    assert [text for text in journal_of_run(story.end()) if "leads" in text] == [
-        "data: n2 leads in term 7"
+    assert [text for text in journal_of_run(story.end()) if "is leader" in text] == [
+        "data: n2 is leader in term 7"
     ]
 
 

@@ -110,7 +110,7 @@ def told_marks() -> tuple[Annotation, ...]:
 def test_a_run_is_marked_once_in_milliseconds(api: Played) -> None:
     journal_of_run = told_marks()
     said = Grafana(f"{api.url}/", f"{GOOD}\n").annotate(journal_of_run, "told")
-    assert said == f"{api.url} (3 annotations, 0 were there)"
+    assert said == f"{api.url} (3 annotations sent, 0 already existed)"
     drill = api.kept[0]
     assert drill["text"].startswith("drill told: ")
     assert journal_of_run[0].end is not None
@@ -120,17 +120,17 @@ def test_a_run_is_marked_once_in_milliseconds(api: Played) -> None:
     )
     assert drill["tags"] == ["raftfleet", "raft", "drill", "told", "told"]
     said = Grafana(api.url, GOOD).annotate(journal_of_run, "told")
-    assert said == f"{api.url} (0 annotations, 3 were there)"
+    assert said == f"{api.url} (0 annotations sent, 3 already existed)"
     assert len(api.kept) == 3
 
 
 def test_what_was_not_taken_the_first_time_is_sent_the_second(api: Played) -> None:
     api.fails_after = 2
-    with pytest.raises(UsageError, match="took 2 of 3 annotations: HTTP 500") as refused:
+    with pytest.raises(UsageError, match="accepted only 2 of 3 annotations: HTTP 500") as refused:
         Grafana(api.url, GOOD).annotate(told_marks(), "told")
     assert "page" not in str(refused.value)
     api.fails_after = 99
-    assert "(1 annotations, 2 were" in Grafana(api.url, GOOD).annotate(told_marks(), "told")
+    assert "(1 annotations sent, 2 already" in Grafana(api.url, GOOD).annotate(told_marks(), "told")
 
 
 def test_a_wrong_token_is_refused_and_not_shown(api: Played) -> None:
@@ -153,9 +153,9 @@ def test_a_login_for_that_host_in_netrc_does_not_take_the_tokens_place(
     ("odd", "says"),
     [
         ((302, b""), "redirects to /login"),
-        ((200, b"<html>"), "took 0 of 3"),
-        ((200, b"[1]"), "took 0 of 3"),
-        ((200, b"7"), "took 0 of 3"),
+        ((200, b"<html>"), "accepted only 0 of 3"),
+        ((200, b"[1]"), "accepted only 0 of 3"),
+        ((200, b"7"), "accepted only 0 of 3"),
     ],
 )
 def test_whatever_answers_is_a_clear_error(api: Played, odd: tuple[int, bytes], says: str) -> None:
@@ -167,7 +167,7 @@ def test_whatever_answers_is_a_clear_error(api: Played, odd: tuple[int, bytes], 
 def test_a_grafana_that_does_not_answer_is_given_up() -> None:
     with socket.create_server(("127.0.0.1", 0)) as mute:
         url = f"http://127.0.0.1:{mute.getsockname()[1]}"
-        with pytest.raises(UsageError, match="took 0 of 3"):
+        with pytest.raises(UsageError, match="accepted only 0 of 3"):
             Grafana(url, GOOD, timeout=0.2).annotate(told_marks(), "told")
 
 
@@ -175,12 +175,14 @@ def test_a_grafana_that_does_not_answer_is_given_up() -> None:
     "url", ["grafana:3000", "ftp://h", "http://h:port", "http://h/?q", "http://[::1"]
 )
 def test_what_is_no_address_is_refused(url: str) -> None:
-    with pytest.raises(UsageError, match="is no address"):
+    with pytest.raises(UsageError, match="is not a valid HTTP URL"):
         Grafana(url, GOOD)
 
 
 def test_a_login_in_the_address_is_refused_and_not_shown() -> None:
-    with pytest.raises(UsageError, match="holds a login: h:3000 needs a token") as refused:
+    with pytest.raises(
+        UsageError, match="must not contain credentials: use a token for h:3000"
+    ) as refused:
         Grafana("http://me:hunter2@h:3000", GOOD)
     assert "hunter2" not in f"{refused.value} {refused.value.hint}"
 
@@ -207,7 +209,7 @@ def test_export_marks_a_run(
     said = capsys.readouterr().out.splitlines()
     assert said == [
         "counted: .raftfleet/metrics/raft.json",
-        f"{api.url} (3 annotations, 0 were there)",
+        f"{api.url} (3 annotations sent, 0 already existed)",
     ]
     monkeypatch.setenv(TOKEN, "glsa_other")
     assert run(["export", "one", "--grafana-url", api.url]) == 5

@@ -71,14 +71,14 @@ def test_a_gateway_that_is_not_there_is_named() -> None:
     with socket.socket() as held_port:
         held_port.bind(("127.0.0.1", 0))  # nobody listens there
         url = f"http://127.0.0.1:{held_port.getsockname()[1]}"
-        with pytest.raises(UsageError, match=f"the Pushgateway {url} did not take it"):
+        with pytest.raises(UsageError, match=f"the Pushgateway {url} failed"):
             Pushgateway(url, timeout=1).push(figures(), "raft")
 
 
 def test_a_gateway_that_does_not_answer_is_given_up() -> None:
     with socket.create_server(("127.0.0.1", 0)) as mute:
         url = f"http://127.0.0.1:{mute.getsockname()[1]}"
-        with pytest.raises(UsageError, match="did not take it"):
+        with pytest.raises(UsageError, match="request to the Pushgateway .* failed"):
             Pushgateway(url, timeout=0.2).push(figures(), "raft")
 
 
@@ -86,7 +86,7 @@ def test_a_gateway_that_does_not_answer_is_given_up() -> None:
     "url", ["", "http://", "ftp://h:1", "http://h:port", "http://h/?q=1", "http://[::1"]
 )
 def test_what_is_no_address_is_refused(url: str) -> None:
-    with pytest.raises(UsageError, match="is no address"):
+    with pytest.raises(UsageError, match="is not a valid HTTP URL"):
         Pushgateway(url)
 
 

@@ -74,7 +74,7 @@ def test_two_projects_that_call_their_clusters_the_same_do_not_write_over_each_o
     before = (textfiles / "raftfleet-raft.prom").read_bytes()
     assert export(two, "raft", textfiles, monkeypatch) == 5
     said = capsys.readouterr().err
-    assert f"{one}/.raftfleet/metrics/raft.json counts it" in said
+    assert f"{one}/.raftfleet/metrics/raft.json" in said
     assert "raft_cluster: NAME" in said
     assert (textfiles / "raftfleet-raft.prom").read_bytes() == before
     assert export(one, "raft", textfiles, monkeypatch) == 0

@@ -240,9 +240,9 @@ def _first(kept: dict[str, Any], metric: str, rows: str = "values") -> dict[str,
         (lambda content: content[:-40], "is damaged"),
         (lambda content: b"\0" * len(content), "is damaged"),
         (lambda _: b"", "is damaged"),
-        (lambda _: b'{"a": 1}', "is not a state of raftfleet's metrics"),
+        (lambda _: b'{"a": 1}', "is not a raftfleet metrics state file"),
         (lambda _: b"[]", "is damaged"),
-        (edited(lambda kept: kept.update(version=9)), "format version 9; this raftfleet knows 1"),
+        (edited(lambda kept: kept.update(version=9)), "has format version 9"),
         (edited(lambda kept: kept.update(more=1)), "is damaged"),
         (edited(lambda kept: kept.pop("values") and kept.update(values=3)), "is damaged"),
         (
@@ -281,7 +281,9 @@ def test_another_cluster_of_the_same_name_is_refused(state: MetricsState) -> Non
     absorb(state, journal_of_run("one"))
     before = state.path.read_bytes()
     story = Story(nodes=("m1", "m2", "m3")).running().drill("exits-graceful").stop("m1").let(1)
-    with pytest.raises(UsageError, match="is of another cluster: raft with the nodes n1, n2, n3"):
+    with pytest.raises(
+        UsageError, match="belongs to another cluster: raft with the nodes n1, n2, n3"
+    ):
         absorb(state, renamed(story.end().journal(), "two", 0))
     assert state.path.read_bytes() == before
 
@@ -290,7 +292,7 @@ def test_a_run_without_a_cluster_is_not_counted(state: MetricsState) -> None:
     def without(event: ev.Event) -> ev.Event | None:
         return None if isinstance(event, ev.ClusterDescribed) else event
 
-    with pytest.raises(UsageError, match="without a cluster"):
+    with pytest.raises(UsageError, match="no cluster"):
         absorb(state, with_changes(journal_of_run("one"), without))
     assert not state.path.exists()
 
@@ -360,7 +362,7 @@ def test_a_lock_that_is_held_is_waited_for_and_named(state: MetricsState) -> Non
     absorb(state, journal_of_run("one"))
     lock = os.open(state.path.with_name(f".{state.path.name}.lock"), os.O_RDWR)
     fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    with pytest.raises(UsageError, match="is being written by another process"):
+    with pytest.raises(UsageError, match="is still locked by another process"):
         absorb(state, journal_of_run("two", later=1))
     release = threading.Timer(0.1, os.close, [lock])
     release.start()
