@@ -14,21 +14,24 @@ from .figures import Figures
 __all__ = ["write_figures", "write_shared"]
 
 _COUNTED_IN = "# counted in "
+_HELP = re.compile(r"^# HELP (\S+) .*", re.MULTILINE)
 _CLUSTER = re.compile(r'[{,]cluster="((?:[^"\\]|\\.)*)"')
 
 
-def write_figures(figures: Figures, path: Path, *, head: str = "") -> Path:
+def write_figures(figures: Figures, path: Path) -> Path:
     """Atomically write metrics in the Prometheus text format. Raise `JournalError` on failure.
 
-    The file is world-readable, because node_exporter runs as another user. ``head`` is a comment
-    that is written before the metrics.
+    The file is world-readable, because node_exporter runs as another user.
     """
+    return write_file(path, _exposition(figures).encode(), mode=0o644)
+
+
+def _exposition(figures: Figures) -> str:
     from prometheus_client import generate_latest  # noqa: PLC0415 - slow
 
     from .collector import make_registry  # noqa: PLC0415
 
-    content = head.encode() + generate_latest(make_registry(lambda: figures))
-    return write_file(path, content, mode=0o644)
+    return generate_latest(make_registry(lambda: figures)).decode()
 
 
 def write_shared(
@@ -53,7 +56,22 @@ def write_shared(
             f" if the other cluster no longer exists, remove {path}",
         )
     head = f"{_COUNTED_IN}{state}\n" if state else ""
-    return write_figures(Figures(values, figures.histograms), path, head=head)
+    text = _with_help_of_other_files(_exposition(Figures(values, figures.histograms)), path)
+    return write_file(path, (head + text).encode(), mode=0o644)
+
+
+def _with_help_of_other_files(text: str, path: Path) -> str:
+    """Replace each HELP line with the one that other clusters' files have for the same metric.
+
+    node_exporter drops the series of a file whose help text differs from that of an earlier file.
+    The texts can differ if another version of raftfleet wrote the other files.
+    """
+    existing: dict[str, str] = {}
+    for other in sorted(path.parent.glob("raftfleet-*.prom")):
+        if other != path:
+            for line in _HELP.finditer(_text(other)):
+                existing.setdefault(line[1], line[0])
+    return _HELP.sub(lambda line: existing.get(line[1], line[0]), text)
 
 
 def _cluster_in(path: Path) -> str | None:

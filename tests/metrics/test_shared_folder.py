@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from typing import TYPE_CHECKING
 
@@ -44,6 +45,22 @@ def export(project: Path, cluster: str, textfiles: Path, monkeypatch: pytest.Mon
 def textfiles(tmp_path: Path) -> Path:
     (tmp_path / "textfiles").mkdir()
     return tmp_path / "textfiles"
+
+
+def test_help_texts_match_those_that_another_version_wrote(
+    tmp_path: Path, textfiles: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """node_exporter would otherwise drop the metrics of one of the two clusters."""
+    assert export(tmp_path, "east", textfiles, monkeypatch) == 0
+    east, west = textfiles / "raftfleet-east.prom", textfiles / "raftfleet-west.prom"
+    current = east.read_text()
+    east.write_text(re.sub(r"(# HELP \S+) .*", r"\1 An older text.", current))
+    assert export(tmp_path, "west", textfiles, monkeypatch) == 0
+    assert set(re.findall(r"# HELP \S+ (.*)", west.read_text())) == {"An older text."}
+
+    west.unlink()
+    assert export(tmp_path, "east", textfiles, monkeypatch) == 0
+    assert east.read_text() == current, "a single file gets the current texts"
 
 
 def test_names_that_a_file_cannot_hold_stay_apart(
