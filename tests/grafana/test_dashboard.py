@@ -1,4 +1,4 @@
-"""The dashboard is what its code makes, names what exists, and every panel of it shows a run."""
+"""The dashboard file is up to date, queries only existing metrics, and every panel shows data."""
 
 from __future__ import annotations
 
@@ -82,7 +82,7 @@ def filled(expression: str) -> str:
 # --- the files -------------------------------------------------------------------------------
 
 
-def test_the_code_makes_the_same_bytes_again() -> None:
+def test_the_dashboard_file_is_up_to_date() -> None:
     assert FILE.read_text() == rendered(), "python -m tests.grafana.dashboard"
 
 
@@ -99,13 +99,13 @@ def test_a_query_names_only_what_exists(asked: Asked) -> None:
 def test_a_legend_names_labels_that_its_query_keeps() -> None:
     for panel in DASHBOARD["panels"]:
         for target in panel.get("targets", ()):
-            said = set(re.findall(r"\{\{(\w+)\}\}", target["legendFormat"]))
+            in_legend = set(re.findall(r"\{\{(\w+)\}\}", target["legendFormat"]))
             kept = {
                 name.strip()
                 for names in re.findall(r"by \(([^)]*)\)", target["expr"])
                 for name in names.split(",")
             }
-            assert said <= kept, (panel["title"], target["legendFormat"])
+            assert in_legend <= kept, (panel["title"], target["legendFormat"])
 
 
 def test_panels_have_room_names_and_the_chosen_data_source() -> None:
@@ -200,8 +200,11 @@ scrape_configs:
       static_configs: [{{targets: ["127.0.0.1:{node}"]}}]}}
 """
     words = [
-        *(exporter, f"--web.listen-address=127.0.0.1:{node}", "--collector.disable-defaults"),
-        *("--collector.textfile", f"--collector.textfile.directory={folder}/textfile"),
+        exporter,
+        f"--web.listen-address=127.0.0.1:{node}",
+        "--collector.disable-defaults",
+        "--collector.textfile",
+        f"--collector.textfile.directory={folder}/textfile",
     ]
     ready = f"http://127.0.0.1:{node}/metrics"
     with running(words, ready), prometheus(folder, port, config) as server:
@@ -214,7 +217,7 @@ scrape_configs:
 
 
 def silent(shows: Callable[[str], bool], asked: list[Asked]) -> list[str]:
-    return [one.where for one in asked if not shows(filled(one.expression))]
+    return [item.where for item in asked if not shows(filled(item.expression))]
 
 
 def test_every_query_shows_a_run_second_by_second(shown: Shown) -> None:
@@ -222,12 +225,12 @@ def test_every_query_shows_a_run_second_by_second(shown: Shown) -> None:
 
 
 def test_every_query_of_results_shows_what_a_run_left_for_node_exporter(shown: Shown) -> None:
-    results = [one for one in QUERIES if not one.live]
+    results = [item for item in QUERIES if not item.live]
     assert len(results) > 30
     assert silent(shown.left, results) == []
 
 
-def test_a_query_that_shows_nothing_is_seen(shown: Shown) -> None:
+def test_a_query_without_data_is_detected(shown: Shown) -> None:
     planted = [
         Asked("other", 'raftfleet_drill_verdict{drill="$drill",verdict="passed"}', live=False),
         Asked("nan", "0 / (0 * raftfleet_exit_bound_seconds)", live=False),
@@ -237,12 +240,12 @@ def test_a_query_that_shows_nothing_is_seen(shown: Shown) -> None:
 
 
 def test_the_last_failover_shown_is_the_journals(shown: Shown) -> None:
-    (panel,) = [one for one in DASHBOARD["panels"] if one["title"] == "Last failover"]
+    (panel,) = [item for item in DASHBOARD["panels"] if item["title"] == "Last failover"]
     found = shown.server.query(filled(panel["targets"][0]["expr"]), shown.scraped)
     failovers = judge(shown.journal).failovers
-    assert {one.group for one in failovers} == {"data", "meta"}
+    assert {item.group for item in failovers} == {"data", "meta"}
     assert found == {
-        frozenset({"group": one.group}.items()): one.elected.middle
-        for one in failovers
-        if one.elected
+        frozenset({"group": item.group}.items()): item.elected.middle
+        for item in failovers
+        if item.elected
     }

@@ -1,6 +1,6 @@
-"""The exposition of one told run, as it has to be.
+"""The expected Prometheus exposition of a synthetic run.
 
-python -m tests.metrics.golden writes it anew; read the difference before you commit it.
+`python -m tests.metrics.golden` regenerates it. Review the diff before you commit it.
 """
 
 from __future__ import annotations

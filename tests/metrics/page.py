@@ -1,6 +1,6 @@
-"""The table of all metrics in docs/metrics.md, drawn from the names.
+"""Generate the table of all metrics in docs/metrics.md.
 
-python -m tests.metrics.page writes it into the page anew.
+`python -m tests.metrics.page` updates the page.
 """
 
 from __future__ import annotations

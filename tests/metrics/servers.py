@@ -1,4 +1,4 @@
-"""Prometheus's own programs on loopback, started and ended by tests."""
+"""Start and stop Prometheus, node_exporter and Pushgateway on loopback for tests."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ class Prometheus:
     def query(self, expression: str, at: float) -> dict[frozenset[tuple[str, str]], float]:
         """Values by labels, without the metric's name."""
         found = self._ask("query", query=expression, time=str(at))
-        return {_labels(one["metric"]): float(one["value"][1]) for one in found}
+        return {_labels(series["metric"]): float(series["value"][1]) for series in found}
 
     def range(
         self, expression: str, start: float, end: float
@@ -91,8 +91,8 @@ class Prometheus:
         """Values by labels and second."""
         found = self._ask("query_range", query=expression, start=str(start), end=str(end), step="1")
         return {
-            _labels(one["metric"]): {int(at): float(value) for at, value in one["values"]}
-            for one in found
+            _labels(series["metric"]): {int(at): float(value) for at, value in series["values"]}
+            for series in found
         }
 
     def _ask(self, what: str, **words: str) -> list[dict[str, Any]]:

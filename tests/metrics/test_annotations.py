@@ -1,4 +1,4 @@
-"""What a run marks in a graph is what its journal and its verdict say."""
+"""Grafana annotations match the run's journal and verdict."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from raftfleet.testing.journal import Story
 def journal_of_run(story: Story) -> dict[str, Annotation]:
     journal = story.journal()
     found = marks(judge(journal), journal)
-    assert [one.begin for one in found] == sorted(one.begin for one in found)
-    assert len({one.text for one in found}) == len(found)
-    for one in found:
-        assert (one.tags[0], one.tags[1], one.tags[-1]) == ("raftfleet", "raft", "told")
-    return {one.text: one for one in found}
+    assert [mark.begin for mark in found] == sorted(mark.begin for mark in found)
+    assert len({mark.text for mark in found}) == len(found)
+    for mark in found:
+        assert (mark.tags[0], mark.tags[1], mark.tags[-1]) == ("raftfleet", "raft", "told")
+    return {mark.text: mark for mark in found}
 
 
 def test_a_drill_with_a_failover() -> None:
@@ -58,7 +58,7 @@ def test_faults_last_from_when_they_held_until_they_were_undone() -> None:
     assert not any("slow-link" in text for text in found)
 
 
-def test_a_node_that_resists_and_one_that_dies_by_itself() -> None:
+def test_an_ignored_signal_and_an_unexpected_exit_are_annotated() -> None:
     story = Story().running().drill("exits-graceful").resist("n3")
     found = journal_of_run(story.gone("n2", status=-6).end())
     assert found["INT to n3, which did not exit"].end is None
@@ -71,7 +71,7 @@ def test_a_leader_deposed_without_a_departure_is_an_election_too() -> None:
     assert "data: n3 is leader in term 4" in found
 
 
-def test_what_begins_anew_is_no_election() -> None:
+def test_a_recreated_cluster_is_not_an_election() -> None:
     story = Story().running().drill("starts").elect("n2", term=7)
     story.record(ev.ClusterGeneration(generation=2))
     story.say("n2", term=1, role=Role.FOLLOWER).elect("n1", term=1).let(1)

@@ -1,4 +1,4 @@
-"""A finished run can be graphed second by second by a Prometheus that never saw it."""
+"""A finished run can be backfilled into Prometheus at a resolution of one second."""
 
 from __future__ import annotations
 
@@ -78,7 +78,7 @@ def test_a_block_shows_terms_and_leaders_at_every_second(tmp_path: Path) -> None
     assert 8 <= len(when) <= 9
 
 
-def test_results_appear_when_they_came_about(tmp_path: Path) -> None:
+def test_results_appear_at_the_time_of_measurement(tmp_path: Path) -> None:
     journal = failed_over()
     blocks(journal, tmp_path)
     (failover,) = judge(journal).failovers

@@ -1,4 +1,4 @@
-"""The page says of the metrics what the table says."""
+"""docs/metrics.md matches the metric definitions."""
 
 from __future__ import annotations
 
@@ -22,4 +22,4 @@ def test_the_page_names_only_what_exists() -> None:
 
 def test_every_alert_explains_itself() -> None:
     assert ALERTS
-    assert [name for name, one in ALERTS.items() if not one["annotations"]["description"]] == []
+    assert [name for name, alert in ALERTS.items() if not alert["annotations"]["description"]] == []

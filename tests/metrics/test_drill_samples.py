@@ -1,4 +1,4 @@
-"""What a drill adds to the metrics is its own, not that of other drills of the run."""
+"""A drill's metrics do not include events of other drills in the same run."""
 
 from __future__ import annotations
 

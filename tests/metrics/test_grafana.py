@@ -1,4 +1,4 @@
-"""A Grafana gets every annotation of a run once, with the token and nothing that it must not have."""
+"""Annotations are sent to Grafana exactly once, and credentials never leak."""
 
 from __future__ import annotations
 
@@ -47,16 +47,16 @@ class Played:
             words = parse_qs(asked.query)
             assert words["type"] == ["annotation"]
             wanted = set(words["tags"])
-            found = [one for one in self.kept if wanted <= set(one["tags"])]
+            found = [annotation for annotation in self.kept if wanted <= set(annotation["tags"])]
             return 200, json.dumps(found[: int(words["limit"][0])]).encode()
         if len(self.kept) >= self.fails_after:
             return 500, b"<html>a page</html>"
-        one = json.loads(body)
-        assert one.keys() <= {"time", "timeEnd", "tags", "text", "dashboardUID", "panelId"}
-        assert isinstance(one["time"], int)
-        assert one["time"] > 1e12
-        assert isinstance(one.get("timeEnd", 0), int)
-        self.kept.append({"timeEnd": one["time"], **one, "id": len(self.kept)})
+        annotation = json.loads(body)
+        assert annotation.keys() <= {"time", "timeEnd", "tags", "text", "dashboardUID", "panelId"}
+        assert isinstance(annotation["time"], int)
+        assert annotation["time"] > 1e12
+        assert isinstance(annotation.get("timeEnd", 0), int)
+        self.kept.append({"timeEnd": annotation["time"], **annotation, "id": len(self.kept)})
         return 200, b'{"message": "Annotation added", "id": 1}'
 
 
@@ -109,8 +109,8 @@ def told_marks() -> tuple[Annotation, ...]:
 
 def test_a_run_is_marked_once_in_milliseconds(api: Played) -> None:
     journal_of_run = told_marks()
-    said = Grafana(f"{api.url}/", f"{GOOD}\n").annotate(journal_of_run, "told")
-    assert said == f"{api.url} (3 annotations sent, 0 already existed)"
+    printed = Grafana(f"{api.url}/", f"{GOOD}\n").annotate(journal_of_run, "told")
+    assert printed == f"{api.url} (3 annotations sent, 0 already existed)"
     drill = api.kept[0]
     assert drill["text"].startswith("drill told: ")
     assert journal_of_run[0].end is not None
@@ -119,12 +119,12 @@ def test_a_run_is_marked_once_in_milliseconds(api: Played) -> None:
         round(journal_of_run[0].end * 1000),
     )
     assert drill["tags"] == ["raftfleet", "raft", "drill", "told", "told"]
-    said = Grafana(api.url, GOOD).annotate(journal_of_run, "told")
-    assert said == f"{api.url} (0 annotations sent, 3 already existed)"
+    printed = Grafana(api.url, GOOD).annotate(journal_of_run, "told")
+    assert printed == f"{api.url} (0 annotations sent, 3 already existed)"
     assert len(api.kept) == 3
 
 
-def test_what_was_not_taken_the_first_time_is_sent_the_second(api: Played) -> None:
+def test_a_retry_sends_only_the_missing_annotations(api: Played) -> None:
     api.fails_after = 2
     with pytest.raises(UsageError, match="accepted only 2 of 3 annotations: HTTP 500") as refused:
         Grafana(api.url, GOOD).annotate(told_marks(), "told")
@@ -158,7 +158,9 @@ def test_a_login_for_that_host_in_netrc_does_not_take_the_tokens_place(
         ((200, b"7"), "accepted only 0 of 3"),
     ],
 )
-def test_whatever_answers_is_a_clear_error(api: Played, odd: tuple[int, bytes], says: str) -> None:
+def test_an_unexpected_response_is_a_clear_error(
+    api: Played, odd: tuple[int, bytes], says: str
+) -> None:
     api.odd = odd
     with pytest.raises(UsageError, match=says):
         Grafana(api.url, GOOD).annotate(told_marks(), "told")
@@ -174,7 +176,7 @@ def test_a_grafana_that_does_not_answer_is_given_up() -> None:
 @pytest.mark.parametrize(
     "url", ["grafana:3000", "ftp://h", "http://h:port", "http://h/?q", "http://[::1"]
 )
-def test_what_is_no_address_is_refused(url: str) -> None:
+def test_an_invalid_url_is_refused(url: str) -> None:
     with pytest.raises(UsageError, match="is not a valid HTTP URL"):
         Grafana(url, GOOD)
 
@@ -206,8 +208,8 @@ def test_export_marks_a_run(
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv(TOKEN, GOOD)
     assert run(["export", "one", "--grafana-url", api.url]) == 0
-    said = capsys.readouterr().out.splitlines()
-    assert said == [
+    printed = capsys.readouterr().out.splitlines()
+    assert printed == [
         "counted: .raftfleet/metrics/raft.json",
         f"{api.url} (3 annotations sent, 0 already existed)",
     ]
@@ -230,12 +232,12 @@ def test_a_run_that_cannot_be_marked_keeps_its_code_and_says_so(
     monkeypatch.setenv(TOKEN, "glsa_hunter2")
     words = ["play", "-i", "hosts.yml", "--runs", "kept", "play.yml", "--grafana-url", api.url]
     assert run(words) == 0
-    said = capsys.readouterr().err
-    assert "warning: metrics: Grafana at" in said
-    assert "HTTP 401" in said
+    printed = capsys.readouterr().err
+    assert "warning: metrics: Grafana at" in printed
+    assert "HTTP 401" in printed
     kept = [path.read_text() for path in (tmp_path / "kept").rglob("*") if path.is_file()]
     assert kept
-    assert not any("hunter2" in text for text in [*kept, said])
+    assert not any("hunter2" in text for text in [*kept, printed])
     monkeypatch.delenv(TOKEN)
     assert run(words) == 5
     assert len([*(tmp_path / "kept").iterdir()]) == 2  # the first run, and `latest`

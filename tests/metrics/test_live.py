@@ -1,4 +1,4 @@
-"""What is scraped while a run lasts is what its picture shows, and no more."""
+"""The live metrics of a run in progress match the current cluster state."""
 
 from __future__ import annotations
 
@@ -42,14 +42,14 @@ def watched() -> tuple[Story, Live]:
 # --- what is said ----------------------------------------------------------------------------
 
 
-def test_before_a_cluster_is_known_only_we_are() -> None:
+def test_only_build_info_is_exported_before_a_cluster_is_known() -> None:
     story = Story()
     story.recorder._cluster_state = replace(story.recorder.cluster_state, cluster=None)
     figures = Live(story.recorder, story.clock).figures()
     assert figures.values.keys() == {"raftfleet_build"}
 
 
-def test_roles_terms_and_the_leader_are_those_of_the_picture() -> None:
+def test_roles_terms_and_the_leader_match_the_cluster_state() -> None:
     story, live = watched()
     story.running().let(1)
     figures = live.figures()
@@ -64,7 +64,7 @@ def test_roles_terms_and_the_leader_are_those_of_the_picture() -> None:
     assert value("raftfleet_observer_coverage_ratio", "raft", "n3") == 1
 
 
-def test_a_node_that_is_down_says_nothing_of_raft() -> None:
+def test_a_node_that_is_down_has_no_raft_metrics() -> None:
     story, live = watched()
     story.running().let(1).stop("n1")
     figures = live.figures()
@@ -74,7 +74,7 @@ def test_a_node_that_is_down_says_nothing_of_raft() -> None:
     assert figures.value("raftfleet_node_standing", "raft", "n1", "down") == 1
 
 
-def test_a_node_that_is_silent_is_unknown_and_says_nothing_either() -> None:
+def test_an_unresponsive_node_is_unknown_and_has_no_raft_metrics() -> None:
     story, live = watched()
     story.running().let(1)
     story.silent.add("n3")
@@ -97,7 +97,7 @@ def test_an_observer_that_stopped_covers_nothing() -> None:
     assert figures.value("raftfleet_node_standing", "raft", "n1", "unknown") == 1
 
 
-def test_a_node_that_was_removed_is_gone_at_once() -> None:
+def test_the_series_of_a_removed_node_disappear_immediately() -> None:
     story, live = watched()
     story.running().let(1)
     described = story.recorder.cluster_state.cluster
@@ -172,7 +172,7 @@ def test_openmetrics_carries_the_run_as_an_exemplar(listener: MetricsServer) -> 
         for sample in family.samples
         if sample.exemplar is not None
     ]
-    assert [(one.labels, one.value) for one in found] == [({"run_id": "run-1"}, 5)]
+    assert [(sample.labels, sample.value) for sample in found] == [({"run_id": "run-1"}, 5)]
     assert "run-1" not in fetch(listener.url).decode()
 
 
@@ -246,10 +246,12 @@ def test_fifty_nodes_make_a_bounded_number_of_series() -> None:
     with_it = MetricsServer(0, live.figures).start()
     families = list(plain(fetch(with_it.url).decode()))
     with_it.close()
-    assert {"raftfleet_raft_term", "raftfleet_node_standing"} <= {one.name for one in families}
+    assert {"raftfleet_raft_term", "raftfleet_node_standing"} <= {
+        sample.name for sample in families
+    }
 
 
-def test_every_metric_of_the_table_is_told_by_a_run_or_while_it_lasts() -> None:
+def test_every_defined_metric_is_exported() -> None:
     story, live = watched()
     story.running().drill(
         "exits-graceful", evidence={"stops": 1}, budget={"outage": 4.0, "failover": 9.0}

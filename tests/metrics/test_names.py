@@ -1,4 +1,4 @@
-"""The table keeps its promises: base units, bounded labels, a meaning for everything."""
+"""The metric definitions use base units, bounded labels and help texts."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def test_a_metric_follows_the_rules(metric: Metric) -> None:
         (Metric("raftfleet_exits", Kind.COUNTER, (), ""), "meaning"),
     ],
 )
-def test_a_planted_breach_is_seen(metric: Metric, what: str) -> None:
+def test_a_planted_rule_violation_is_detected(metric: Metric, what: str) -> None:
     assert wrong(metric) == [what]
 
 
@@ -56,7 +56,7 @@ def test_only_one_metric_names_the_run() -> None:
     assert [metric.name for metric in ALL if "run_id" in metric.labels] == ["raftfleet_run"]
 
 
-def test_no_name_stands_twice() -> None:
+def test_metric_names_are_unique() -> None:
     assert len(METRICS) == sum(map(len, TABLE.values()))
     series = [name for metric in ALL for name in metric.series]
     assert len(series) == len(set(series))

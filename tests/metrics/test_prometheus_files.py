@@ -1,4 +1,4 @@
-"""What ships for Prometheus is accepted by its own tool and speaks of metrics that exist."""
+"""promtool accepts the shipped configuration and rules, which use only existing metrics."""
 
 from __future__ import annotations
 
@@ -90,17 +90,17 @@ def test_every_alert_is_tested_firing_and_silent() -> None:
     cluster = {name: {True: 0, False: 0} for name in ALERTS}
     for file in TESTS:
         for test in yaml.safe_load(file.read_text())["tests"]:
-            for one in test.get("alert_rule_test", ()):
-                cluster[one["alertname"]][bool(one.get("exp_alerts"))] += 1
+            for case in test.get("alert_rule_test", ()):
+                cluster[case["alertname"]][bool(case.get("exp_alerts"))] += 1
     assert [name for name, seen in cluster.items() if not all(seen.values())] == []
 
 
 def test_every_recorded_series_is_asked_for_by_a_test() -> None:
     asked = " ".join(
-        one["expr"]
+        case["expr"]
         for file in TESTS
         for test in yaml.safe_load(file.read_text())["tests"]
-        for one in test.get("promql_expr_test", ())
+        for case in test.get("promql_expr_test", ())
     )
     used = " ".join(rule["expr"] for rule in RECORDED.values())
     assert [name for name in RECORDED if name not in asked and name not in used] == []
@@ -124,7 +124,7 @@ def test_an_alert_says_how_grave_it_is_and_what_to_do(rule: dict[str, Any]) -> N
     assert rule["annotations"].keys() == {"summary", "description"}
 
 
-def test_a_planted_slip_is_seen() -> None:
+def test_a_planted_mistake_is_detected() -> None:
     assert unknown("sum(raftfleet_failovers_second) + raftfleet_run_info") == {
         "raftfleet_failovers_second"
     }
@@ -133,7 +133,7 @@ def test_a_planted_slip_is_seen() -> None:
     assert wrong_labels("sum without (host) (raftfleet_drills_total)") == {"host"}
 
 
-def test_the_stack_names_what_it_lacks(tmp_path: Path) -> None:
+def test_the_stack_script_reports_missing_binaries(tmp_path: Path) -> None:
     for tool in ("dirname", "pwd", "sh"):
         (tmp_path / tool).symlink_to(shutil.which(tool) or "/bin/sh")
     done = subprocess.run(

@@ -1,4 +1,4 @@
-"""Figures reach a real Pushgateway, under their cluster, and leave it when asked."""
+"""Metrics are pushed to and deleted from a real Pushgateway, grouped by cluster."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ def test_a_gateway_that_does_not_answer_is_given_up() -> None:
 @pytest.mark.parametrize(
     "url", ["", "http://", "ftp://h:1", "http://h:port", "http://h/?q=1", "http://[::1"]
 )
-def test_what_is_no_address_is_refused(url: str) -> None:
+def test_an_invalid_url_is_refused(url: str) -> None:
     with pytest.raises(UsageError, match="is not a valid HTTP URL"):
         Pushgateway(url)
 
@@ -127,7 +127,7 @@ def test_the_login_goes_with_every_request() -> None:
     assert (put, delete) == ("PUT", "DELETE")
     assert put_path == delete_path
     assert put_path.startswith("/metrics/job/raftfleet/cluster@base64/")
-    assert [one[2] for one in seen] == [login, login]
+    assert [request[2] for request in seen] == [login, login]
 
 
 def test_export_pushes_and_deletes(
@@ -145,7 +145,9 @@ def test_export_pushes_and_deletes(
     until(lambda: not held(gateway), "the group is deleted")
     group = f"{gateway} (job raftfleet, cluster raft)"
     assert capsys.readouterr().out.splitlines() == [
-        *("counted: .raftfleet/metrics/raft.json", group, f"deleted: {group}")
+        "counted: .raftfleet/metrics/raft.json",
+        group,
+        f"deleted: {group}",
     ]
 
 

@@ -1,4 +1,4 @@
-"""A real Prometheus reads what a run left, through a real node_exporter, and what a run serves."""
+"""A real Prometheus scrapes a run's metrics, both live and through a real node_exporter."""
 
 from __future__ import annotations
 
@@ -44,8 +44,11 @@ scrape_configs:
       static_configs: [{{targets: ["{listener.url[7:].removesuffix("/metrics")}"]}}]}}
 """
     words = [
-        *(exporter, f"--web.listen-address=127.0.0.1:{node}", "--collector.disable-defaults"),
-        *("--collector.textfile", f"--collector.textfile.directory={tmp_path}/textfile"),
+        exporter,
+        f"--web.listen-address=127.0.0.1:{node}",
+        "--collector.disable-defaults",
+        "--collector.textfile",
+        f"--collector.textfile.directory={tmp_path}/textfile",
     ]
     ready = f"http://127.0.0.1:{node}/metrics"
     try:

@@ -1,4 +1,4 @@
-"""Clusters whose figures lie in one folder: each has a file and series of its own, or is told why not."""
+"""Clusters that share a textfile directory get separate files, or a clear error."""
 
 from __future__ import annotations
 
@@ -63,13 +63,13 @@ def test_help_texts_match_those_that_another_version_wrote(
     assert east.read_text() == current, "a single file gets the current texts"
 
 
-def test_names_that_a_file_cannot_hold_stay_apart(
+def test_clusters_with_the_same_sanitized_name_get_separate_files(
     tmp_path: Path, textfiles: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for _ in range(2):
         for cluster in LIKE:
             assert export(tmp_path, cluster, textfiles, monkeypatch) == 0
-    files = [one.read_text() for one in textfiles.iterdir()]
+    files = [file.read_text() for file in textfiles.iterdir()]
     assert len(files) == len(LIKE) == len([*(tmp_path / ".raftfleet/metrics").glob("*.json")])
     for cluster in LIKE:
         assert sum(f'cluster="{cluster}"' in text for text in files) == 1
@@ -86,15 +86,15 @@ def test_two_projects_that_call_their_clusters_the_same_do_not_write_over_each_o
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    one, two = tmp_path / "one", tmp_path / "two"
-    assert export(one, "raft", textfiles, monkeypatch) == 0
+    first, second = tmp_path / "one", tmp_path / "two"
+    assert export(first, "raft", textfiles, monkeypatch) == 0
     before = (textfiles / "raftfleet-raft.prom").read_bytes()
-    assert export(two, "raft", textfiles, monkeypatch) == 5
-    said = capsys.readouterr().err
-    assert f"{one}/.raftfleet/metrics/raft.json" in said
-    assert "raft_cluster: NAME" in said
+    assert export(second, "raft", textfiles, monkeypatch) == 5
+    printed = capsys.readouterr().err
+    assert f"{first}/.raftfleet/metrics/raft.json" in printed
+    assert "raft_cluster: NAME" in printed
     assert (textfiles / "raftfleet-raft.prom").read_bytes() == before
-    assert export(one, "raft", textfiles, monkeypatch) == 0
-    assert export(two, "staging", textfiles, monkeypatch) == 0
-    one.rename(tmp_path / "moved")
+    assert export(first, "raft", textfiles, monkeypatch) == 0
+    assert export(second, "staging", textfiles, monkeypatch) == 0
+    first.rename(tmp_path / "moved")
     assert export(tmp_path / "moved", "raft", textfiles, monkeypatch) == 0

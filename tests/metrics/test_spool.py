@@ -1,4 +1,4 @@
-"""Whatever is held and whatever was put down, each series comes back in one piece and in order."""
+"""The spool returns each series contiguously and in order, whether buffered or on disk."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def test_a_series_is_in_one_piece_and_in_the_order_of_time(tmp_path: Path, most:
     assert values == 2 * [f"{second}.0 {1000 + second}.0" for second in range(100)]
 
 
-def test_how_much_is_held_does_not_show(tmp_path: Path) -> None:
+def test_the_buffer_size_does_not_affect_the_output(tmp_path: Path) -> None:
     texts = set()
     for most in (1, 33, 10_000_000):
         with spooled(tmp_path, most) as spool:
@@ -56,9 +56,9 @@ def test_how_much_is_held_does_not_show(tmp_path: Path) -> None:
     assert len(texts) == 1
 
 
-def test_no_more_is_held_than_said(tmp_path: Path) -> None:
+def test_the_buffer_size_is_respected(tmp_path: Path) -> None:
     with spooled(tmp_path, 50) as spool:
-        kept = [one.held for series in spool._series.values() for one in series.values()]
+        kept = [buffer.held for series in spool._series.values() for buffer in series.values()]
     assert sum(map(len, kept)) < 50
 
 
@@ -73,13 +73,13 @@ def test_a_run_that_does_not_fit_is_written_like_one_that_does(
     assert {path.name for path in tmp_path.iterdir()} == {"at-once.om", "bits.om"}
 
 
-def test_a_folder_that_is_not_there_is_said_and_nothing_is_left(tmp_path: Path) -> None:
+def test_a_missing_directory_is_an_error_and_leaves_no_file(tmp_path: Path) -> None:
     journal = failed_over()
     with pytest.raises(JournalError, match=r"cannot write .*metrics\.om"):
         write_openmetrics(judge(journal), journal, tmp_path / "none" / "metrics.om")
 
 
-def test_a_defect_on_the_way_leaves_no_part_of_a_file(
+def test_an_internal_error_leaves_no_partial_file(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def broken(*_: object) -> None:

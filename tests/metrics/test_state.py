@@ -1,4 +1,4 @@
-"""Figures accumulate over runs: each run once, whoever writes beside us, whatever kills the writer."""
+"""Metrics accumulate over runs exactly once, despite concurrent or killed writers."""
 
 from __future__ import annotations
 
@@ -139,7 +139,7 @@ def test_what_is_read_is_what_was_written(state: MetricsState) -> None:
     assert again.value("raftfleet_build", "0.1.0") == 1
 
 
-def test_figures_of_the_latest_run_go_when_it_says_nothing_of_them(state: MetricsState) -> None:
+def test_gauges_are_removed_if_the_latest_run_has_no_value(state: MetricsState) -> None:
     absorb(state, journal_of_run("one"))
     figures = absorb(state, journal_of_run("two", stop="n3", later=100))
     assert figures.value("raftfleet_failover_last_seconds", *FAILOVER) is None
@@ -306,7 +306,7 @@ def test_clusters_have_files_of_their_own(tmp_path: Path) -> None:
 # --- several writers, and one that is killed -------------------------------------------------
 
 
-def test_two_writers_at_once_lose_nothing(tmp_path: Path) -> None:
+def test_concurrent_writers_lose_nothing(tmp_path: Path) -> None:
     path = state_path(tmp_path, "raft")
     runs = folders(tmp_path / "runs", 12)
     parts = (runs[:7], runs[5:])  # two runs are told by both
@@ -335,7 +335,7 @@ def test_a_killed_writer_leaves_all_of_a_run_or_nothing(
     assert {entry.name for entry in path.parent.iterdir()} == {path.name, f".{path.name}.lock"}
 
 
-def test_a_writer_killed_at_any_moment_leaves_as_much_as_it_names(tmp_path: Path) -> None:
+def test_counters_match_the_listed_runs_after_a_writer_is_killed(tmp_path: Path) -> None:
     path = state_path(tmp_path, "raft")
     runs = folders(tmp_path / "runs", 30)
     chance = random.Random(7)
@@ -350,7 +350,7 @@ def test_a_writer_killed_at_any_moment_leaves_as_much_as_it_names(tmp_path: Path
         assert passes(MetricsState(path).figures()) == len(json.loads(path.read_text())["runs"])
 
 
-def test_a_killed_writer_leaves_a_draft_that_the_next_sweeps(state: MetricsState) -> None:
+def test_the_temporary_file_of_a_killed_writer_is_removed(state: MetricsState) -> None:
     absorb(state, journal_of_run("one"))
     draft = state.path.with_name(f".{state.path.name}-0a1b2c3d")
     draft.write_bytes(b'{"half')

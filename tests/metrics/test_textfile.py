@@ -1,4 +1,4 @@
-"""The textfile says what the journal says, in a form that Prometheus's own tool accepts."""
+"""The textfile matches the journal, and promtool accepts it."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def test_promtool_accepts_it(tmp_path: Path) -> None:
         assert (done.returncode, done.stdout + done.stderr) == (0, "")
 
 
-def test_the_figures_are_the_journals(tmp_path: Path) -> None:
+def test_the_values_match_the_journal(tmp_path: Path) -> None:
     samples = read(written(failed_over(), tmp_path))
     assert value(samples, "raftfleet_failover_last_seconds", **FAILOVER) == pytest.approx(
         5, abs=0.05
@@ -132,7 +132,7 @@ def test_a_failover_that_was_not_exercised_is_counted_as_that(tmp_path: Path) ->
     assert value(samples, "raftfleet_failovers_not_exercised_total", **FAILOVER) == 1
 
 
-def test_a_drill_that_ran_twice_shows_what_it_came_to_last(tmp_path: Path) -> None:
+def test_a_drill_that_ran_twice_shows_its_latest_result(tmp_path: Path) -> None:
     cluster = story().stop("n3", took=3).let(1).end()
     cluster.start("n3").drill("exits-graceful").stop("n3").let(1)
     samples = read(written(cluster.end().journal(), tmp_path))
@@ -142,7 +142,7 @@ def test_a_drill_that_ran_twice_shows_what_it_came_to_last(tmp_path: Path) -> No
     assert value(samples, "raftfleet_exit_latency_seconds_count", **slow) == 1
 
 
-def test_the_ladder_rises_by_a_tenth_and_reaches_past_90_seconds() -> None:
+def test_buckets_grow_by_a_tenth_and_reach_past_90_seconds() -> None:
     assert BUCKETS[0] == 0.05
     assert BUCKETS[-1] >= 90
     assert len(BUCKETS) == 80
@@ -200,7 +200,7 @@ def test_the_exposition_of_a_run_is_as_it_was() -> None:
     ("leaves", "afterwards", "left"),
     [("running", "", {"n3": 1}), ("down", "", {"n3": 0}), ("running", "start", {"n3": 0})],
 )
-def test_a_node_that_a_drill_left_down_is_told(
+def test_a_node_that_a_drill_left_down_is_reported(
     tmp_path: Path, leaves: str, afterwards: str, left: dict[str, float]
 ) -> None:
     cluster = Story().running().drill("exits-graceful", leaves=leaves).stop("n3").let(1).end()
@@ -219,7 +219,7 @@ def test_a_node_that_is_stopped_without_a_drill_is_not_left_down(tmp_path: Path)
     assert value(samples, "raftfleet_node_left_down", cluster="raft", node="n3") == 0
 
 
-def test_of_a_node_that_was_down_before_nothing_is_said(tmp_path: Path) -> None:
+def test_a_node_that_was_already_down_is_not_reported(tmp_path: Path) -> None:
     cluster = Story().running()
     cluster.record(ev.NodeFound(node="n3", incarnation=None))
     samples = read(written(cluster.journal(), tmp_path))

@@ -1,4 +1,4 @@
-"""Whatever an alert counts is there at 0 before the first event, so that the first one is seen."""
+"""Counters exist at 0 before their first event, so that alerts see the first increase."""
 
 from __future__ import annotations
 
@@ -30,7 +30,9 @@ def counters(figures: Figures) -> dict[str, dict[tuple[str, ...], float]]:
 def begun(journal: Journal) -> Figures:
     """The counters as they are when the run's drills have only begun."""
     (described,) = journal.of(ev.ClusterDescribed)
-    return zeros("raft", described.groups, [one.drill for one in journal.of(ev.DrillStarted)])
+    return zeros(
+        "raft", described.groups, [started.drill for started in journal.of(ev.DrillStarted)]
+    )
 
 
 def eventful() -> Journal:
@@ -43,7 +45,7 @@ def eventful() -> Journal:
     return story.end().journal()
 
 
-def test_a_run_counts_nothing_that_was_not_there_when_it_began() -> None:
+def test_every_counter_of_a_run_exists_from_its_start() -> None:
     journal = eventful()
     before, after = begun(journal), counters(run_figures(judge(journal), journal))
     assert len(after) > 9
@@ -80,7 +82,7 @@ def test_a_first_forced_exit_is_an_increase(state: MetricsState) -> None:
     assert (other.value(*forced), other.value(forced[0], "raft", "other", "forced")) == (1, 0)
 
 
-def test_what_began_counts_when_nothing_announced_it(state: MetricsState) -> None:
+def test_a_run_is_counted_without_prior_initialization(state: MetricsState) -> None:
     journal = eventful()
     figures = state.absorb(judge(journal), journal)
     assert (

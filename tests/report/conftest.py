@@ -1,4 +1,4 @@
-"""A terminal that keeps what was printed."""
+"""Fixtures for a terminal that captures its output."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What got worse between two runs: beyond what is measured, and beyond chance."""
+"""`raftfleet compare` reports only differences that are statistically significant."""
 
 from __future__ import annotations
 
@@ -31,8 +31,8 @@ def judged() -> Judgement:
 
 def with_failovers(judged: Judgement, seconds: Sequence[float]) -> Judgement:
     (drill,) = judged.drills
-    one = drill.failovers[0]
-    failovers = tuple(replace(one, elected=Interval(s, s + 0.02)) for s in seconds)
+    failover = drill.failovers[0]
+    failovers = tuple(replace(failover, elected=Interval(s, s + 0.02)) for s in seconds)
     return replace(judged, drills=(replace(drill, failovers=failovers),))
 
 
@@ -56,8 +56,8 @@ def test_durations_are_worse_only_where_chance_does_not_explain_it(
     judged: Judgement, old: list[float], new: list[float], worse: list[bool | None]
 ) -> None:
     found = list(differences(with_failovers(judged, old), with_failovers(judged, new)))
-    assert [one.worse for one in found] == worse
-    assert all("failover of" in one.text for one in found)
+    assert [difference.worse for difference in found] == worse
+    assert all("failover of" in difference.text for difference in found)
 
 
 def test_a_new_violation_and_a_worse_verdict_are_said(judged: Judgement) -> None:
@@ -65,11 +65,11 @@ def test_a_new_violation_and_a_worse_verdict_are_said(judged: Judgement) -> None
     lost = Finding("writes-survive", Severity.VIOLATION, "2 acknowledged writes\nare lost")
     failed = replace(drill, verdict=Verdict.FAIL, findings=(*drill.findings, lost))
     bad = replace(judged, drills=(failed,))
-    assert [(one.text, one.worse) for one in differences(judged, bad)] == [
+    assert [(difference.text, difference.worse) for difference in differences(judged, bad)] == [
         ("verdict fail, was pass", True),
         ("writes-survive: 2 acknowledged writes are lost", True),
     ]
-    assert [one.worse for one in differences(bad, judged)] == [False, False]
+    assert [difference.worse for difference in differences(bad, judged)] == [False, False]
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""The live view reads like Ansible's, harmless whatever hosts say."""
+"""The live output matches Ansible's, and escapes control sequences from hosts."""
 
 from __future__ import annotations
 
@@ -94,8 +94,8 @@ def test_an_unreachable_host_says_why(paper: io.StringIO, terminal: Terminal) ->
 
 def test_debug_always_says_what_it_was_asked_to(paper: io.StringIO, terminal: Terminal) -> None:
     task = ev.TaskStarted(task=1, name="say", module="ansible.builtin.debug")
-    said = {"msg": {"a": 1}, "changed": False, "failed": False}
-    shown([task, result(result=said), result(item="b", result=said)], terminal)
+    fields = {"msg": {"a": 1}, "changed": False, "failed": False}
+    shown([task, result(result=fields), result(item="b", result=fields)], terminal)
     shape = '=> {\n    "msg": {\n        "a": 1\n    }\n}\n'
     assert f"ok: [n1] {shape}" in paper.getvalue()
     assert f"ok: [n1] => (item=b) {shape}" in paper.getvalue()
@@ -135,8 +135,8 @@ def spoken(paper: io.StringIO, terminal: Terminal, module: str, verbose: int, **
 def test_debug_shows_what_it_was_asked_for_and_the_item_sorted(
     paper: io.StringIO, terminal: Terminal, verbose: int
 ) -> None:
-    said = {"item": 1, "ansible_loop_var": "item", "i": 0, "ansible_index_var": "i"}
-    text = spoken(paper, terminal, "debug", verbose, z={"b": 1, "a": 2}, **said)
+    fields = {"item": 1, "ansible_loop_var": "item", "i": 0, "ansible_index_var": "i"}
+    text = spoken(paper, terminal, "debug", verbose, z={"b": 1, "a": 2}, **fields)
     assert text == '=> { "i": 0, "item": 1, "z": { "a": 2, "b": 1 } }'
 
 
@@ -158,7 +158,7 @@ def test_keys_of_several_types_have_no_order_and_are_shown(
     assert text == '=> {"changed": false, "ansible_facts": {"1": 2, "b": 3}}'
 
 
-def test_an_assertion_that_is_to_be_quiet_is(paper: io.StringIO, terminal: Terminal) -> None:
+def test_a_quiet_assertion_prints_no_result(paper: io.StringIO, terminal: Terminal) -> None:
     started = ev.TaskStarted(task=1, name="t", module="assert", where="p.yml:3")
     shown([started, result(result={"msg": "fine"}, quiet=True)], terminal)
     assert lines(paper)[1] == "ok: [n1]"
@@ -189,7 +189,7 @@ def test_no_text_from_anywhere_reaches_the_terminal_as_a_control(
     assert "\\x1b]0;owned\\x07" in text
 
 
-def test_the_cluster_says_what_becomes_of_it(paper: io.StringIO, terminal: Terminal) -> None:
+def test_cluster_events_are_printed(paper: io.StringIO, terminal: Terminal) -> None:
     cluster = Story().running().drill("leader-moves").stop("n1").let(5).elect("n2", term=2)
     cluster.start("n1").resist("n3", waited=2).gone("n3", status=1)
     with cluster.recorder.waiting("n3 to exit", 5) as wait:
@@ -272,8 +272,10 @@ def test_hosts_that_include_the_same_share_a_line(paper: io.StringIO, terminal: 
     a, b = ({"include": name, "changed": False} for name in ("a.yml", "b.yml"))
     events = [
         ev.TaskStarted(task=1, name="inc", module="include_tasks"),
-        *(result("n1", result=a), result("n2", result=a)),
-        *(result("n1", result=a), result("n1", result=b)),
+        result("n1", result=a),
+        result("n2", result=a),
+        result("n1", result=a),
+        result("n1", result=b),
         ev.TaskStarted(task=2, name="inner", module="ping"),
     ]
     shown(events, terminal)
@@ -289,7 +291,7 @@ def test_an_inclusion_of_a_loop_shows_its_item(paper: io.StringIO, terminal: Ter
     events = [
         ev.TaskStarted(task=1, name="inc", module="include_tasks"),
         *(result(host, "skipped", item="w") for host in ("n1", "n2")),
-        *(result(host, result=one) for one in each for host in ("n1", "n2")),
+        *(result(host, result=values) for values in each for host in ("n1", "n2")),
         ev.TaskStarted(task=2, name="inner", module="ping"),
     ]
     shown(events, terminal)
@@ -352,7 +354,11 @@ def test_what_failed_is_shown_with_its_command(paper: io.StringIO, terminal: Ter
     shown([result(status="failed", result=values)], terminal)
     assert lines(paper)[:6] == [
         "fatal: [n1]: FAILED! => a",
-        *("    b (rc 3)", "    cmd: ls x", "    stdout: out", "    stderr: e1", "    stderr:  e2"),
+        "    b (rc 3)",
+        "    cmd: ls x",
+        "    stdout: out",
+        "    stderr: e1",
+        "    stderr:  e2",
     ]
 
 
@@ -369,9 +375,14 @@ PLACE = "task path: p.yml:3"
         (
             3,
             [
-                *("<n1> CONNECTED 10.0.0.1:22 in 0.25 s", "TASK [t]", PLACE),
-                *("<n1> EXEC (bob) uptime", "<n1> PUT /etc/x"),
-                *("ok: [n1] => {", '    "rc": 0', "}"),
+                "<n1> CONNECTED 10.0.0.1:22 in 0.25 s",
+                "TASK [t]",
+                PLACE,
+                "<n1> EXEC (bob) uptime",
+                "<n1> PUT /etc/x",
+                "ok: [n1] => {",
+                '    "rc": 0',
+                "}",
             ],
         ),
     ],
@@ -396,6 +407,9 @@ def test_a_diff_stands_before_its_result_and_not_in_it(
     diff = {"dest": "/etc/x", "diff": {"before": "", "after": "new\n"}}
     shown([result(status="changed", result=diff)], terminal, verbose=1)
     assert lines(paper)[:5] == [
-        *("--- before: /etc/x", "+++ after: /etc/x", "@@ -0,0 +1 @@", "+new"),
+        "--- before: /etc/x",
+        "+++ after: /etc/x",
+        "@@ -0,0 +1 @@",
+        "+new",
         'changed: [n1] => {"dest": "/etc/x"}',
     ]

@@ -1,4 +1,4 @@
-"""A diff reads like that of `diff -u`, and what came from hosts stays harmless in it."""
+"""`--diff` output has the format of `diff -u`."""
 
 from __future__ import annotations
 
@@ -30,9 +30,11 @@ def test_headers_of_the_diffs_own_win() -> None:
     assert text(diff, path="/c")[:2] == ["--- before: /a", "+++ after: /b (content)"]
 
 
-def test_a_last_line_without_an_end_is_told() -> None:
+def test_a_missing_final_newline_is_marked() -> None:
     assert text({"before": "a", "after": "a\n"})[3:] == [
-        *("-a", "\\ No newline at end of file", "+a")
+        "-a",
+        "\\ No newline at end of file",
+        "+a",
     ]
 
 
@@ -47,11 +49,11 @@ def test_what_differs_only_in_a_secret_says_so() -> None:
 
 
 def test_several_diffs_are_shown_one_after_the_other() -> None:
-    one = {"before": "", "after": "x\n"}
-    assert len(text([one, one])) == 2 * len(text(one)) > 0
+    diff = {"before": "", "after": "x\n"}
+    assert len(text([diff, diff])) == 2 * len(text(diff)) > 0
 
 
-def test_what_a_program_says_of_its_plan_is_shown_as_it_is() -> None:
+def test_a_prepared_diff_is_printed_unchanged() -> None:
     assert text({"prepared": "1 upgraded\n+ x"}) == ["1 upgraded", "+ x"]
 
 

@@ -30,7 +30,7 @@ def test_the_recap_comes_once() -> None:
     assert json.loads(file.getvalue()) == {"event": "recap", "hosts": {}, "exit_code": 5}
 
 
-def test_an_error_that_the_run_has_told_is_not_told_again() -> None:
+def test_an_error_is_printed_only_once() -> None:
     file = io.StringIO()
     lines = JsonLines(file)
     lines(RunError(message="no", exit_code=5))

@@ -1,4 +1,4 @@
-"""JUnit XML as CI servers read it, drawn from a journal alone."""
+"""The JUnit XML report of a run."""
 
 from __future__ import annotations
 
@@ -30,7 +30,14 @@ SHAPE: dict[str, tuple[set[str], set[str], list[str]]] = {
     "testsuite": (
         {"name", "tests"},
         {
-            *("failures", "errors", "time", "disabled", "skipped", "timestamp", "hostname", "id"),
+            "failures",
+            "errors",
+            "time",
+            "disabled",
+            "skipped",
+            "timestamp",
+            "hostname",
+            "id",
             "package",
         },
         ["properties", "testcase", "system-out", "system-err"],
@@ -191,14 +198,16 @@ def test_each_drill_is_a_case_of_its_own() -> None:
 
 def test_a_drill_that_passed_says_what_it_lost() -> None:
     lost = parsed(configured(failover("a")))
-    (said,) = lost.iter("system-out")
-    assert said.text == "PASS, 1 write lost as configured"
+    (system_out,) = lost.iter("system-out")
+    assert system_out.text == "PASS, 1 write lost as configured"
     assert not list(parsed(good().end().journal()).iter("system-out"))
 
 
 def test_each_drill_is_a_suite_too_and_each_check_a_case() -> None:
     slow = parsed(good().stop("n3", took=3).end(missing=["n1"]).journal())
-    suite = next(one for one in slow.iter("testsuite") if one.attrib["name"] == "drill told")
+    suite = next(
+        element for element in slow.iter("testsuite") if element.attrib["name"] == "drill told"
+    )
     kinds = {case.attrib["name"]: [part.tag for part in case] for case in suite.iter("testcase")}
     assert kinds["exits-graceful"] == ["failure"]
     assert ["error"] in kinds.values()

@@ -1,4 +1,4 @@
-"""On a terminal a drill keeps a line for each node below all others; elsewhere lines stay plain."""
+"""The live display of node states appears only on an interactive terminal."""
 
 from __future__ import annotations
 
@@ -90,14 +90,14 @@ def test_each_node_has_a_line_and_the_step_has_its_time_left(glass: Glass) -> No
     assert not any(line.startswith("n2  up") for line in glass.lines)
 
 
-def test_a_node_that_is_cut_off_says_so(glass: Glass) -> None:
+def test_a_partitioned_node_is_marked(glass: Glass) -> None:
     story = Story().running().drill("leader-moves").fault("partition", "n1", peers=["n2", "n3"])
     story.let(1).say("n2", role=Role.CANDIDATE, leader=None, term=2).let(1)
     shown(story, glass)
     assert any(re.match(r"n1  up, partition +leader of data", line) for line in glass.lines)
 
 
-def test_a_task_that_may_ask_somebody_has_the_terminal_for_itself(glass: Glass) -> None:
+def test_the_display_is_hidden_while_a_task_may_prompt(glass: Glass) -> None:
     story = Story().running().drill("starts")
     story.record(ev.TaskStarted(task=1, name="Ask", module="ansible.builtin.pause"))
     shown(story.let(1), glass)
@@ -105,7 +105,7 @@ def test_a_task_that_may_ask_somebody_has_the_terminal_for_itself(glass: Glass) 
 
 
 @pytest.mark.parametrize("variable", ["CI", "NO_COLOR"])
-def test_lines_are_plain_where_nobody_looks_on(
+def test_there_is_no_live_display_without_an_interactive_terminal(
     glass: Glass, paper: io.StringIO, monkeypatch: pytest.MonkeyPatch, variable: str
 ) -> None:
     shown(drilled(), paper)
@@ -125,10 +125,10 @@ def test_quiet_shows_only_what_fails(paper: io.StringIO) -> None:
     for host in ("n2", "n3"):
         story.record(ev.TaskResult(host=host, status="failed", **fields))
     shown(story, paper, QuietConsole).recap()
-    said = [line for line in paper.getvalue().splitlines() if line]
-    assert said[0].startswith("TASK [Stop leader]")
-    assert [line.partition(" FAILED")[0] for line in said if "FAILED" in line] == [
+    printed = [line for line in paper.getvalue().splitlines() if line]
+    assert printed[0].startswith("TASK [Stop leader]")
+    assert [line.partition(" FAILED")[0] for line in printed if "FAILED" in line] == [
         "fatal: [n2]:",
         "fatal: [n3]:",
     ]
-    assert any("PLAY RECAP" in line for line in said)
+    assert any("PLAY RECAP" in line for line in printed)

@@ -1,4 +1,4 @@
-"""A run as Markdown: the same answers as on the terminal, and nothing that hosts say acts."""
+"""The Markdown report matches the terminal verdict, and escapes text from hosts."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ GLANCE = summarize_verdict(judge(JOURNAL), JOURNAL)
 def test_it_has_the_answers_of_the_terminal() -> None:
     text = markdown(GLANCE)
     assert text.startswith("### verdict: PASS")
-    assert all(f"| {one.about} |" in text for one in answers_in_words(GLANCE))
+    assert all(f"| {answer.about} |" in text for answer in answers_in_words(GLANCE))
     assert "To run it again: `raftfleet drill" in text
 
 
@@ -27,6 +27,6 @@ def test_what_hosts_say_stays_text() -> None:
     evil = Finding("logs-clean", Severity.VIOLATION, "<img src=x> | **b** `c` @all\n# title")
     bad = replace(GLANCE, whole=replace(GLANCE.whole, look_at=(evil,) * 7))
     lines = markdown(bad).splitlines()
-    said = r"\<img src=x\> \| \*\*b\*\* \`c\` &#64;all \# title"
-    assert f"- violation, logs-clean: {said}" in lines
+    escaped = r"\<img src=x\> \| \*\*b\*\* \`c\` &#64;all \# title"
+    assert f"- violation, logs-clean: {escaped}" in lines
     assert "- and 2 more" in lines

@@ -1,4 +1,4 @@
-"""docs/output.md names events that most programs want."""
+"""The events that docs/output.md recommends exist."""
 
 from __future__ import annotations
 

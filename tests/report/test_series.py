@@ -1,4 +1,4 @@
-"""A repeated drill as people and CI servers see it: what was found in several runs is said once."""
+"""The terminal and JUnit reports of a repeated drill."""
 
 from __future__ import annotations
 

@@ -143,7 +143,7 @@ def test_text_in_names_is_harmless(paper: io.StringIO, terminal: Terminal) -> No
 
 
 @pytest.mark.parametrize("agree", [True, False])
-def test_the_picture_shows_every_nodes_own_view(
+def test_the_status_table_shows_what_each_node_reports(
     paper: io.StringIO, terminal: Terminal, agree: bool
 ) -> None:
     cluster = Story().running()

@@ -1,4 +1,4 @@
-"""The terminal: colours only where they are wanted, and a reader that leaves is no error."""
+"""The terminal uses colours only where they are wanted, and ignores a closed pipe."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def test_a_file_has_colours_only_when_asked(monkeypatch: pytest.MonkeyPatch) -> 
     assert "\x1b[31m" in printed(io.StringIO())
 
 
-def test_colours_in_a_file_make_nobody_look_on() -> None:
+def test_forced_colours_do_not_make_a_file_interactive() -> None:
     file = io.StringIO()
     Terminal(file, colour=True).passing("waiting")
     assert file.getvalue() == ""

@@ -1,4 +1,4 @@
-"""What came from hosts cannot act on a terminal, and intervals read well."""
+"""Control characters from hosts are escaped, and intervals are formatted readably."""
 
 from __future__ import annotations
 

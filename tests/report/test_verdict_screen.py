@@ -1,4 +1,4 @@
-"""A run ends with one screen that answers what people ask first, whatever things are called."""
+"""The verdict screen shows the key results and fits into 80 columns and 24 rows."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def answer(screen: str, about: str) -> str:
     return " ".join(line[10:].strip() for line in [lines[start], *more])
 
 
-def test_ten_questions_about_a_drill_that_passed(show: Show) -> None:
+def test_the_verdict_of_a_drill_that_passed(show: Show) -> None:
     story = Story(groups=["a", "b"]).running().drill("leader-moves", **STATED)
     screen = show(failover(story))
     assert screen.splitlines()[1] == "verdict: PASS  told on told, 9 s"
@@ -88,7 +88,7 @@ def test_ten_questions_about_a_drill_that_passed(show: Show) -> None:
     assert "look at" not in screen
 
 
-def test_ten_questions_about_a_drill_that_failed(show: Show) -> None:
+def test_the_verdict_of_a_drill_that_failed(show: Show) -> None:
     story = Story().running().drill("leader-moves", "writes-survive", **STATED)
     story.write("kept", "1").write("lost", "1")
     del story.stored["n3"]["lost"]
@@ -105,7 +105,7 @@ def test_ten_questions_about_a_drill_that_failed(show: Show) -> None:
     assert "next: copy the nodes' data directories" in answer(screen, "look at")
 
 
-def test_what_is_not_known_is_said_to_be_so(show: Show) -> None:
+def test_unknown_results_are_shown_as_unknown(show: Show) -> None:
     story = Story().running().drill("exits-graceful", "leader-moves", evidence={"stops": 2})
     screen = show(story.stop("n1").let(1).end(missing=["n1"]))
     assert screen.splitlines()[1].startswith("verdict: INCONCLUSIVE  ")
@@ -184,7 +184,7 @@ def test_text_in_names_is_harmless(show: Show) -> None:
     assert "\x1b" not in show(story, "raftfleet", "drill", "\x1b[2J\nverdict: PASS")
 
 
-def test_what_explains_a_finding_is_not_cut_off(show: Show) -> None:
+def test_a_shortened_finding_keeps_the_fault_that_explains_it(show: Show) -> None:
     nodes = [f"n{number}-{'replica' * 7}" for number in range(3)]
     story = Story(nodes).running().everybody_listed().drill("node-list-complete")
     story.fault("clock-jump", nodes[0], clock_ahead=3600).peers(nodes[1], *nodes[1:]).let(60)

@@ -1,4 +1,4 @@
-"""The answers about a run come from its journal: the worst of each kind, and what to look at first."""
+"""The verdict summary has the worst of each measurement and sorts findings by importance."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def test_a_drill_that_stops_a_leader() -> None:
     summary = seen(story.end())
     (drill,) = summary.drills
     assert (summary.whole.verdict, drill.drill, drill.verdict) == (Verdict.PASS, "told", "pass")
-    assert [one.group for one in drill.failovers] == ["a", "b"]
+    assert [item.group for item in drill.failovers] == ["a", "b"]
     assert drill.slowest is not None
     assert (drill.slowest.group, drill.slowest.new_leader) == ("b", "n3")
     assert drill.unexpected == ()
@@ -37,13 +37,13 @@ def test_a_drill_that_stops_a_leader() -> None:
     assert drill.outage is not None
     assert 5.8 < drill.outage.seconds < 6.3
     assert drill.acknowledged == 20
-    assert [one.node for one in drill.exits] == ["n1"]
+    assert [item.node for item in drill.exits] == ["n1"]
     assert drill.unclean == ()
     assert drill.look_at == ()
     assert summary.nodes == ("n1", "n2", "n3")
 
 
-def test_a_limit_that_was_broken_and_a_promise_that_was_not_kept() -> None:
+def test_a_failover_above_the_limit_and_the_expected_range() -> None:
     story = Story().running()
     story.drill("leader-moves", budget={"failover": 6.0}, stated={"failover": "-e max_failover=6"})
     drill = seen(story.stop("n1").let(8).elect("n2", term=2).let(1).end()).whole
@@ -60,8 +60,8 @@ def test_lost_writes_are_counted_and_come_first() -> None:
     story.stored["n3"].pop("b")
     drill = seen(story.stop("n2", lines=(), status=1).let(1).start("n2").read().end()).whole
     assert drill.lost == {"n1": 0, "n2": 0, "n3": 2}
-    assert [one.check for one in drill.look_at[:2]] == ["writes-survive", "exits-graceful"]
-    assert [one.node for one in drill.unclean] == ["n2"]
+    assert [item.check for item in drill.look_at[:2]] == ["writes-survive", "exits-graceful"]
+    assert [item.node for item in drill.unclean] == ["n2"]
 
 
 def test_several_drills_together() -> None:
@@ -69,9 +69,9 @@ def test_several_drills_together() -> None:
     story.stop("n1").let(5).elect("n2", term=2).let(1).start("n1", term=2, leader="n2").end()
     story.drill("leader-moves").stop("n2").let(6).elect("n3", term=3).let(1).end()
     summary = seen(story)
-    assert [one.slowest.group for one in summary.drills if one.slowest] == ["data", "data"]
+    assert [item.slowest.group for item in summary.drills if item.slowest] == ["data", "data"]
     assert summary.whole.slowest is summary.drills[1].slowest
-    assert [one.node for one in summary.whole.exits] == ["n1", "n2"]
+    assert [item.node for item in summary.whole.exits] == ["n1", "n2"]
     assert summary.whole.drill == ""
 
 

@@ -1,4 +1,4 @@
-"""A browser for pages that ask for nothing: Debian's Chromium, with every way out closed."""
+"""Debian's Chromium without network access, for testing the self-contained HTML reports."""
 
 from __future__ import annotations
 

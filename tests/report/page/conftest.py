@@ -1,4 +1,4 @@
-"""One browser for the tests of a file, and a page that watches what its document does."""
+"""Fixtures that share a browser per test module and monitor each page that it opens."""
 
 from __future__ import annotations
 

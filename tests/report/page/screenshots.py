@@ -1,4 +1,4 @@
-"""Make the pictures of the report and of the terminal that the docs show.
+"""Generate the screenshots of the HTML report and the terminal for the docs.
 
 make screenshots
 """

@@ -1,4 +1,4 @@
-"""The page of all runs of a folder."""
+"""The HTML index of all runs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The texts of the timeline: none lies on another or sticks out, however narrow the stretches are."""
+"""Timeline labels never overlap and are never clipped, at any width and zoom level."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ _FITS = """() => {
 _KEYS = "0-++++nnn+nn+"
 _SEEN_AFTER_EACH_KEY = """([group, keys]) => {
   const filter = document.getElementById("group"), timeline = document.getElementById("timeline");
-  const box = (one, text) => {
-    const {left, right, top, bottom} = one.getBoundingClientRect();
+  const box = (element, text) => {
+    const {left, right, top, bottom} = element.getBoundingClientRect();
     return [text, left, right, top, bottom];
   };
   filter.value = group;
@@ -30,7 +30,7 @@ _SEEN_AFTER_EACH_KEY = """([group, keys]) => {
   return [...keys].map((key) => {
     timeline.dispatchEvent(new KeyboardEvent("keydown", {key}));
     const texts = [...timeline.querySelectorAll("svg text")];
-    return [box(timeline, ""), ...texts.map((one) => box(one, one.firstChild.data))];
+    return [box(timeline, ""), ...texts.map((element) => box(element, element.firstChild.data))];
   });
 }"""
 
@@ -51,10 +51,10 @@ class Box(NamedTuple):
 
 def unreadable(whole: Box, *texts: Box) -> list[str]:
     """Return the texts of the timeline that lie on each other, and those that are cut off."""
-    cut = [one for one in texts if one.left < whole.left - 1 or one.right > whole.right + 1]
-    met = [(one, other) for one, other in combinations(texts, 2) if one.meets(other)]
-    return [f"{one.text} is cut off" for one in cut] + [
-        f"{one.text} on {other.text}" for one, other in met
+    cut = [label for label in texts if label.left < whole.left - 1 or label.right > whole.right + 1]
+    met = [(label, other) for label, other in combinations(texts, 2) if label.meets(other)]
+    return [f"{label.text} is cut off" for label in cut] + [
+        f"{label.text} on {other.text}" for label, other in met
     ]
 
 
@@ -81,7 +81,7 @@ def test_no_text_lies_on_another_at_any_width_and_zoom(html: str, open_page: Ope
             seen = page.evaluate(_SEEN_AFTER_EACH_KEY, [group, _KEYS])
             for place, boxes in enumerate(seen, 1):
                 assert len(boxes) > 15
-                assert unreadable(*(Box(*one) for one in boxes)) == [], (width, _KEYS[:place])
+                assert unreadable(*(Box(*label) for label in boxes)) == [], (width, _KEYS[:place])
 
 
 def test_a_label_without_room_gets_shorter_and_its_mark_says_the_rest(

@@ -1,4 +1,4 @@
-"""The page of a run, as a person uses it in a browser."""
+"""The HTML report of a run, tested in a browser."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def view(page: Page) -> tuple[float, float]:
 def names(page: Page) -> list[str]:
     """The names of the lanes, without what pointing at them shows."""
     shown: list[str] = page.locator("#timeline text.name").evaluate_all(
-        "all => all.map((one) => one.firstChild.data)"
+        "all => all.map((name) => name.firstChild.data)"
     )
     return shown
 
@@ -59,8 +59,8 @@ def test_pointing_at_a_failover_shows_its_exact_interval(
     page = open_page(html)
     page.locator(".plot .leaderless").first.hover()
     shown = page.locator("#about").inner_text()
-    elected = [one.elected for one in judgement.failovers if one.elected]
-    assert any(f"{one.lo:.3f} to {one.hi:.3f} s" in shown for one in elected)
+    elected = [failover.elected for failover in judgement.failovers if failover.elected]
+    assert any(f"{failover.lo:.3f} to {failover.hi:.3f} s" in shown for failover in elected)
 
 
 def test_the_view_zooms_and_moves_by_wheel_drag_and_keys(html: str, open_page: Open) -> None:

@@ -1,4 +1,4 @@
-"""The page of a series."""
+"""The HTML report of a repeated drill."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What clients did with a lock is drawn where it went wrong, and nowhere else."""
+"""The timeline shows client operations on a lock only around a violation."""
 
 from __future__ import annotations
 
