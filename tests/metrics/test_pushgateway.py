@@ -78,7 +78,7 @@ def test_a_gateway_that_is_not_there_is_named() -> None:
 def test_a_gateway_that_does_not_answer_is_given_up() -> None:
     with socket.create_server(("127.0.0.1", 0)) as mute:
         url = f"http://127.0.0.1:{mute.getsockname()[1]}"
-        with pytest.raises(UsageError, match="request to the Pushgateway .* failed"):
+        with pytest.raises(UsageError, match=r"request to the Pushgateway .* failed"):
             Pushgateway(url, timeout=0.2).push(figures(), "raft")
 
 

@@ -90,7 +90,7 @@ def test_an_unreachable_pushgateway_does_not_stop_the_other_exports(
     journal, folder = told(), project / "runs" / "one"
     asked = ExportOptions(textfile_dir=project / "textfile", push_gateway="127.0.0.1:1")
     Exports(asked, project / ".raftfleet").deliver(judge(journal), journal, folder)
-    assert "the Pushgateway http://127.0.0.1:1 did not take it" in capsys.readouterr().err
+    assert "the Pushgateway http://127.0.0.1:1 failed" in capsys.readouterr().err
     assert (project / "textfile" / "raftfleet-raft.prom").is_file()
 
 
@@ -122,7 +122,7 @@ def test_a_run_without_a_cluster_is_not_counted(project: Path) -> None:
     [
         ("--textfile-dir", "nowhere", "--textfile-dir nowhere is not a directory"),
         ("--textfile-dir", "hosts.yml", "--textfile-dir hosts.yml is not a directory"),
-        ("--push-gateway", "ftp://h", "is no address"),
+        ("--push-gateway", "ftp://h", "is not a valid HTTP URL"),
         ("--metrics-port", "70000", "is not in the range"),
     ],
 )
@@ -219,7 +219,7 @@ def test_a_damaged_state_is_an_error_of_export(
     kept = json.loads((project / STATE).read_text())
     (project / STATE).write_text(json.dumps({**kept, "version": 2}))
     assert run(["export", "one"]) == 5
-    assert "is of format version 2; this raftfleet knows 1" in capsys.readouterr().err
+    assert "has format version 2" in capsys.readouterr().err
 
 
 def test_exports_may_be_closed_without_having_begun(project: Path) -> None:
