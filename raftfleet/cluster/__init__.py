@@ -1,6 +1,7 @@
-"""The cluster under drill: its nodes' processes, APIs, statuses and logs.
+"""Controls and observes the cluster under test: its nodes' processes, APIs, statuses and logs.
 
-This package records everything that happens. It does not judge it, and depends on no product.
+This package records events in the journal. It does not evaluate them, and contains no
+product-specific code.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Whether the nodes let us ask and write what a drill will; nothing is changed.
+"""Checks, without changing anything, that the nodes accept the requests that a drill will send.
 
-It is asked before anything is done: later a wrong password would look like a cluster in trouble.
+The check runs first, because during a drill a wrong password would look like an outage.
 """
 
 from __future__ import annotations
@@ -25,11 +25,11 @@ if TYPE_CHECKING:
 __all__ = ["refusals", "refuse_early"]
 
 _TIMEOUT: Final = 15.0
-"""Seconds: on a busy host, what asks the node there takes long to start."""
+"""Timeout in seconds. The helper process can be slow to start on a busy host."""
 
 
 def refuse_early(control: Control, *, writes: bool) -> None:
-    """Raise the error of the nodes that do not let us in, if there are any."""
+    """Raise `AuthenticationError` or `UsageError` if any node denies access."""
     found = refusals(control.system, control.accesses(), writes=writes)
     if found:
         kind = AuthenticationError if isinstance(found[0], UnreachableError) else UsageError
@@ -39,7 +39,7 @@ def refuse_early(control: Control, *, writes: bool) -> None:
 def refusals(
     system: System, accesses: Mapping[str, tuple[Access, Transport]], *, writes: bool
 ) -> list[RaftfleetError]:
-    """Ask every node, by name; return what they refuse, each thing once, and what helps."""
+    """Check access to all nodes in parallel, and return each distinct error once."""
 
     def ask(way: tuple[Access, Transport]) -> RaftfleetError | None:
         return _refusal(system, *way, writes=writes)
@@ -52,13 +52,13 @@ def refusals(
 def _refusal(
     system: System, at: Access, transport: Transport, *, writes: bool
 ) -> RaftfleetError | None:
-    """Return what a node refuses us; None where it does not, or does not answer at all."""
+    """Return the error if a node denies access; None if it grants access or does not respond."""
     try:
         system.check_allowed(at, writes=writes, timeout=_TIMEOUT)
     except AccessError as error:
         return _tls_mismatch(system, at, transport, str(error))
     except RaftfleetError as error:
-        silent = type(error) is UnreachableError  # the drill will say so
+        silent = type(error) is UnreachableError  # the drill reports unreachable hosts
         return None if silent else error
     return None
 
@@ -66,7 +66,7 @@ def _refusal(
 def _tls_mismatch(
     system: System, at: Access, transport: Transport, said: str
 ) -> RaftfleetError | None:
-    """Return the error for a port that speaks TLS and was asked without, or the other way round."""
+    """Return an error if `api_scheme` does not match whether the node's port uses TLS."""
     node, ports = at.node, [port for port in system.ports(at.node) if not port.beside]
     if not ports:
         return None
@@ -87,7 +87,7 @@ def _tls_mismatch(
 
 
 def _together(found: Mapping[str, RaftfleetError]) -> Iterable[RaftfleetError]:
-    """Return each error once, with the names of all nodes that it is about."""
+    """Merge identical errors into one error that lists all affected nodes."""
     nodes: dict[str, list[str]] = {}
     for name, error in found.items():
         nodes.setdefault(error.message.removeprefix(name), []).append(name)

@@ -1,4 +1,4 @@
-"""A cluster: its nodes' processes, with observer and cluster lock."""
+"""`Cluster` combines the nodes' processes, APIs and logs with the observer and the cluster lock."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ __all__ = ["Cluster", "describe_cluster", "display_name", "simulated_nodes"]
 
 
 _DEFAULT_EXITS = ExitTimes(bound=30.0, watchdog=None)
-"""For systems without the part `timing`: as long as a stop waits by default."""
+"""Exit times for adapters without `timing`. The bound equals the default grace period of a stop."""
 
 
 def display_name(group: str, nodes: Sequence[Node]) -> str:
@@ -72,9 +72,9 @@ def describe_cluster(
     build: str,
     simulated: Sequence[str] = (),
 ) -> ClusterDescribed:
-    """Return the description; bounds are the highest of all nodes.
+    """Return the journal event that describes a cluster, with the longest exit times of any node.
 
-    ``name`` is that of the nodes' inventory group.
+    ``name`` is the nodes' inventory group.
     """
     timing, logs = system.timing, system.logs
     exits = [timing.exits(node) for node in nodes] if timing else [_DEFAULT_EXITS]
@@ -125,12 +125,15 @@ def simulated_nodes(system: System, accesses: Mapping[str, Access], *, timeout: 
 
 _GRACE = 30.0
 _USUAL_GRACE = 25.0
-"""Seconds that drills give a node to exit, unless a user says otherwise."""
+"""The default seconds that drills give a node to exit."""
 _VERSION = 1.0
 
 
 def _user_of_scripts(node: Node) -> str | None:
-    """Return whom our scripts become: where others deployed the node, only single commands need root."""
+    """Return the user that runs host scripts, or None for the login user.
+
+    On externally managed nodes, only individual commands run as root.
+    """
     return None if is_foreign(node.variables) else user_to_become(node.variables)
 
 
@@ -144,11 +147,14 @@ class _DependentNodes(Protocol):
 class Cluster:
     """All nodes of one inventory group, regardless of `--limit` and failed hosts.
 
-    ``name`` is the group's. ``transports`` holds the connection to each node's host. ``period`` and
-    ``timeout`` (seconds) apply to the polls; ``root`` overrides where hosts keep the records of
-    processes. With a ``holder`` (this controller) there is a cluster lock, and hosts refuse all
-    changes until ``lock`` is acquired. ``settings`` are those that the nodes run with, ``led`` are
-    the groups that each led when it was last struck, with their terms.
+    ``name`` is the inventory group. ``transports`` holds the connection to each node's host.
+    ``period`` and ``timeout`` (seconds) apply to status polls. ``root`` overrides the directory in
+    which hosts keep their process records. If ``holder`` identifies this controller, the cluster
+    has
+    a lock, and hosts reject all changes until ``lock`` is acquired.
+
+    The attribute ``settings`` holds the settings that the nodes run with. ``led`` maps each node to
+    the Raft groups, with their terms, that it led just before its latest fault.
     """
 
     def __init__(
@@ -228,7 +234,7 @@ class Cluster:
 
     @property
     def display_name(self) -> str:
-        """Its name in journals and metrics; ``name`` is its group in the inventory."""
+        """The cluster's name in journals and metrics. ``name`` is its inventory group."""
         return display_name(self.name, self.nodes)
 
     def process(self, name: str) -> NodeProcess:
@@ -257,7 +263,7 @@ class Cluster:
         )
 
     def read_versions(self, names: Sequence[str]) -> dict[str, str]:
-        """Ask nodes for the versions of their programs, and record them; return those that say theirs."""
+        """Query and record the nodes' software versions. Omit nodes that report no version."""
 
         def ask(name: str) -> str:
             with suppress(AccessError):
@@ -272,21 +278,21 @@ class Cluster:
         return found
 
     def data_folder(self, name: str) -> str:
-        """Return the folder with a node's data, as the node sees it; empty where nothing tells it.
+        """Return the path of a node's data directory as the node sees it, or "" if it is unknown.
 
-        Where its settings do not say it, the files tell it that its process has open.
+        If the node's settings do not specify it, it is derived from the process's open files.
         """
         said = self.system.data_folder(self.settings.as_running(name))
         shell = self.process(name).shell
         return said or shell.ask("data_folder.sh", timeout=_VERSION).last("folder")
 
     def deployed(self, name: str, path: str, digest: str) -> None:
-        """Record the program installed on a node's host; `start` checks that it is the one running."""
+        """Record the binary installed on a node's host. `start` verifies that the node runs it."""
         self.process(name).deployed[path] = digest
         self.recorder.record(ev.NodeDeployed(node=name, path=path, digest=digest))
 
     def leftovers(self) -> tuple[list[Leftover], dict[str, RaftfleetError]]:
-        """Return what dead runs left on the hosts, and the errors of nodes whose hosts are silent."""
+        """Return the residue of interrupted runs, and the errors of nodes with unreachable hosts."""
         found: dict[str, list[Leftover]] = {}
 
         def look(name: str) -> None:
@@ -298,9 +304,9 @@ class Cluster:
     # --- processes -------------------------------------------------------------------------
 
     def find(self) -> dict[str, RaftfleetError]:
-        """Ask every host at once what runs there, and read its clocks.
+        """Check the node processes and read the clocks of all hosts in parallel.
 
-        Returns the errors of nodes whose hosts did not answer.
+        Returns the errors of nodes whose hosts did not respond.
         """
 
         def ask(name: str) -> None:
@@ -340,18 +346,18 @@ class Cluster:
 
     @contextmanager
     def observing(self) -> Iterator[Callable[[], None]]:
-        """Watch every node while the block lasts; see `ClusterWatch.observing`."""
+        """Observe every node during the block (see `ClusterWatch.observing`)."""
         with self._watching.observing() as check:
             yield check
 
     @contextmanager
     def sampling(self) -> Iterator[None]:
-        """Sample processor time and node lists while the block lasts, besides observing."""
+        """Also sample CPU time and node lists during the block."""
         with self._watching.sampling():
             yield
 
     def follow_logs(self) -> None:
-        """Read what nodes begin and end from their logs as they write them; see `ClusterWatch`."""
+        """Follow the nodes' logs to detect activities such as snapshots (see `ClusterWatch`)."""
         self._watching.follow_logs()
 
     def look_again(self) -> None:
@@ -359,7 +365,7 @@ class Cluster:
         self._watching.observer.look_again()
 
     def sample(self) -> None:
-        """Record at once how well each node was observed, not only at the next second."""
+        """Record the observation coverage now instead of at the next full second."""
         self._watching.observer.sample()
 
     def close(self) -> None:
@@ -375,11 +381,13 @@ class Cluster:
         timeout: float | None = None,
         stop: threading.Event | None = None,
     ) -> tuple[str, ...]:
-        """Start nodes one at a time, each after the previous one is up; return those started.
+        """Start nodes one at a time, each after the previous one is up. Return the nodes started.
 
-        A node that needs more running voters is left waiting, and the next start waits for it
-        too. ``timeout`` (seconds) is for each. Raises `NodeError` when one ends, or is not up by
-        then, and `InterruptedRun` when ``stop`` is set.
+        A node that cannot come up without a quorum is left pending, and the next start also waits
+        for
+        it. ``timeout`` (seconds) applies to each node. Raises `NodeError` if a node exits or times
+        out,
+        and `InterruptedRun` if ``stop`` is set.
         """
         with self.observing():
             processes = [self.process(name) for name in names]
@@ -404,7 +412,7 @@ class Cluster:
     def _start_all(
         self, processes: Sequence[NodeProcess], timeout: float, stop: threading.Event | None
     ) -> tuple[str, ...]:
-        """Start nodes of which none runs: first the one that can begin the cluster, or else all at once."""
+        """Start a fully stopped cluster: its bootstrap node first if it has one, else all at once."""
         first = beginner(self.system, self._accesses, [one.name for one in processes])
         if not first:
             started = tuple(one.name for one in processes if self._starter.launch(one))
@@ -418,15 +426,15 @@ class Cluster:
         )
 
     def launch(self, name: str) -> bool:
-        """Start a node's process and do not wait until it is up; False when it ran already."""
+        """Start a node's process without waiting. Return False if it was already running."""
         return self._starter.launch(self.process(name))
 
     def await_ready(
         self, *, timeout: float | None = None, stop: threading.Event | None = None
     ) -> tuple[str, ...]:
-        """Wait until every node that was started is up; return those that are not.
+        """Wait until all started nodes are up, and return those that still wait for a quorum.
 
-        Raises `NodeError` when one has ended.
+        Raises `NodeError` if a node exits.
         """
         with self.observing():
             self._starter.wait(self.settings.wait_timeout if timeout is None else timeout, stop)
@@ -442,15 +450,16 @@ class Cluster:
         heals: bool = False,
         with_all: bool = False,
     ) -> Stopped:
-        """Signal a node and wait for its end; see `stop.stop`.
+        """Send a signal to a node and wait for it to exit (see `stop.stop`).
 
-        ``heals``: it will be started again, and the host keeps a record of that. ``with_all`` kills the whole
-        control plane of Kubernetes on its host.
+        With ``heals``, the host records that the node has to be restarted. ``with_all`` also kills
+        the
+        rest of the Kubernetes control plane on the host.
         """
         process = self.process(name)
         timing = self.system.timing
         if timing and signal_number(signal) != SIGKILL and grace >= _USUAL_GRACE:
-            # It may take as long as it promises; who gives it less than usual means that.
+            # Allow the product's own shutdown timeout, unless the user chose a short grace period.
             grace = max(grace, *(timing.exits(node).bound for node in self.settings.nodes))
         if self.dependent_nodes:
             self.dependent_nodes.before_stop(name, signal, heals=heals)
@@ -464,16 +473,15 @@ class Cluster:
         return stopped
 
     def remember_led(self, names: Sequence[str]) -> None:
-        """Remember which groups nodes lead, before something happens to them."""
+        """Store which Raft groups these nodes lead, before a fault is injected into them."""
         self.led |= {name: self.recorder.cluster_state.leads(name) for name in names}
 
     def wipe(self, names: Sequence[str]) -> dict[str, tuple[str, ...]]:
-        """Empty the data directories of nodes that are down.
+        """Empty the data directories of stopped nodes, and return those that had content.
 
-        When all nodes are empty, whether wiped together or one by one, a new generation begins.
-
-        Returns the directories that had content. Raises `NodeError` before it removes anything of
-        the node.
+        Once all nodes are empty, whether wiped together or one by one, a new cluster generation
+        begins.
+        If a node cannot be wiped, `NodeError` is raised before any of its data is removed.
         """
         wiped = {name: self.process(name).wipe() for name in names}
         cluster_state = self.recorder.cluster_state
@@ -490,9 +498,9 @@ class Cluster:
         stop: threading.Event | None = None,
         heals: bool = False,
     ) -> None:
-        """Make a node a learner or a voter, or remove it; see `MemberChanges.change`.
+        """Make a node a learner or a voter, or remove it (see `MemberChanges.change`).
 
-        ``heals``: a removed node will be put back, and the host keeps a record of that.
+        With ``heals``, the host records that a removed node has to be added again.
         """
         self.process(name)
         undo = self.lock.holder.lines() if self.lock and heals else ""
@@ -510,9 +518,9 @@ class Cluster:
         return self._logs[name].latest()
 
     def remember_logs(self, names: Sequence[str] = ()) -> list[str]:
-        """Remember where the logs of these nodes end, of all by default; return those whose disks are full.
+        """Mark the current end of these nodes' logs, and return the nodes whose disks are full.
 
-        A host that does not answer is recorded.
+        The default is all nodes. Unreachable hosts are recorded in the journal.
         """
         full: list[str] = []
 
@@ -524,9 +532,10 @@ class Cluster:
         return sorted(full)
 
     def collect_logs(self, names: Sequence[str] = ()) -> None:
-        """Check these processes once more, all by default, then fetch and read the new log lines.
+        """Check these nodes' processes, then fetch and parse their new log lines.
 
-        An unreachable host or missing log is recorded and raises no error.
+        The default is all nodes. An unreachable host or a missing log is recorded and raises no
+        error.
         """
 
         def collect(name: str) -> None:

@@ -1,4 +1,4 @@
-"""Acts on several nodes at once."""
+"""Runs a function for several nodes in parallel."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _FORKS: Final = 20
 
 
 def on_each(names: Collection[str], act: Callable[[str], object]) -> dict[str, RaftfleetError]:
-    """Act on these nodes; return the errors by node."""
+    """Call ``act`` for each node in parallel, and return the errors by node."""
     failed: dict[str, RaftfleetError] = {}
     with ThreadPoolExecutor(min(_FORKS, len(names) or 1), "cluster") as pool:
         for name, future in {name: pool.submit(act, name) for name in names}.items():

@@ -1,4 +1,4 @@
-"""Reads what podman or docker says about a node's container (`container inspect`)."""
+"""Parses the output of Podman's or Docker's `container inspect` for a node's container."""
 
 from __future__ import annotations
 
@@ -18,31 +18,31 @@ __all__ = ["ContainerSetup"]
 
 
 class ContainerSetup(Record, frozen=True):
-    """How a container is set up; ``said`` is its part of the JSON."""
+    """A container's configuration. ``inspection`` is its JSON object from `container inspect`."""
 
     said: Mapping[str, Any]
 
     @classmethod
     def of(cls, text: str) -> ContainerSetup:
-        """Parse the whole output."""
+        """Parse the output of `container inspect`."""
         return cls(json.loads(text)[0])
 
     @property
     def arguments(self) -> list[str]:
-        """The command line with which it starts."""
+        """The container's command line."""
         return [self.said["Path"], *(self.said["Args"] or ())]
 
     @property
     def environment(self) -> dict[str, str]:
-        """The environment with which it starts."""
+        """The container's environment variables."""
         words = (one.partition("=") for one in self.said["Config"]["Env"] or ())
         return {name: value for name, _, value in words}
 
     def api_variables(self, node: str, ports: Sequence[Port]) -> dict[str, object]:
-        """Return the variables `api_*` with which a node's ports are reached from outside.
+        """Return the `api_*` variables that reach the node's ports from outside the container.
 
-        What the node itself knows of its addresses is of no use there. Raises `UsageError` where the
-        container has a network of its own and publishes none of its ports.
+        The addresses in the node's own settings are not valid there. Raises `UsageError` if the
+        container has its own network and publishes none of the node's ports.
         """
         if self.said["HostConfig"]["NetworkMode"] == "host":
             return {}
@@ -55,7 +55,7 @@ class ContainerSetup(Record, frozen=True):
                 "reaches that address; it has to stay the same when the container is restarted",
             )
         address = next(iter(published.values()))[0]
-        found = ipaddress.ip_address(address or "0.0.0.0")  # noqa: S104 - that is how it is said
+        found = ipaddress.ip_address(address or "0.0.0.0")  # noqa: S104 - an empty HostIp means this
         return {
             "api_ports": {name: number for name, (_, number) in published.items()},
             "api_via": "ssh" if found.is_loopback else "direct",

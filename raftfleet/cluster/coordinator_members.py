@@ -1,4 +1,4 @@
-"""Stops members of the store beside a cluster for a while; the store is a cluster of its own."""
+"""Temporarily stops members of a cluster's DCS, which is handled as a separate cluster."""
 
 from __future__ import annotations
 
@@ -23,10 +23,11 @@ _GRACE: Final = 30.0
 def stop_store_members(
     control: Control, find_store: Callable[[], Control], count: int | None, seconds: float
 ) -> tuple[str, ...]:
-    """Stop so many members, the store's leader first, and start them again; return their names.
+    """Stop ``count`` DCS members, leader first, restart them after ``seconds`` and return their names.
 
-    By default as many as cost its quorum: then no node of the cluster reaches it, and the journal says
-    so. If this run dies the hosts start them. ``find_store`` returns the store's own controls.
+    By default it stops enough members to break the quorum of the DCS. The journal then records a
+    fault on all nodes of the cluster. If this run dies, the hosts restart the members themselves.
+    ``find_store`` returns the `Control` of the DCS.
     """
     store, record = find_store(), control.recorder.record
     members = store.look().leaders_last[::-1]

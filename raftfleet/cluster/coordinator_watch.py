@@ -1,4 +1,4 @@
-"""Watches who leads the store beside a cluster: while nobody does, it chooses no leader for the cluster."""
+"""Records the leader of a cluster's DCS. A DCS without a leader cannot perform a failover."""
 
 from __future__ import annotations
 
@@ -26,9 +26,10 @@ _EVERY: Final = 0.1
 
 @contextmanager
 def watching_store(control: Control, find_store: Callable[[], Control]) -> Iterator[None]:
-    """Record who leads the store during the block; ``find_store`` returns its own controls.
+    """Record the leader changes of the DCS during the block.
 
-    Where the inventory does not name its hosts nobody is asked.
+    ``find_store`` returns the `Control` of the DCS. Nothing is recorded if the inventory does not
+    list the DCS hosts.
     """
     try:
         store = find_store()
@@ -63,9 +64,9 @@ def _follow(control: Control, store: Control, ended: threading.Event) -> None:
 def leader_of_store(
     cluster_state: ClusterState, members: tuple[str, ...], now: float
 ) -> str | None:
-    """Return whom most members name as their leader, empty for certainly nobody.
+    """Return the leader that a majority of DCS members report, or "" if there certainly is none.
 
-    None when that is not known: members that are not heard may name anybody.
+    Returns None if the result depends on members that did not respond.
     """
     down = cluster_state.nodes_in_state(ProcessState.DOWN, now=now)
     for group in cluster_state.groups:

@@ -1,6 +1,6 @@
-"""Finds out how nodes are set up that others deployed, so that the inventory need not say it.
+"""Discovers the configuration of externally managed nodes, so that the inventory can omit it.
 
-It reads the running process, or what its supervisor would start; it changes nothing.
+It inspects the running process, or the command that the supervisor would start. It is read-only.
 """
 
 from __future__ import annotations
@@ -45,10 +45,10 @@ def find_setup(
     variables: dict[str, Any],
     transport: Transport,
 ) -> dict[str, Any]:
-    """Return the variables of a node, completed by what its host shows.
+    """Return a node's variables, completed with the settings discovered on its host.
 
-    What the inventory says itself counts more. Raises `UnreachableError`, and `UsageError` when
-    nothing runs it there, or something else.
+    Inventory variables take precedence. Raises `UnreachableError` if the host does not respond, and
+    `UsageError` if the unit or container does not exist or runs a different binary.
     """
     node = Node(identity_of(name, variables, name), home=PurePosixPath("/"), variables=variables)
     supervisor = external_supervisor(system, node, cluster)
@@ -87,18 +87,21 @@ def find_setup(
 def _with_certificates(
     found: Mapping[str, object], variables: Mapping[str, object], shell: HostShell
 ) -> dict[str, Any]:
-    """Return what was found with the text of its CA, or with the certificates that stay on its host."""
+    """Replace discovered certificate paths with settings that the controller can use.
+
+    Either the host keeps its client certificate and sends the requests, or the CA's text is copied.
+    """
     path = found.get("api_ca_file")
     ours = {key: value for key, value in found.items() if key not in {*ON_HOST, "api_ca_file"}}
     if "api_host_cert_file" in found and "api_cert_file" not in variables:
         return ours | {key: value for key, value in found.items() if key in ON_HOST}
-    if path:  # it is there, and we may not have it here
+    if path:  # the file may not exist on the controller
         ours["api_ca"] = "".join(_read(shell, [str(path)]).values())
     return ours
 
 
 def _container(reply: Reply, system: System, whose: str) -> ContainerSetup | PodSetup | None:
-    """Return what is known of the container around a node, if there is one."""
+    """Return the configuration of the node's container or pod, if it has one."""
     if "container" in reply:
         return ContainerSetup.of(_text(reply.last("container")))
     if "manifest" in reply:
@@ -108,7 +111,7 @@ def _container(reply: Reply, system: System, whose: str) -> ContainerSetup | Pod
 
 
 def _read(shell: HostShell, paths: Sequence[str]) -> dict[str, str]:
-    """Return the texts of the node's files that can be read, by path."""
+    """Return the contents of those files on the host that are readable, by path."""
     reply = shell.ask("setup.sh", *paths, timeout=_TIMEOUT)
     return {path: _text(text) for text, path in (one.split(" ", 1) for one in reply.all("file"))}
 
@@ -137,7 +140,7 @@ def _process(
 
 
 def _no_such(node: Node, reply: Reply) -> UsageError:
-    """Return the error for something that does not exist on its host, with the nearest name."""
+    """Return the error for a unit or container that does not exist, with the closest name."""
     wanted = next(str(node.variables[name]) for name in FOREIGN if node.variables.get(name))
     close = nearest(wanted, map(plain, reply.all("known")))
     return UsageError(
@@ -149,7 +152,7 @@ def _no_such(node: Node, reply: Reply) -> UsageError:
 
 
 def _hidden(node: str, path: str) -> UsageError:
-    """Return the error for a file that says how the node is set up, and that we may not read."""
+    """Return the error for a configuration file that the login user cannot read."""
     return UsageError(
         f"{node}: {path} says how the node is set up, and cannot be read",
         hint=f"let sudo allow `cat -- {path}` (docs/attach.md), or set raft_node_id, and what differs "
@@ -169,7 +172,7 @@ def _environment(reply: Reply) -> dict[str, str]:
 
 
 def _planned_arguments(command: str, environment: Mapping[str, str]) -> list[str]:
-    """Return the command line of a unit, its variables replaced as systemd does."""
+    """Return a unit's command line, with variables expanded as systemd expands them."""
     found = _ARGUMENTS.search(command)
     words = []
     for word in found[1].split(" ") if found else ():

@@ -1,4 +1,4 @@
-"""What a drill writes, reads back and removes."""
+"""Manages the workload of each drill: starting it, waiting on it, read-back and clean-up."""
 
 from __future__ import annotations
 
@@ -24,15 +24,15 @@ if TYPE_CHECKING:
 __all__ = ["DrillWrites"]
 
 _BEFORE: Final = 5
-"""Writes through each node that are acknowledged before anything is broken: as many as drills ask for as evidence."""
+"""Writes to acknowledge through each node before the first fault: the drills' default evidence."""
 _BASELINE: Final = 3
-"""The same before a drill goes on."""
+"""Writes to acknowledge through a node before it counts as serving again."""
 _FIRST_WRITES: Final = 20.0
 _LAST_WRITES: Final = 5.0
 
 
 class DrillWrites:
-    """The writes of one drill after another; ``traffic`` are those of the current one, if it writes."""
+    """Runs the workload of successive drills. ``traffic`` is the current workload, if any."""
 
     def __init__(self, cluster: Cluster, waits: Waits, stop: threading.Event) -> None:
         self.traffic: Traffic | None = None
@@ -43,7 +43,7 @@ class DrillWrites:
         self._drills = 0
 
     def begin(self, rates: Rates, verification: Verification | None = None) -> str | None:
-        """Start writing through every node; return the nodes that accept no writes, if any."""
+        """Start writing through every node. Return a message if some nodes acknowledge too few writes."""
         self._drills += 1
         cluster = self._cluster
         self.traffic = Traffic(
@@ -60,9 +60,9 @@ class DrillWrites:
         return self.traffic.await_acknowledged(_BEFORE, _FIRST_WRITES)
 
     def go_on(self, seconds: float) -> None:
-        """Let some time pass, as effects of a fault can come late.
+        """Wait out the observation period, in which delayed effects of a fault can appear.
 
-        Then wait until writes have been acknowledged through every live node in that time.
+        Then wait until every live node has acknowledged writes since the period began.
         """
         before = self.traffic.acknowledged() if self.traffic else {}
         self._waits.let_pass(seconds, "late effects of what was done")
@@ -71,10 +71,11 @@ class DrillWrites:
         self._waits.raise_if_interrupted()
 
     def go_on_without(self, victim: str, timeout: float | None) -> str | None:
-        """Wait until writes are acknowledged through the others again; return what is missing.
+        """Wait until writes succeed through nodes other than ``victim``. Return a message on timeout.
 
-        Where a node leads, it may still wait for a follower, and one write is enough. Where none does,
-        each of them has to take one.
+        In a leader-based system, one acknowledged write shows that the leader no longer waits for
+        the
+        missing follower. In a leaderless system, every remaining node has to acknowledge writes.
         """
         traffic, cluster_state = self.traffic, self._cluster.recorder.cluster_state
         others = [
@@ -100,21 +101,22 @@ class DrillWrites:
         return None if met else lacking(cluster_state)
 
     def end(self) -> None:
-        """Stop writing, and wait until every write has ended."""
+        """Stop writing, and wait for writes in flight."""
         if self.traffic is not None and self.traffic.under_way:
             self.traffic.end()
 
     def forget(self, *, keep_data: bool) -> None:
-        """Remove what was written, except with ``keep_data``."""
+        """Finish the current workload, and delete its keys unless ``keep_data`` is set."""
         traffic, self.traffic = self.traffic, None
         if traffic is not None and not keep_data:
             traffic.remove()
 
     def recovery(self, node: str, timeout: float | None) -> str | None:
-        """Wait until a node serves new writes, has caught up and agrees; return what is missing.
+        """Wait until a node serves new writes and has converged. Return a message on timeout.
 
-        A node whose storage failed may go on showing what it knew before, so that it seems to lack
-        nothing until the others have elected a new leader. Only new writes tell.
+        A node with failed storage can keep reporting its old status, and so appears up to date
+        until
+        the other nodes elect a new leader. Only new writes reveal the failure.
         """
         wanted = self._cluster.settings.wait_timeout if timeout is None else timeout
         deadline = Deadline.after(wanted, self._cluster.clock)
@@ -127,10 +129,10 @@ class DrillWrites:
         return self._waits.converged(deadline.left, [node]) or self._waits.agreement(deadline.left)
 
     def burst(self, kind: str, count: int, names: Sequence[str]) -> int:
-        """Write ``count`` times, as fast as possible; return how many writes were acknowledged.
+        """Write ``count`` times as fast as possible, and return the number of acknowledged writes.
 
-        Raises `TaskError` outside a drill that writes, and for a kind that the system does not
-        have.
+        Raises `TaskError` outside a drill with a workload, or if the system does not support
+        ``kind``.
         """
         self._waits.raise_if_interrupted()
         traffic, system = self._writing(), self._cluster.system
@@ -145,10 +147,11 @@ class DrillWrites:
         return acknowledged
 
     def read_back(self, timeout: float | None) -> tuple[dict[str, int], str | None]:
-        """Read every live node's own store while nothing is written.
+        """Pause the writers and read the workload's keys from every live node's local data.
 
-        Returns how many acknowledged writes each lacks, and why the nodes did not agree before,
-        None when they did. Without a quorum they cannot, and nobody waits for it.
+        Returns the number of missing acknowledged writes per node, and the reason if the nodes did
+        not
+        converge first. Without a quorum they cannot converge, so it does not wait.
         """
         traffic = self._writing()
         with traffic.paused():
@@ -162,7 +165,7 @@ class DrillWrites:
             return traffic.read_back([n for n in self._cluster.names if n not in down]), problem
 
     def without_quorum(self) -> list[str]:
-        """Return the live nodes for which too few voters run."""
+        """Return the live nodes whose Raft groups have too few running voters for a quorum."""
         cluster_state = self._cluster.recorder.cluster_state
         return [name for name in cluster_state.live() if awaits_quorum(cluster_state, name)]
 

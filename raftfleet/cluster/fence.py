@@ -1,4 +1,4 @@
-"""The token of the cluster lock, which every command that changes a host must carry."""
+"""The fencing token of the cluster lock, which every command that changes a host must carry."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ AFTER_LOSS = "nothing more is changed by this run; see what it left: raftfleet h
 
 
 class Fence:
-    """The token of one run, and whether it is still valid as far as we know.
+    """The fencing token of one run, and whether the controller still considers it valid.
 
-    Each host also checks the token itself before it allows a change. ``roots`` maps hosts to the
-    directory of the lock's record, for commands that run there as another user.
+    Each host also verifies the token before it allows a change. ``roots`` maps each host to the
+    directory of its lock record, for commands that run as a different user.
     """
 
     def __init__(self) -> None:
@@ -30,9 +30,9 @@ class Fence:
         return self.token
 
     def open(self) -> None:
-        """Allow commands: the lock is ours."""
+        """Mark the token as valid, after the lock was acquired."""
         self._closed = ""
 
     def close(self, reason: str) -> None:
-        """Allow no more commands."""
+        """Mark the token as invalid, so that `valid_token` raises an error with this reason."""
         self._closed = reason

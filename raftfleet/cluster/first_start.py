@@ -1,4 +1,4 @@
-"""Finds the node that has to start before the others when none of a cluster runs."""
+"""Finds the node that has to bootstrap a cluster in which no node is running."""
 
 from __future__ import annotations
 
@@ -25,10 +25,11 @@ def none_runs(cluster_state: ClusterState, names: Sequence[str]) -> bool:
 
 
 def beginner(system: System, accesses: Mapping[str, Access], wanted: Sequence[str]) -> str:
-    """Return the node that can begin the cluster with the latest data, empty when none says so.
+    """Return the node with the latest data that can bootstrap the cluster, or "" if there is none.
 
-    Raises `NodeError` when that one is not to be started, or when a node cannot be asked: it may have
-    later data.
+    Raises `NodeError` if that node is not in ``wanted``. It also raises if a node cannot be
+    queried,
+    because that node could have newer data.
     """
     found: dict[str, int] = {}
     for name, at in accesses.items():

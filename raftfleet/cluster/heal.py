@@ -1,4 +1,7 @@
-"""Undoes what a dead run left behind, from records on the hosts; no journal is needed."""
+"""Finds the residue of interrupted runs in the hosts' records, and takes over their lock.
+
+No journal is needed.
+"""
 
 from __future__ import annotations
 
@@ -27,11 +30,11 @@ _LONGER = 5.0
 
 
 class Leftover(Record, frozen=True):
-    """A node that the run ``by`` stopped and did not start again.
+    """A change to a node that the interrupted run ``by`` did not undo.
 
-    ``removed``: it also removed the node from its cluster, so starting it is not enough. ``fault``:
-    instead of stopping the node it did this to it, for example ``pause-1f2e3d4c``. ``dependents`` are
-    the systemd units that have to be active again together with the node.
+    By default, the node was stopped. With ``removed``, it was also removed from the cluster, so a
+    restart is not enough. ``fault`` is the ID of another kind of fault, such as ``pause-1f2e3d4c``.
+    ``dependents`` are the systemd units that have to be restarted together with the node.
     """
 
     node: str
@@ -42,16 +45,16 @@ class Leftover(Record, frozen=True):
 
     @property
     def kind(self) -> str:
-        """The kind of its fault."""
+        """The kind of fault, such as ``pause``. It is empty for a stop or a removal."""
         return self.fault.rpartition("-")[0]
 
     @property
     def is_stop(self) -> bool:
-        """Whether it was only stopped."""
+        """Whether the node was only stopped, so that a restart restores it."""
         return not (self.removed or self.fault)
 
     def describe(self) -> str:
-        """Return what was done to it, and by whom."""
+        """Return a sentence that describes the change and the run that made it."""
         if self.fault:
             return f"{self.node} still had a {self.kind} from {self.by}"
         did = "removed from its cluster" if self.removed else "stopped"
@@ -60,7 +63,7 @@ class Leftover(Record, frozen=True):
 
 
 def leftovers(shell: HostShell) -> list[Leftover]:
-    """Return what runs left of a node's; raise a `RaftfleetError` when its host does not answer."""
+    """Return the residue on a node's host. Raise `RaftfleetError` if the host does not respond."""
     reply = shell.ask("leftover.sh", timeout=_TIMEOUT, home=str(shell.node.home))
     node = shell.node.name
     found = [
@@ -79,11 +82,11 @@ def _holder(reply: Reply, record: str) -> Holder:
 
 
 def take_over(lock: ClusterLock, clock: Clock, *, stop: threading.Event | None = None) -> str:
-    """Take the cluster lock from a dead run; return whose it was, nothing if it was free or expired.
+    """Acquire the cluster lock from a dead run, and return a description of its holder.
 
-    A holder whose process cannot be checked is dead if it does not renew its lock before the lock
-    expires. Raises `LockHeldError` as soon as the lock is renewed: then its holder is alive, and
-    nothing is changed.
+    Returns "" if the lock was free or had expired. A holder whose process cannot be checked counts
+    as dead if it lets the lock expire. If it renews the lock, it is alive: `LockHeldError` is then
+    raised immediately and nothing is changed.
     """
     deadline = Deadline.after(lock.ttl + _LONGER, clock)
     first = _expiries(lock)
@@ -104,9 +107,9 @@ def take_over(lock: ClusterLock, clock: Clock, *, stop: threading.Event | None =
 
 
 def _expiries(lock: ClusterLock) -> dict[tuple[str, str], float]:
-    """Return when the lock will expire, for each host and token: seconds of the host's boot clock.
+    """Return the lock's expiry time on the host's boot clock, by host and token.
 
-    The remaining seconds would not do: read as often as the lock is renewed, they do not change.
+    The remaining time is not suitable: sampled at the renewal interval, it would appear constant.
     """
     return {
         (host, seen.token): seen.now / 100 + seen.left

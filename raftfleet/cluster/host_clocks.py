@@ -1,10 +1,10 @@
-"""Converts times of a host's clocks to our clock; reads the hosts' clocks regularly for that.
+"""Converts timestamps between the hosts' clocks and the controller's monotonic clock.
 
-A reply contains the host's boot clock twice, ``began`` and ``ended``. This limits the offset
-between the clocks: the host began after we sent the request and ended before we received the reply
-(Cristian 1989, with both limits, and without the time between ``began`` and ``ended``). Several
-requests together give narrower limits than the best of them, as one may be fast on the way there
-and another on the way back.
+A reply contains two readings of the host's boot clock, ``began`` and ``ended``. They bound the
+clock offset, because the host began after the request was sent and ended before the reply was
+received. This is Cristian's algorithm (1989), keeping both bounds and excluding the host's
+processing time. Several samples give tighter bounds than the best single sample, because one may
+have had a fast request and another a fast reply.
 """
 
 from __future__ import annotations
@@ -32,22 +32,22 @@ __all__ = ["METHODS", "HostClocks", "bounds", "combined", "meet"]
 
 
 def meet(trusted: Interval, other: Interval) -> Interval:
-    """Return the intersection; ``trusted`` alone when they do not overlap."""
+    """Return the intersection of two intervals, or ``trusted`` if they do not overlap."""
     if not trusted.overlaps(other):
         return trusted
     return Interval(max(trusted.lo, other.lo), min(trusted.hi, other.hi))
 
 
 METHODS = ("python", "perl", "shell")
-"""Ways for a host to wait for an exit, the most precise first."""
+"""The interpreters with which a host can wait for a process exit, most precise first."""
 
 _READING = ("perl", "python", "shell")
-"""Ways to read a host's clocks, the fastest to start first."""
+"""The interpreters with which a host can read its clocks, fastest to start first."""
 
-_SHELL_TICK = 0.01  # /proc/uptime has two decimals, cut off
+_SHELL_TICK = 0.01  # /proc/uptime is truncated to two decimals
 _DRIFT = 500e-6  # the maximum rate at which a kernel adjusts its clock (NTP)
 _ANOTHER_BOOT = 2.0
-"""Seconds by which a boot clock never steps."""
+"""A jump of the estimated boot time by more than this many seconds indicates a reboot."""
 _FRESH = 5.0
 _ATTEMPTS = 3
 _ENOUGH = 0.004
@@ -56,10 +56,10 @@ _TIMEOUT = 10.0
 
 
 def bounds(reply: Reply) -> list[HostClock]:
-    """Return the limits for a host's clock from a reply's times ``began``, ``ended`` and ``up``.
+    """Return the clock samples in a reply's timestamps ``began``, ``ended`` and ``up``.
 
-    ``up`` was read before an interpreter was started, in steps of 10 ms. It gives a lower limit,
-    which gets better with each request, as these fall at different points of a step.
+    ``up`` is the uptime, read with 10 ms resolution before an interpreter was started. Its bound
+    improves with more requests, because they fall at different points within those 10 ms.
     """
     if "began" not in reply or "ended" not in reply:
         return []
@@ -72,7 +72,7 @@ def bounds(reply: Reply) -> list[HostClock]:
 
 
 def _bound(reply: Reply, first: float, last: float, tick: float) -> HostClock:
-    """The host showed ``first`` after we sent, and ``last`` before we received."""
+    """Return the sample for host times ``first`` and ``last``, both read during the request."""
     return HostClock(
         sent=reply.sent - tick,
         received=max(reply.received - (last - first), reply.sent),
@@ -81,9 +81,9 @@ def _bound(reply: Reply, first: float, last: float, tick: float) -> HostClock:
 
 
 def combined(samples: Iterable[HostClock], theirs: float) -> HostClock | None:
-    """Convert a host's time with all samples together; None when they contradict each other.
+    """Convert the host time ``theirs`` using all samples. Return None if they contradict each other.
 
-    The longer the time between a sample and the host's time, the more the clocks may have drifted.
+    Each sample's bounds are widened by the possible clock drift between the sample and that time.
     """
     lows, highs = [], []
     for sample in samples:
@@ -97,7 +97,7 @@ def combined(samples: Iterable[HostClock], theirs: float) -> HostClock | None:
 
 
 class HostClocks:
-    """The samples of every host's clocks; safe for use by several threads."""
+    """A thread-safe store of clock samples for every host, used to convert timestamps."""
 
     def __init__(
         self, recorder: Recorder, clock: Clock, methods: tuple[str, ...] = _READING
@@ -110,7 +110,7 @@ class HostClocks:
         self._readings: dict[str, list[tuple[HostClock, float]]] = {}
 
     def read(self, shell: HostShell) -> HostClock:
-        """Read a host's clocks, a few times until the limits are narrow, and record the result."""
+        """Read a host's clocks, retrying a few times for tighter bounds, and record the result."""
         for _ in range(_ATTEMPTS):
             reply = shell.ask("clock.sh", timeout=_TIMEOUT, methods=self._methods)
             self.learn(shell, reply)
@@ -133,7 +133,7 @@ class HostClocks:
         return latest
 
     def learn(self, shell: HostShell, reply: Reply) -> None:
-        """Add the times in a reply to the samples of the host's clock, which begins anew as it boots."""
+        """Add a reply's timestamps to the host's samples. Discard older samples after a reboot."""
         found = bounds(reply)
         with self._lock:
             samples = self._samples.setdefault(shell.host, deque(maxlen=_KEPT))
@@ -142,7 +142,7 @@ class HostClocks:
             samples.extend(found)
 
     def _at(self, host: str, theirs: float) -> HostClock:
-        """Convert a host's time; if samples contradict each other, only with the nearest one."""
+        """Convert a host time. If the samples contradict each other, use only the nearest."""
         with self._lock:
             samples = list(self._samples[host])
         nearest = min(samples, key=lambda one: abs(one.theirs - theirs))
@@ -158,14 +158,14 @@ class HostClocks:
             self.read(shell)
 
     def ours(self, shell: HostShell, theirs: Interval) -> Interval:
-        """Convert a time of a host's boot clock to our clock."""
+        """Convert an interval on a host's boot clock to the controller's clock."""
         self.fresh(shell)
         return Interval(
             self._at(shell.host, theirs.lo).sent, self._at(shell.host, theirs.hi).received
         )
 
     def theirs(self, shell: HostShell, ours: float) -> float:
-        """Convert a time of our clock to the host's boot clock, as well as it is known."""
+        """Return the best estimate of a controller time on the host's boot clock."""
         self.fresh(shell)
         with self._lock:
             latest = self._readings[shell.host][-1][0]
@@ -174,20 +174,23 @@ class HostClocks:
         return guess + ours - (mapped.sent + mapped.received) / 2
 
     def of_exit(self, shell: HostShell, ended: ExitRecord) -> Interval:
-        """Convert the time of a recorded exit to our clock.
+        """Convert the time of a recorded process exit to the controller's clock.
 
-        The recorded wall clock, read a moment later, is more precise than the boot clock's 10 ms.
+        The record's wall-clock time, read just afterwards, refines the boot clock's 10 ms
+        resolution.
         """
         at = self.ours(shell, ended.at)
         by_wall = self.of_wall(shell.host, ended.wall) if ended.wall else None
         return meet(at, Interval(at.lo, by_wall.hi)) if by_wall and by_wall.hi >= at.lo else at
 
     def of_wall(self, host: str, stamp: float) -> Interval | None:
-        """Convert a time of a host's wall clock to our clock; None when its clocks were never read.
+        """Convert a host's wall-clock time to the controller's clock, or return None without samples.
 
-        A reading gives the wall clock's offset around its own time. So it is used when the
-        converted time is between the readings before and after it. If the clock was set in between,
-        several readings are usable, or none: then the result covers all of them.
+        A reading gives the wall clock's offset only around its own time. It is therefore used if
+        the
+        converted time lies between the previous and the next reading. If the clock was stepped,
+        several
+        readings or none may qualify, and the result covers all candidates.
         """
         with self._lock:
             known = [one for one in self._readings.get(host, ()) if one[1] > 0]
@@ -204,7 +207,7 @@ class HostClocks:
 
 
 def _booted(sample: HostClock) -> float:
-    """Return when the host booted, on our clock, at the latest."""
+    """Return the latest possible boot time of the host, on the controller's clock."""
     return sample.received - sample.theirs
 
 

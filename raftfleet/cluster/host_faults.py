@@ -1,7 +1,8 @@
-"""Injects faults that scripts on hosts cause and undo: one executor for all kinds.
+"""Injects and undoes all kinds of fault that are implemented as shell scripts on the hosts.
 
-All hosts are armed before anything is broken on any: each keeps the script that undoes the fault, and
-a deadman that runs it when this run no longer renews the cluster lock (see `on_host/deadman.sh`).
+All hosts are armed before the fault is injected on any of them. Each stores an undo script and
+starts a dead man's switch, which runs that script if this run stops renewing the cluster lock (see
+`on_host/deadman.sh`).
 """
 
 from __future__ import annotations
@@ -36,29 +37,39 @@ __all__ = ["FaultPlan", "HostFaults"]
 
 _TIMEOUT: Final = 20.0
 _PREPARE: Final = 2.0
-"""Seconds until hosts that were told a moment have to be ready for it."""
+"""Minimum lead time in seconds for a fault that all hosts inject simultaneously."""
 _SLOWER: Final = 4
-"""How many times as long as arming it that may take on a busy host."""
+"""The lead time is also at least this multiple of the time that arming took, for busy hosts."""
 _APART: Final = 0.01
-"""Seconds between the first and the last host that still count as the same moment."""
+"""Maximum seconds between the first and the last host for a fault to count as simultaneous."""
 _NO_MOMENTS: Final[Mapping[str, float]] = MappingProxyType({})
 
 
 class FaultPlan(Record, frozen=True):
-    """A fault of one kind on the hosts of its ``targets``.
+    """The specification of one fault on the hosts of the ``targets`` nodes.
 
-    ``shown`` is its kind in the journal, ``peers`` are the nodes that the targets are cut off from.
-    ``functions`` is a shell script with ``fault_lacks`` (prints ``lacks`` and what the host needs),
-    ``fault_inject``, ``fault_holds`` (whether it is in effect) and ``fault_undo``, which may run
-    twice. They use the target's ``variables``. ``in_effect`` tells whether the effect is seen from
-    outside, too. ``does`` says for `--plan` what is done to each target, where ``shown`` is too short.
-    ``clock_ahead`` is by how many seconds it puts the clocks of the targets forward, ``settings`` how
-    bad other faults are, for the journal. ``unseen`` says why its effect could not be seen, empty when
-    it can; it is asked after the hosts. ``rights`` are what it does as root on hosts that others set
-    up: uses of `ExternalSupervisor.root_commands` and `ExternalSupervisor.fault_commands`. ``concurrently``: all hosts inject it at
-    the same moment, which they get as ``moment`` on their boot clocks, and say when they ``struck``. It
-    ends the nodes, so hosts also get what `NodeProcess.start_again` returns, and it may take the end of
-    their logs, which are read before. ``reboots``: the hosts themselves end then, and boot again.
+    Attributes:
+        kind: The kind of fault, and the prefix of its ID.
+        shown: The kind that is recorded in the journal.
+        targets: The target nodes.
+        functions: A shell script that defines ``fault_lacks`` (prints ``lacks`` and each missing
+            prerequisite), ``fault_inject``, ``fault_holds`` (tests whether the fault is in effect)
+            and ``fault_undo`` (must be idempotent).
+        variables: The shell variables for these functions, by target node.
+        peers: The nodes from which the targets are partitioned.
+        in_effect: Returns whether the effect is also visible from outside the host.
+        does: A description per target for `--plan`, where ``shown`` is not enough.
+        clock_ahead: The seconds by which the fault advances the targets' clocks.
+        settings: The fault's intensity parameters, for the journal.
+        unseen: Returns why the effect could not be observed, or "". It is called after the hosts'
+            prerequisites are checked.
+        rights: The root commands that are needed on externally managed hosts, as keys of
+            `ExternalSupervisor.root_commands` and `ExternalSupervisor.fault_commands`.
+        concurrently: All hosts inject the fault at the boot-clock time ``moment`` and report the
+            actual time as ``struck``. Such a fault ends the nodes, so the hosts also receive the
+            variables of `NodeProcess.start_again`. Logs are collected first, because their last
+            lines may be lost.
+        reboots: The fault resets the hosts, which then boot again.
     """
 
     kind: str
@@ -96,7 +107,7 @@ class HostFaults:
         refuse_host_reset(fault, map(self.watchdog, nodes))
 
     def lacking(self, plan: FaultPlan) -> str:
-        """Return what the hosts lack for a fault, with our rights there, or why it would not be seen."""
+        """Return the missing tools or privileges for a fault, or why it could not be observed."""
         found = []
         for node, reply in self._on_each(plan, "lacks").items():
             lacks = reply.all("lacks")
@@ -106,7 +117,7 @@ class HostFaults:
         return "; ".join(found) or plan.unseen()
 
     def _missing_rights(self, node: str) -> tuple[MissingPrivilege, ...]:
-        """Ask a host once in a run."""
+        """Return the missing privileges on a node's host, which is queried once per run."""
         if node not in self._rights:
             shell = self._cluster.process(node).shell
             running = self._cluster.settings.as_running(node)
@@ -115,9 +126,9 @@ class HostFaults:
         return self._rights[node]
 
     def inject(self, plan: FaultPlan) -> bool:
-        """Arm all hosts, then inject the fault on all; return whether it is in effect.
+        """Arm all target hosts, inject the fault, and return whether it took effect.
 
-        One that is not is undone at once.
+        A fault that did not take effect is undone immediately.
         """
         self._cluster.remember_led(plan.targets)
         fault = f"{plan.kind}-{token_hex(4)}"
@@ -168,7 +179,7 @@ class HostFaults:
         return True
 
     def _moments(self, plan: FaultPlan, seconds: float) -> dict[str, float]:
-        """Agree with all hosts on a moment in some seconds: return what each one's boot clock shows then."""
+        """Return the time ``seconds`` from now on each target host's boot clock."""
         shells = {node: self._cluster.process(node).shell for node in plan.targets}
         for shell in shells.values():
             self._cluster.clocks.fresh(shell)
@@ -178,7 +189,7 @@ class HostFaults:
     def _reboot(
         self, plan: FaultPlan, fault: str, moments: Mapping[str, float]
     ) -> dict[str, Interval]:
-        """Let the hosts end, and wait until they are back; return when each one ended."""
+        """Reset the hosts, wait until they have booted, and return when each was reset."""
         processes = [self._cluster.process(node) for node in plan.targets]
         meant = {
             node: self._cluster.clocks.ours(process.shell, Interval(moment, moment)).lo
@@ -196,14 +207,14 @@ class HostFaults:
                 process.host_resets = False
 
     def _struck(self, node: str, reply: Reply) -> Interval:
-        """Return when a host did it, on our clock."""
+        """Return when a host injected the fault, on the controller's clock."""
         shell = self._cluster.process(node).shell
         return self._cluster.clocks.ours(shell, Interval(*reply.pair("struck")))
 
     def _on_each(
         self, plan: FaultPlan, act: str, fault: str = "", moments: Mapping[str, float] = _NO_MOMENTS
     ) -> dict[str, Reply]:
-        """Take one step on every target's host at the same time."""
+        """Run one step of `fault.sh` on all target hosts in parallel."""
         lock = self._cluster.lock
         by = lock.holder.lines() if lock else ""
 
@@ -221,11 +232,11 @@ class HostFaults:
         return _at_once(plan.targets, step)
 
     def nodes_with(self, kind: str) -> tuple[str, ...]:
-        """Return the nodes that have a fault of this kind."""
+        """Return the nodes that have an active fault of this kind."""
         return tuple(node for one in self._standing(kind) for node in one.targets)
 
     def undo(self, kind: str, nodes: Sequence[str]) -> None:
-        """Undo the faults of this kind that any of these nodes has, on all of their hosts."""
+        """Undo every fault of this kind that affects any of these nodes, on all its target hosts."""
 
         def undo(one: ev.FaultIntent) -> None:
             at, by = self.undo_on(one.fault, one.targets)
@@ -241,9 +252,11 @@ class HostFaults:
         return [one for one in faults if one.fault.startswith(f"{kind}-")]
 
     def undo_on(self, fault: str, nodes: Sequence[str]) -> tuple[Interval, str]:
-        """Undo a fault by name, of any run; return when, and who did it: us, or deadman.
+        """Undo the fault with this ID, even if another run injected it.
 
-        Raises `NodeError` when a host could not.
+        Returns the time, and "us" or "deadman" (the host had already undone it). Raises `NodeError`
+        if
+        a host could not undo it.
         """
 
         def step(node: str) -> Reply:
@@ -272,14 +285,14 @@ def _how_to_allow(refused: Sequence[MissingPrivilege]) -> str:
 
 
 def _at_once(nodes: Sequence[str], step: Callable[[str], Reply]) -> dict[str, Reply]:
-    """Take a step for every node at the same time; raise the first error after all have ended."""
+    """Run a step for all nodes in parallel. Raise the first error after all have finished."""
     with ThreadPoolExecutor(len(nodes), "fault") as pool:
         steps = {node: pool.submit(step, node) for node in nodes}
     return {node: one.result() for node, one in steps.items()}
 
 
 def _too_far_apart(struck: Mapping[str, Interval]) -> str:
-    """Return how far apart the hosts were for certain, if that is too much to count as one moment."""
+    """Return a message if the hosts certainly did not inject the fault simultaneously."""
     if not struck:
         return ""
     apart = max(at.lo for at in struck.values()) - min(at.hi for at in struck.values())

@@ -1,4 +1,4 @@
-"""Waits for hosts that were reset, and writes down when they went."""
+"""Waits for hosts to boot after a reset, and records when they were reset."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ _LOOK: Final = 0.5
 
 
 def await_boots(cluster: Cluster, meant: Mapping[str, float]) -> dict[str, Interval]:
-    """Wait until the nodes' hosts have booted again and obey us; return when each of them was reset.
+    """Wait until the nodes' hosts have booted and accept commands. Return when each was reset.
 
-    That was after the moment that was ``meant``, and before it booted. Raises `NodeError` for one that is
-    not back within ten minutes.
+    Each reset lies between its ``scheduled`` time and the boot. Raises `NodeError` if a host is not
+    back within ten minutes.
     """
     deadline = Deadline.after(_LONGEST_BOOT, cluster.clock)
     with ThreadPoolExecutor(len(meant), "boot") as pool:
@@ -40,7 +40,7 @@ def await_boots(cluster: Cluster, meant: Mapping[str, float]) -> dict[str, Inter
 
 
 def _await_boot(cluster: Cluster, node: str, after: float, deadline: Deadline) -> float:
-    """Return when a host booted, at the latest."""
+    """Wait for a host to boot, and return the latest possible boot time."""
     shell, turn = cluster.process(node).shell, threading.Condition()
     while True:
         with suppress(UnreachableError):

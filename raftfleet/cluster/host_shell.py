@@ -1,6 +1,6 @@
-"""Runs our scripts on a node's host and parses their output.
+"""Runs raftfleet's shell scripts on a node's host and parses their output.
 
-Every script begins with `on_host/state.sh` and prints lines with a key and a value.
+Every script is prefixed with `on_host/state.sh` and prints lines of the form `KEY VALUE`.
 """
 
 from __future__ import annotations
@@ -43,15 +43,15 @@ __all__ = [
 ]
 
 FENCED = 97
-"""Exit status of a command that the host refused because we do not hold the cluster lock there."""
+"""The exit status of a command that a host rejected because this run does not hold the lock."""
 
 _ON_HOST = Path(__file__).parent / "on_host"
 _RUN_ONCE = frozenset(
     {"fault.sh", "files_before.sh", "keep_down.sh", "start.sh", "stop.sh", "wipe.sh"}
 )
-"""Scripts that change a node: after a broken connection only their result is fetched."""
+"""Scripts that are not idempotent. After a broken connection only their result is fetched."""
 _LOCK = "lock.sh"
-"""Never retried here: the cluster lock has its own deadlines and retries."""
+"""This script is not retried here, because the cluster lock has its own deadlines and retries."""
 _LONGEST_LINE = 80_000
 """A longer script is sent on standard input, because Linux limits an argument to 128 KiB."""
 _INCLUDE = re.compile(r"^# include (\S+)$", re.MULTILINE)
@@ -59,12 +59,12 @@ _CONTROL = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]|\x1b[ -/]*[0-~]|[\x00-\x08\x0b-\
 
 
 class ConnectionBrokenError(UnreachableError):
-    """The connection broke under a command: it is not known whether it finished."""
+    """The connection broke while a command ran, so it is unknown whether the command finished."""
 
 
 @cache
 def host_script(name: str) -> str:
-    """Return the text of a program that runs on hosts."""
+    """Return the source of a script in `on_host/`, with its includes expanded."""
     return with_includes((_ON_HOST / name).read_text(encoding="utf-8"))
 
 
@@ -74,12 +74,12 @@ def with_includes(text: str) -> str:
 
 
 def plain(text: str) -> str:
-    """Return a host's text without control codes; newlines and tabs stay."""
+    """Remove terminal control codes from a host's output, except newlines and tabs."""
     return _CONTROL.sub("", text.replace("\r\n", "\n"))
 
 
 def number(text: str) -> float:
-    """Return a host's text as a number, 0 for anything else."""
+    """Parse a host's output as a number, or return 0 if it is not a number."""
     try:
         return float(text)
     except ValueError:
@@ -87,9 +87,11 @@ def number(text: str) -> float:
 
 
 class Reply(Record, frozen=True):
-    """A script's output: lines with a key and a value, where keys may repeat.
+    """The parsed output of a host script: `KEY VALUE` lines, in which keys can repeat.
 
-    It ran between ``sent`` and ``received`` on our monotonic clock. ``text`` is the whole output.
+    The script ran between ``sent`` and ``received`` on the controller's monotonic clock. ``text``
+    is
+    the complete output.
     """
 
     text: str
@@ -99,7 +101,7 @@ class Reply(Record, frozen=True):
 
     @classmethod
     def of(cls, outcome: Outcome) -> Reply:
-        """Read what a command printed."""
+        """Parse the standard output of a command."""
         said: dict[str, list[str]] = {}
         for line in outcome.out.splitlines():
             key, _, value = line.partition(" ")
@@ -118,16 +120,16 @@ class Reply(Record, frozen=True):
         return self._values.get(key, [])
 
     def pair(self, key: str) -> tuple[float, float]:
-        """Return the two numbers of a line."""
+        """Return the two numbers in the last line with this key."""
         first, second = self.last(key).split()
         return float(first), float(second)
 
 
 class HostShell(Record, frozen=True):
-    """A node, the connection to its host, and where on the host its records are.
+    """Runs scripts for one node on its host.
 
-    ``root`` overrides the directory of the records, which is /run/raftfleet for root. ``fence``
-    has the token for commands that change the host, once the cluster lock has been taken.
+    ``root`` overrides the directory of raftfleet's records on the host (/run/raftfleet for root).
+    ``fence`` provides the lock token for commands that change the host.
     """
 
     node: Node
@@ -151,15 +153,16 @@ class HostShell(Record, frozen=True):
         stdin: bytes = b"",
         **variables: str | float,
     ) -> Reply:
-        """Run one of our scripts with these variables and parse its output.
+        """Run a host script with these shell variables, and return its parsed output.
 
-        ``words`` are its "$@". Raises `TaskError` when it fails, `UnreachableError` when it was not
-        started, and `ConnectionBrokenError` when it is not known what it did.
+        ``words`` are its positional arguments. Raises `TaskError` if it fails, `UnreachableError`
+        if it
+        was not started, and `ConnectionBrokenError` if its outcome is unknown.
         """
         return Reply.of(self._run(script, words, variables, timeout, stdin))
 
     def follow(self, script: str, *words: str, timeout: float, **variables: str | float) -> Stream:
-        """Start one of our scripts and read its lines as they arrive."""
+        """Start a host script and return a stream of its output."""
         return self.transport.open(self._command(script, words, variables), timeout=timeout)
 
     def change(
@@ -170,9 +173,9 @@ class HostShell(Record, frozen=True):
         stdin: bytes = b"",
         **variables: str | float,
     ) -> Reply:
-        """Run a script that changes the host; the host refuses it without the cluster lock.
+        """Run a script that changes the host, which requires the cluster lock.
 
-        Raises what ``ask`` raises, and `LockLostError` when it was refused.
+        Raises the errors of `ask`, and `LockLostError` if the host rejects the lock token.
         """
         if self.fence is None:
             return self.ask(script, *words, timeout=timeout, stdin=stdin, **variables)
@@ -180,10 +183,11 @@ class HostShell(Record, frozen=True):
         return Reply.of(self._run(script, words, variables, timeout, stdin))
 
     def fenced(self, line: str) -> str:
-        """Return the shell line with a check in front that we hold the cluster lock on this host.
+        """Prefix a shell command with a check that this run holds the cluster lock on the host.
 
-        When the check fails the exit status is `FENCED`. Raises `LockLostError` when we already
-        know that the lock is lost.
+        If the check fails, the exit status is `FENCED`. Raises `LockLostError` if the lock is
+        already
+        known to be lost.
         """
         if self.fence is None:
             return line
@@ -193,10 +197,11 @@ class HostShell(Record, frozen=True):
         return "\n".join([*self._preamble(given), host_script("fence.sh"), line])
 
     def arming(self, undo: str, by: str, **variables: str | float) -> dict[str, str]:
-        """Return the variables with which a host arms a fault: the script that undoes it, and the deadman.
+        """Return the variables that arm a fault on the host: its undo script and dead man's switch.
 
-        ``undo`` is a shell text that may use our functions and these ``variables``, ``by`` are lines
-        about this run.
+        ``undo`` is shell code that can use the functions of `state.sh` and these ``variables``.
+        ``by``
+        identifies this run (see `Holder.lines`).
         """
         token = self.fence.valid_token() if self.fence else ""
         about = [f"# by {line}" for line in by.splitlines()]

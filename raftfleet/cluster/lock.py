@@ -1,19 +1,20 @@
-"""The cluster lock: one controller at a time, held on a majority of the cluster's hosts.
+"""The cluster lock: a lease on a majority of the hosts that admits one controller at a time.
 
-A record on each host names the holder by its token and carries two times on that host's own boot
-clock. Until ``holds`` no other controller may take the lock there. Until ``acts`` the host accepts
-the holder's commands. They differ so that a host knows, without asking, that a majority still
-holds:
+A record on each host contains the holder's token and two deadlines on that host's boot clock. Until
+``holds``, no other controller can acquire the lock there. Until ``acts``, the host accepts the
+holder's commands. The separate deadlines let a host rely on the majority without contacting it:
 
-* After each renewal a majority holds for at least ``ttl`` seconds from the start of the renewal.
-* ``acts`` is the host's own clock, read *before* the start of a renewal that a majority granted, plus
-  ``ttl``. So before ``acts`` a majority still holds, even if this host missed later requests.
+* After each renewal, a majority holds the lock for at least ``ttl`` seconds from the renewal's
+start.
+* ``acts`` is ``ttl`` plus a reading of the host's clock from *before* the start of a renewal that a
+  majority granted. Until ``acts``, a majority therefore holds the lock, even if this host missed
+  later requests.
 
-So a host never accepts commands of a second controller while the first still holds elsewhere. And a
-controller that was suspended until its lock expired is refused by every host, even if no other
-controller took the lock. Clocks may differ, but must run at about the same speed (``_DRIFT``). The
-epoch rises with every new holder. It shows people the order of holders, and a host refuses a delayed
-request because its epoch is too low.
+A host thus never accepts commands from a second controller while the first still holds the lock.
+A controller that was suspended until its lock expired is rejected by every host, even if no other
+controller acquired the lock. Clocks can differ, but must run at about the same rate (``_DRIFT``).
+The epoch increases with each new holder. It shows the order of holders, and lets a host reject a
+delayed request from an earlier holder.
 """
 
 from __future__ import annotations
@@ -45,13 +46,13 @@ __all__ = ["TTL", "ClusterLock", "LockHosts", "lock_held_error"]
 
 
 TTL = 30.0
-"""Seconds until a lock expires without renewal; some renewals may fail on a busy host."""
+"""Seconds until an unrenewed lock expires. It tolerates several failed renewals on a busy host."""
 
 _RENEWALS = 6
-"""Renewals in one ``ttl``."""
+"""The number of renewals per ``ttl``."""
 
 _DRIFT = 1 / 30
-"""Share of the ``ttl`` that is not used, because of different clock speeds and rounding."""
+"""The fraction of the ``ttl`` that is reserved for clock drift and rounding."""
 
 _ACQUIRE_TIMEOUT = 5.0
 _JITTER = (0.02, 0.3)
@@ -60,10 +61,11 @@ _RELEASE_POLL = (0.01, 0.06)
 
 
 class ClusterLock:
-    """Takes, renews and releases the lock of one cluster for one run.
+    """Acquires, renews and releases the lock of one cluster for one run.
 
-    ``shells`` are those of all nodes; see `LockHosts`. ``ttl`` is in seconds. Only one thread at a
-    time may acquire and release.
+    ``shells`` has one entry per node (see `LockHosts`). ``ttl`` is in seconds. Acquiring and
+    releasing
+    are not thread-safe.
     """
 
     def __init__(
@@ -83,8 +85,8 @@ class ClusterLock:
         self._clock = clock
         self._ttl = ttl
         self._read: dict[str, int] = {}  # each host's clock as last read
-        self._proven: dict[str, int] = {}  # the same, before the last round a majority granted
-        self._lacking: set[str] = set()  # hosts that answer but do not accept our commands yet
+        self._proven: dict[str, int] = {}  # its reading before the last successful round
+        self._lacking: set[str] = set()  # hosts that respond but still reject commands
         self._granted = 0.0
         self._epoch = 0
         self._after = ""
@@ -94,7 +96,7 @@ class ClusterLock:
 
     @property
     def holder(self) -> Holder:
-        """This controller."""
+        """The identity of this controller, as written to the lock records."""
         return self._holder
 
     @property
@@ -116,12 +118,14 @@ class ClusterLock:
     def acquire(
         self, *, timeout: float = _ACQUIRE_TIMEOUT, stop: threading.Event | None = None
     ) -> str:
-        """Take the lock and keep it renewed; do nothing when we already have it.
+        """Acquire the lock and renew it in the background. Do nothing if it is already held.
 
-        An expired lock is taken over, and so is one whose holder was a process on this machine that
-        has ended; returns the description of that lock, or nothing. Raises `LockHeldError` with the
-        name of the holder when a majority did not grant the lock within ``timeout`` seconds, and
-        `UnreachableError` when too few hosts answer.
+        The lock is taken over if it has expired, or if its holder was a process on this machine
+        that has
+        ended. Returns a description of the lock that was taken over, or "". Raises `LockHeldError`
+        if no
+        majority grants the lock within ``timeout`` seconds, and `UnreachableError` if too few hosts
+        respond.
         """
         if self.held:
             return ""
@@ -130,7 +134,7 @@ class ClusterLock:
             if deadline.passed or (stop is not None and stop.is_set()):
                 raise refusal
             turn = threading.Condition()
-            with turn:  # a random time, or two controllers would collide again
+            with turn:  # jitter keeps two controllers from colliding again
                 self._clock.wait(turn, min(random.uniform(*_JITTER), deadline.left))  # noqa: S311
         self._fence.open()
         self._ending = False
@@ -141,13 +145,13 @@ class ClusterLock:
         return self._after
 
     def _try_to_acquire(self) -> RaftfleetError | None:
-        """Try once; on failure return the reason, and leave no lock on any host."""
+        """Try once to acquire the lock. On failure, release it everywhere and return the error."""
         seen = self._hosts.look()
         shown = {host: one for host, one in seen.items() if isinstance(one, LockStatus)}
         if len(shown) < self._hosts.majority:
             return self._hosts.silent(seen)
         dead = {s.token for s in shown.values() if s.held and s.holder.is_dead(self._holder)}
-        replaceable = {*dead, self._fence.token}  # ours, where a release did not arrive
+        replaceable = {*dead, self._fence.token}  # our token remains if a release was lost
         others = [s for s in shown.values() if s.held and s.token not in replaceable]
         if len(self._hosts) - len(others) < self._hosts.majority:
             return lock_held_error(others)
@@ -170,7 +174,7 @@ class ClusterLock:
         return None
 
     def _wait_for_all_hosts(self) -> None:
-        """Wait a moment for hosts where a controller that did not get the lock releases it."""
+        """Briefly wait for hosts on which a competing controller has yet to release its claim."""
         deadline, turn = Deadline.after(_RELEASE_TIMEOUT, self._clock), threading.Condition()
         while self._lacking and not deadline.passed:
             with turn:
@@ -178,7 +182,7 @@ class ClusterLock:
             self._renew()
 
     def _take(self, shown: Mapping[str, LockStatus], dead: set[str]) -> RaftfleetError | None:
-        """Take the lock on every host; return why a majority did not grant it."""
+        """Request the lock on every host. Return the error if no majority grants it."""
         began = self._clock.boottime()
         replies = self._hosts.ask(lambda host: self._take_variables(shown.get(host), dead))
         if self._grant(began, replies) >= self._hosts.majority:
@@ -211,7 +215,7 @@ class ClusterLock:
     # --- renewing ----------------------------------------------------------------------------
 
     def _renew(self) -> int:
-        """Renew the lock, and take it where it is free; return on how many hosts we hold it."""
+        """Renew the lock, acquire it on hosts where it is free, and return how many granted it."""
         start = self._clock.boottime()
         limit = _ticks(self._ttl * (1 - _DRIFT))
         acts = {host: read + limit for host, read in self._proven.items()}
@@ -242,10 +246,10 @@ class ClusterLock:
             if isinstance(reply, RaftfleetError):
                 continue
             self._fence.roots[host] = reply.last("root")
-            # A controller that did not get the lock may have left a higher epoch on a host.
+            # A competing controller may have left a higher epoch on a host.
             self._epoch = max(self._epoch, int(number(reply.last("epoch", "0"))))
             if reply.last("refused", "busy").partition(" ")[0] != "busy":
-                self._read.pop(host, None)  # to be taken again, if it is free
+                self._read.pop(host, None)  # acquire it again if it is free
                 self._proven.pop(host, None)
         if len(granted) >= self._hosts.majority:
             self._proven = dict(self._read)
@@ -271,7 +275,7 @@ class ClusterLock:
                 self._record(ev.LockRenewedLate(seconds=late))
 
     def _cannot_renew(self) -> bool:
-        """Whether too many hosts refuse us for any renewal to succeed."""
+        """Return whether so many hosts have rejected this run that no renewal can succeed."""
         return len(self._read) < self._hosts.majority
 
     def _record_loss(self, held: int, late: float) -> None:
@@ -283,9 +287,9 @@ class ClusterLock:
         self._record(ev.LockLost(reason=reason))
 
     def regain(self, *, timeout: float) -> None:
-        """Wait until every host accepts our commands again after some rebooted.
+        """Wait until every host accepts this run's commands again after a reboot.
 
-        If they were so many that the lock was lost it is taken again.
+        If the lock was lost because a majority rebooted, it is acquired again.
         """
         deadline, turn = Deadline.after(timeout, self._clock), threading.Condition()
         began = self._clock.boottime()
@@ -302,7 +306,7 @@ class ClusterLock:
     # --- releasing ---------------------------------------------------------------------------
 
     def release(self) -> None:
-        """Release the lock, if we have it; on hosts that do not answer it expires."""
+        """Release the lock if it is held. On unreachable hosts it expires instead."""
         if self._renewer is None:
             return
         with self._turn:
@@ -332,7 +336,7 @@ _TIMEOUT = 5.0
 
 
 class LockHosts:
-    """The hosts of all nodes; nodes that share a machine (and the user there) count once."""
+    """The hosts that store the lock. Nodes with the same machine and user share one record."""
 
     def __init__(self, shells: Sequence[HostShell], fence: Fence) -> None:
         once = {(shell.node.identity.machine, shell.become): shell for shell in reversed(shells)}
@@ -344,7 +348,7 @@ class LockHosts:
 
     @property
     def majority(self) -> int:
-        """How many hosts have to agree."""
+        """The number of hosts that have to grant the lock."""
         return majority(len(self))
 
     def look(self) -> dict[str, LockStatus | RaftfleetError]:
@@ -357,7 +361,7 @@ class LockHosts:
     def ask(
         self, words: Callable[[str], Mapping[str, str | float]]
     ) -> dict[str, Reply | RaftfleetError]:
-        """Run one step on every host at once; ``words`` returns the variables for each."""
+        """Run `lock.sh` on all hosts in parallel. ``variables_for`` returns each host's variables."""
 
         def one(host: str) -> Reply | RaftfleetError:
             said = {"token": self._fence.token, **words(host)}
@@ -370,7 +374,7 @@ class LockHosts:
             return dict(zip(self._shells, pool.map(one, self._shells), strict=True))
 
     def silent(self, seen: Mapping[str, LockStatus | RaftfleetError]) -> RaftfleetError:
-        """Return the error for too few hosts that answer."""
+        """Return the error to raise when fewer than a majority of the hosts respond."""
         errors = [one for one in seen.values() if isinstance(one, RaftfleetError)]
         kind = UnreachableError if isinstance(errors[0], UnreachableError) else TaskError
         return kind(
@@ -381,7 +385,7 @@ class LockHosts:
 
 
 def lock_held_error(others: Sequence[LockStatus]) -> LockHeldError:
-    """Return the error with the holder that most hosts name."""
+    """Return a `LockHeldError` for the holder that most hosts report."""
     tokens = [other.token for other in others]
     one = max(others, key=lambda other: tokens.count(other.token))
     return LockHeldError(

@@ -24,11 +24,11 @@ __all__ = ["Holder", "LockStatus"]
 
 
 class Holder(Record, frozen=True):
-    """A controller: a process on some machine, and what it runs.
+    """Identifies a controller process and its run, as the holder of the cluster lock.
 
-    ``system`` identifies the machine's boot and the pid namespace, without which a pid is not
-    unique; ``start`` is the process's start time in clock ticks since boot. ``since`` is Unix time,
-    for display.
+    ``system`` identifies the machine's boot and PID namespace, without which a PID is not unique.
+    ``start`` is the process's start time in clock ticks since boot. ``since`` is a Unix time, for
+    display only.
     """
 
     user: str = "somebody"
@@ -57,12 +57,12 @@ class Holder(Record, frozen=True):
         )
 
     def lines(self) -> str:
-        """Return it as lines of a record."""
+        """Serialize the holder as `KEY VALUE` lines for a record on a host."""
         said = ((f, " ".join(str(getattr(self, f)).split())) for f in self.__struct_fields__)
         return "\n".join(f"{name} {text or '-'}" for name, text in said)
 
     def is_dead(self, us: Holder) -> bool:
-        """Whether this process has certainly ended; only known for processes of our own machine."""
+        """Return whether the process has certainly ended. Only local processes can be checked."""
         if not self.system or self.system != us.system or not self.pid.isdecimal():
             return False
         return _start_of(self.pid) != self.start
@@ -72,11 +72,11 @@ class Holder(Record, frozen=True):
 
 
 class LockStatus(Record, frozen=True):
-    """The lock's record on one host, and the host's clock.
+    """The lock record on one host, with a reading of the host's clock.
 
-    ``now`` is its boot clock in hundredths of a second, ``left`` the seconds until the record
-    expires, ``epoch`` the highest that the host has seen. An empty ``token`` means that there is no
-    record.
+    ``now`` is the boot clock in hundredths of a second. ``left`` is the seconds until the record
+    expires. ``epoch`` is the highest epoch that the host has stored. An empty ``token`` means that
+    there is no record.
     """
 
     holder: Holder
@@ -124,7 +124,7 @@ def _system() -> str:
 
 
 def _start_of(pid: str) -> str:
-    """Return a process's start time, nothing when it has ended."""
+    """Return a process's start time, or "" if it has ended."""
     with suppress(OSError):
         stat = Path(f"/proc/{pid}/stat").read_text(encoding="utf-8", errors="replace")
         state, *others = stat.rpartition(")")[2].split()

@@ -1,4 +1,4 @@
-"""Collects the new lines of the nodes' logs, from where each log ended before.
+"""Collects the lines that were added to the nodes' logs since the last collection.
 
 A file is identified by its inode, so a rotated log is read to its end under its new name. A file
 that cannot be read is recorded as missing evidence.
@@ -49,9 +49,9 @@ _LATEST_SECONDS = 86400
 
 
 class _File(Record, frozen=True):
-    """A file on the host: ``path`` as it was listed, below the node's home or absolute.
+    """A log file on the host. ``path`` is absolute or relative to the node's home directory.
 
-    ``head`` is a checksum of its first 256 bytes, "-" when unknown.
+    ``head`` is a checksum of its first 256 bytes, or "-" if unknown.
     """
 
     inode: int
@@ -90,7 +90,7 @@ class _Listing(Record, frozen=True):
         )
 
     def not_read(self) -> Iterator[tuple[str, str]]:
-        """Yield what cannot be read, and why."""
+        """Yield each path that cannot be read, with the reason."""
         yield from ((pattern, "no such file on the host") for pattern in self.unmatched)
         yield from ((path, "not a readable file") for path in self.unreadable)
         for line in self.closed:
@@ -104,7 +104,7 @@ def _file(line: str) -> _File:
 
 
 def _zone(offset: str) -> timezone:
-    """Return what `date +%z` names, such as +0530; UTC for anything else."""
+    """Parse a UTC offset from `date +%z`, such as +0530. Return UTC if it is invalid."""
     found = re.fullmatch(r"([+-])(\d\d)(\d\d)", offset)
     if not found:
         return UTC
@@ -113,7 +113,10 @@ def _zone(offset: str) -> timezone:
 
 
 class NodeLogs:
-    """One node's logs, from `remember` to each `collect`. ``node`` has the settings that say where they are."""
+    """Collects one node's logs, starting at the position that `remember` marked.
+
+    The settings of the attribute ``node`` determine the log paths.
+    """
 
     def __init__(
         self,
@@ -150,13 +153,13 @@ class NodeLogs:
 
     @property
     def _others(self) -> ExternalSupervisor | None:
-        """What runs the node, if others deployed it."""
+        """The node's supervisor, if the node is externally managed."""
         supervisor = self._shell.supervisor
         return supervisor if isinstance(supervisor, ExternalSupervisor) else None
 
     @property
     def _keeper(self) -> ExternalSupervisor | None:
-        """What runs the node, if it also keeps the output that is the node's log."""
+        """The external supervisor, if the node's log is the output that it captures."""
         others = self._others
         return others if others and OUTPUT in self._named and not others.output_file else None
 
@@ -165,9 +168,9 @@ class NodeLogs:
         return self._logs.files(self.node) if self._logs else ()
 
     def remember(self) -> bool:
-        """Remember where every file ends now; earlier lines are not collected.
+        """Mark the current end of every log file. Earlier lines will not be collected.
 
-        Returns False when the disk is full, so that nothing more can be logged.
+        Returns False if the disk is full, so that the node cannot log any more.
         """
         try:
             if self._keeper:
@@ -183,9 +186,9 @@ class NodeLogs:
         return not listing.disk_full
 
     def follow(self) -> Stream:
-        """Start a command on the host that prints new lines as they are written, after ``following``.
+        """Start streaming new log lines from the host. The stream begins with the line ``following``.
 
-        Raises `TaskError` when the output of a node that others run cannot be read.
+        Raises `TaskError` if the output of an externally managed node cannot be read.
         """
         if self._keeper and not self._since:
             raise _unreadable(self._keeper)
@@ -194,7 +197,7 @@ class NodeLogs:
         return self._shell.follow("follow_log.sh", *patterns, timeout=_TIMEOUT, home=home)
 
     def latest(self) -> bytes:
-        """Return the end of the log, and nothing if there is none; raise `RaftfleetError`."""
+        """Return the end of the node's log, which can be empty. Raises `RaftfleetError` on failure."""
         if self._keeper:
             if not self._keeper.keeps_output:
                 raise _unreadable(self._keeper)
@@ -209,7 +212,7 @@ class NodeLogs:
         return self._system.redact(b"\n".join(parts))
 
     def messages_in(self, line: bytes) -> Iterator[tuple[float, Interval | None, str]]:
-        """Yield when a line that `follow` gave was written, also on our clock, and its message."""
+        """Parse a line from `follow`. Yield each entry's timestamp, controller time and message."""
         if self._keeper:
             printed = self._keeper.output_lines(line.decode("utf-8", "replace"))
             records: Sequence[LogLine] = [self._record_of(one) for one in printed]
@@ -222,15 +225,16 @@ class NodeLogs:
         home = str(self._shell.node.home)
         reply = self._shell.ask("logs.sh", *self._patterns, timeout=_TIMEOUT, home=home)
         listing = _Listing.of(reply)
-        if self._others:  # nodes of ours run in UTC
+        if self._others:  # nodes that raftfleet deployed run in UTC
             self._logs = self._system.logs_in(listing.zone)
         return listing
 
     def collect(self) -> None:
-        """Fetch the new lines and store them in the run folder.
+        """Fetch the new log lines and store them in the run directory.
 
-        Marker lines are recorded, and all lines are counted by the system's rules. A log that
-        cannot be fetched raises no error: it is recorded as missing.
+        Lines with markers are recorded, and all lines are counted by the system's log rules. A log
+        that
+        cannot be fetched is recorded as missing and raises no error.
         """
         if self._logs is None:
             reason = f"the adapter of {self._system.name} has no part logs"
@@ -258,7 +262,7 @@ class NodeLogs:
         self._collected = self._recorder.cluster_state.t
 
     def _due(self, listing: _Listing) -> Iterator[tuple[_File, int]]:
-        """Yield each file with the offset to read from; record what is lost."""
+        """Yield each file with the offset to read from, and record any lost lines."""
         here = {one.inode: one for one in listing.files}
         for inode, before in self._read.items():
             now = here.get(inode) or listing.beside.get(inode)
@@ -301,7 +305,7 @@ class NodeLogs:
             return
         end = start + len(content)
         console = file.path == CONSOLE
-        # Most systems print only what their log holds too, and what they say before there is one.
+        # For most systems the console only repeats the log, apart from early start-up output.
         is_log = not console or OUTPUT in self._named
         newest = self._add_lines(content) if is_log else None
         self._recorder.record(
@@ -312,7 +316,7 @@ class NodeLogs:
                 end=end,
                 lines=content.count(b"\n"),
                 kept=copy,
-                # A log that ends early is a gap, unless its node may have had nothing to say.
+                # A log that ends early is a gap, unless the system is silent when idle.
                 newest=newest if self._system.logs_when_idle and not console else None,
             )
         )
@@ -321,7 +325,7 @@ class NodeLogs:
             self._record_markers(content, start)
 
     def _fetch_output(self, supervisor: ExternalSupervisor) -> None:
-        """Read what a node printed that others run."""
+        """Collect the output that an external supervisor captured from the node."""
         path = f"output of {supervisor}"
         if not self._since:
             self._missing(path, f"nothing of it can be read: {supervisor.no_output}", is_file=False)
@@ -350,7 +354,7 @@ class NodeLogs:
         self._recorder.record(collected)
 
     def _record_of(self, line: OutputLine) -> tuple[float, str, str, str]:
-        """Return a line as a record, with the supervisor's time: its own may be local or missing."""
+        """Parse a line, using the supervisor's timestamp. The line's own may be local or missing."""
         text = self._system.redact(line.text.encode())
         parsed = self._parse(text)
         said = text.decode("utf-8", "replace")
@@ -368,7 +372,7 @@ class NodeLogs:
             return target.read_bytes()
 
     def _keep(self, kept: PurePosixPath, content: bytes) -> str:
-        """Append to the copy in the run folder, secrets masked; return its path below it."""
+        """Append to the copy in the run directory with secrets masked, and return its relative path."""
         folder = self._recorder.folder
         if folder is None:
             return ""
@@ -384,7 +388,7 @@ class NodeLogs:
         return str(path)
 
     def _add_lines(self, content: bytes) -> float | None:
-        """Parse the records to be counted; return the time of the last one on our clock."""
+        """Parse lines for counting, and return the controller time of the last line."""
         return self._add(self._parse(self._system.redact(content)))
 
     def _add(self, records: Sequence[tuple[float, str, str, str]]) -> float | None:
@@ -396,10 +400,11 @@ class NodeLogs:
         return newest
 
     def _written(self, stamp: float) -> Interval | None:
-        """Return when a line was written, on our clock.
+        """Convert a log timestamp to the controller's clock.
 
-        A fault may have let the node's own clock jump by then. The result covers both times if it
-        cannot be told whether it had.
+        A fault may have moved the node's clock. If it is unclear whether the line was written
+        during
+        that fault, the result covers both possibilities.
         """
         at = self._clocks.of_wall(self._shell.host, stamp)
         cluster_state = self._recorder.cluster_state
@@ -450,7 +455,7 @@ class NodeLogs:
 
 
 def closed_to_us(line: str) -> tuple[str, str, str]:
-    """Return what a host says is closed to the login: its path, why, and what helps."""
+    """Parse a host's report of an unreadable log into its path, the reason and a hint."""
     group, _, path = line.partition(" ")
     if group == "root":
         return path, "only root may read it", "log in as root, or give it a group that may"
@@ -464,7 +469,7 @@ def _unreadable(supervisor: ExternalSupervisor) -> TaskError:
 
 
 def _below(path: str) -> PurePosixPath | None:
-    """Return the path of a host's file below the node's folder, None when it would leave it."""
+    """Return a host path as a safe relative path, or None if it could escape the directory."""
     parts = PurePosixPath(path.lstrip("/")).parts
     if not parts or ".." in parts or any(not part.isprintable() for part in parts):
         return None

@@ -1,4 +1,4 @@
-"""Makes nodes learners and voters of their cluster, and removes them; the leader is asked to."""
+"""Changes cluster membership through the leader: adds learners, promotes them and removes nodes."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ _NOTE: Final = 10.0
 _LOOK_EVERY: Final = 0.05
 _ASK_AGAIN: Final = 0.5
 _SHOWN_AFTER: Final = 5.0
-"""Seconds that an accepted change, or one of unknown result, may take until the leader shows it."""
+"""Seconds to wait for the leader to report a change that was accepted or had an unknown outcome."""
 _WORDS: Final[Mapping[MemberState, str]] = {
     MemberState.ABSENT: "removed",
     MemberState.LEARNER: "added as a learner",
@@ -45,7 +45,7 @@ _WORDS: Final[Mapping[MemberState, str]] = {
 
 
 class MemberChanges:
-    """Asks for changes of membership and follows them; ``check`` raises errors of the observer."""
+    """Requests membership changes and waits for them. ``check`` raises the observer's errors."""
 
     def __init__(
         self,
@@ -72,11 +72,13 @@ class MemberChanges:
         *,
         undo: str = "",
     ) -> None:
-        """Have the leader change what a node is, and wait until it is so in every group.
+        """Ask the leader to change a node's membership, and wait until all Raft groups report it.
 
-        ``undo`` are lines for the host's record that a removed node will be put back. A refusal may
-        pass, as many systems refuse while the last change settles: it is asked for again until the
-        deadline. Raises `TaskError` with the reason when that passes.
+        ``undo`` identifies this run in the host's record that a removed node has to be added again.
+        A
+        rejected request is retried, because many systems reject changes while the previous change
+        is
+        still in progress. Raises `TaskError` with the last reason after ``timeout`` seconds.
         """
         if to is not MemberState.VOTER:
             self._note(name, to, undo)
@@ -90,7 +92,7 @@ class MemberChanges:
             self._note(name, to)
 
     def _note(self, name: str, to: MemberState, undo: str = "") -> None:
-        """Keep on the node's host what it needs when it starts, or when this run dies."""
+        """Record the membership on the node's host, for its next start and for `heal`."""
         shell = self._shells[name]
         home = str(shell.node.home)
         shell.change("member.sh", timeout=_NOTE, home=home, joins=str(JOINS), to=to, undo=undo)
@@ -126,7 +128,7 @@ class MemberChanges:
         self._recorder.record(ev.MemberChanged(node=name, to=to, at=_changed_at(cluster_state)))
 
     def _ask(self, name: str, to: MemberState) -> WriteOutcome:
-        """Ask the leader of the group that matters most."""
+        """Send the request to the leader of the first Raft group, or else to any leader."""
         part = needed(self._system.membership, "membership", self._system)
         leaders = self._recorder.cluster_state.leaders()
         leader = leaders.get(self._system.groups[0]) or next(iter(leaders.values()), None)
@@ -147,7 +149,7 @@ class MemberChanges:
 
 
 def _changed_at(cluster_state: ClusterState) -> Interval:
-    """Return when the last group's leader began to see what it sees."""
+    """Return when the last of the Raft group leaders first reported its current status."""
     leaders = cluster_state.leaders().items()
     sights = [cluster_state.node(node).groups[group] for group, node in leaders]
     return Interval(max(sight.since for sight in sights), max(sight.t for sight in sights))

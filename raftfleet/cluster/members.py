@@ -1,4 +1,4 @@
-"""What nodes are to their cluster, and how a node that was removed comes back."""
+"""Queries the membership of nodes, and adds removed nodes back to the cluster."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _GRACE: Final = 30.0
 
 
 class Members:
-    """The members of a cluster, as its leaders see them."""
+    """The membership of a cluster, as its leaders report it."""
 
     def __init__(self, cluster: Cluster, waits: Waits) -> None:
         self._cluster = cluster
@@ -30,7 +30,7 @@ class Members:
         self._waits = waits
 
     def state(self, name: str) -> MemberState | None:
-        """Return what a node is to its cluster, None while that is not clear."""
+        """Return whether a node is a voter, a learner or absent, or None while that is unclear."""
         return self._recorder.cluster_state.member_state(name)
 
     def check_removal(self, name: str) -> None:
@@ -43,7 +43,7 @@ class Members:
             )
 
     def may_wipe(self, name: str) -> bool:
-        """Whether the node's data directories are ours to empty."""
+        """Return whether raftfleet created the node's data directories and so may empty them."""
         return not self._cluster.process(name).not_ours()
 
     def has_old_data(self, name: str) -> bool:
@@ -52,7 +52,7 @@ class Members:
         return name in cluster_state.removed and not cluster_state.node(name).wiped
 
     def lags(self, name: str) -> str:
-        """Return what a node has not applied yet of what the leaders have now, nothing if all."""
+        """Describe how far a node lags behind the leaders, or return "" if it has caught up."""
         if self._waits.converged(SETTLES, [name]) is None:
             return ""
         marks = watermarks(self._recorder.cluster_state)
@@ -60,10 +60,10 @@ class Members:
         return lacking.get(name, "" if marks else "no group has a leader")
 
     def put_back(self, name: str) -> None:
-        """Make a removed node a voter again: with empty data unless it is still a member.
+        """Make a removed node a voter again. Its data is wiped unless it is still a member.
 
-        Nothing interrupts it, as it undoes what a drill did. Raises `TaskError` or `NodeError` when a
-        step fails; then it can be called again.
+        This cannot be interrupted, because it undoes a fault. If a step raises `TaskError` or
+        `NodeError`, the call can be repeated.
         """
         cluster, waits = self._cluster, Waits(self._cluster)
         with cluster.observing():
@@ -84,7 +84,7 @@ class Members:
             cluster.start([name])
 
     def _begin_anew(self, name: str, state: MemberState | None) -> None:
-        """Add a node as a learner that has no data, and start it."""
+        """Wipe a node, add it as a learner and start it."""
         cluster = self._cluster
         if cluster.stop(name, "TERM", _GRACE).ending is Ending.ALIVE:
             raise NodeError(f"{name} was removed from its cluster and is still alive after SIGTERM")

@@ -1,4 +1,4 @@
-"""Finds, starts and stops one node's process and wipes its data; records intent and result."""
+"""Finds, starts and stops one node's process and wipes its data, recording each step."""
 
 from __future__ import annotations
 
@@ -44,24 +44,26 @@ if TYPE_CHECKING:
 __all__ = ["CONSOLE", "NodeProcess"]
 
 CONSOLE = "logs/console.log"
-"""File below a node's home with its output, including panics and early errors."""
+"""The file with a node's stdout and stderr, relative to its home directory."""
 
 _LAUNCH = 15.0
 _WIPE = 120.0
 _TIMEOUT = 10.0
 _LAST_LINES = 15
 _RECENT = 120
-"""Seconds of output from which the last lines are taken, where a supervisor keeps it."""
+"""Seconds of a supervisor's captured output that are searched for the last lines."""
 _LONGEST_LINE = 300
 _SENT_BY_SYSTEMD = frozenset({-signals.SIGKILL, -signals.SIGABRT})
 """The exit statuses after systemd's stop timeout and its watchdog."""
 
 
 class NodeProcess:
-    """Acts on one node's process. One thread at a time; others wait, but for a kill during a stop.
+    """Controls one node's process.
 
-    ``deployed`` maps installed files to their digests. `start` raises an error when the node runs
-    one of them with another digest.
+    Operations are serialized, except that a kill can interrupt a graceful stop. ``deployed`` maps
+    installed files to their digests. `start` raises an error if the node runs one of these files
+    with
+    a different digest.
     """
 
     def __init__(
@@ -81,7 +83,7 @@ class NodeProcess:
         self._stopping: Incarnation | None = None
         self._lost = ""
         self.host_resets = False
-        """Whether its host is being reset: then whoever did that writes down what becomes of the node."""
+        """Whether the host is being reset. The code that resets it then records the node's exit."""
 
     @property
     def name(self) -> str:
@@ -112,9 +114,9 @@ class NodeProcess:
     # --- found -----------------------------------------------------------------------------
 
     def found(self) -> bool:
-        """Ask the host what runs and record it; return whether the process runs.
+        """Check the process on the host, record its state, and return whether it is running.
 
-        A process that still runs is recorded each time, which proves that it was not replaced.
+        A running process is recorded every time, as evidence that it was not replaced.
         """
         with self._lock:
             process = self._look()
@@ -126,10 +128,11 @@ class NodeProcess:
             return True
 
     def reconcile(self) -> bool:
-        """Ask the host whether the process still runs, and record what has changed.
+        """Check the process on the host, record any change, and return whether it is running.
 
-        Used when a node stops answering. An exit that we did not cause is recorded with its status.
-        Returns whether the process runs; does not wait for a stop or start in progress.
+        This is called when a node stops responding. An unexpected exit is recorded with its status.
+        It
+        does not wait for a stop or start in progress.
         """
         if self.host_resets or not self._lock.acquire(blocking=False):
             return True
@@ -150,7 +153,7 @@ class NodeProcess:
         return process
 
     def lost(self, error: UnreachableError) -> None:
-        """Record that the host does not answer, only once until it answers again."""
+        """Record that the host is unreachable, unless this error was already recorded."""
         if self._lost != error.message:
             self._lost = error.message
             self._recorder.record(ev.HostLost(host=self.shell.host, reason=error.message))
@@ -206,7 +209,7 @@ class NodeProcess:
         )
 
     def ended_by_reset(self, at: Interval) -> None:
-        """Record that the process ended with its host, and what the host has started since it is back."""
+        """Record that a host reset ended the process, and record any process started since the boot."""
         with self._lock:
             ended = self._recorder.cluster_state.node(self.name).incarnation
             if ended is not None:
@@ -228,11 +231,11 @@ class NodeProcess:
     # --- start -----------------------------------------------------------------------------
 
     def start(self, *, begins: bool = False) -> bool:
-        """Start the process; return False when it was running already.
+        """Start the process. Return False if it was already running.
 
-        One that ``begins`` the cluster, of which no node runs, is started in a way of its own.
-        Returns as soon as the process exists. Raises `NodeError` with its last output when it has
-        already ended.
+        With ``begins``, the node bootstraps a fully stopped cluster. The call returns as soon as
+        the
+        process exists. Raises `NodeError` if the host cannot start it.
         """
         with self._lock:
             self._clocks.fresh(self.shell)
@@ -247,7 +250,7 @@ class NodeProcess:
             return True
 
     def started_by_others(self) -> None:
-        """Record a process that runs as started: by tasks of this run beside us, or by its host as it booted."""
+        """Record the start of a process that a playbook task or the host's boot started."""
         with self._lock:
             process = self._look()
             if process is not None and process.alive:
@@ -289,7 +292,7 @@ class NodeProcess:
         )
 
     def _how_to_start(self) -> dict[str, Any]:
-        """Return the variables by which `start.sh` starts the node."""
+        """Return the variables that `start.sh` needs to start the node."""
         if self.supervisor.foreign:
             return {"home": ""}
         shell = self.shell
@@ -367,10 +370,12 @@ class NodeProcess:
     # --- stop and wipe ---------------------------------------------------------------------
 
     def stop(self, signal: str, grace: float, *, undo: str = "", with_all: bool = False) -> Stopped:
-        """Signal the process and wait ``grace`` seconds for its end; the host measures both times.
+        """Send a signal and wait up to ``grace`` seconds for the exit. The host times both events.
 
-        ``undo`` are lines for the host's record that it will be started again. ``with_all``: the control
-        plane around it is killed too. Raises `UsageError` for an unknown signal.
+        ``undo`` identifies this run in the host's record that the node has to be restarted.
+        ``with_all``
+        also kills the rest of the Kubernetes control plane on the host. Raises `UsageError` for an
+        unknown signal.
         """
         on_its_way_out = self._stopping
         if stopping.signal_number(signal) == signals.SIGKILL and on_its_way_out is not None:
@@ -390,8 +395,7 @@ class NodeProcess:
             self.dependents.expect(stopped.dependents)
             if stopped.status in _SENT_BY_SYSTEMD - {-stopping.signal_number(signal)}:
                 self._record_supervisor_kill(process.incarnation, "watchdog", "timeout")
-            # When the connection broke, it is not known whether our signal was sent or caused the
-            # end.
+            # If the connection broke, it is unknown whether the signal was sent or caused the exit.
             if stopped.ending in {stopping.Ending.EXITED, stopping.Ending.UNKNOWN}:
                 self._recorded_exits.add(_process(process.incarnation))
             elif stopped.ending is stopping.Ending.NOT_RUNNING:
@@ -409,9 +413,9 @@ class NodeProcess:
         )
 
     def start_again(self, undo: str) -> Mapping[str, str]:
-        """Return what a host needs to start the node by itself if this run does not.
+        """Return the variables with which the host restarts the node if this run dies.
 
-        ``undo`` are the same lines as for `stop`.
+        ``undo`` has the same meaning as in `stop`.
         """
         known = self._recorder.cluster_state.node(self.name).incarnation
         if known is None or not undo:
@@ -420,28 +424,29 @@ class NodeProcess:
         return {"undo": undo, "start_again": armed["undo_script"]}
 
     def arming(self, undo: str, by: str, **variables: str) -> Mapping[str, str]:
-        """Return what a host needs to ``undo`` something by itself; it may start the node by `$start_script`.
+        """Return the variables with which the host runs the shell code ``undo`` if this run dies.
 
-        ``by`` are lines about this run.
+        The code can start the node with `$start_script`. ``by`` identifies this run.
         """
         how = {"start_script": host_script("start.sh"), **self._how_to_start()}
         return self.shell.arming(undo, by, **how, **variables)
 
     def keep_down(self) -> None:
-        """Let the host forget that a run was going to start the node again."""
+        """Remove the host's record that the node has to be restarted."""
         self.shell.change("keep_down.sh", timeout=_TIMEOUT)
 
     def not_ours(self) -> bool:
-        """Whether a data directory of the node exists without our marker: `wipe` refuses it."""
+        """Return whether a data directory exists without raftfleet's marker, which blocks `wipe`."""
         deploy = needed(self._system.deploy, "deploy", self._system)
         paths = [str(path) for path in deploy.data_paths(self.shell.node)]
         reply = self.shell.ask("unmarked.sh", *paths, timeout=_TIMEOUT, marker=MARKER)
         return "unmarked" in reply
 
     def wipe(self) -> tuple[str, ...]:
-        """Empty the node's data directories that carry our marker; return those that had content.
+        """Empty the node's data directories, and return those that had content.
 
-        Raises `NodeError`, and removes nothing, when the node runs or a directory is not ours.
+        Raises `NodeError` and removes nothing if the node is running or a directory does not have
+        raftfleet's marker file.
         """
         if self.supervisor.foreign:
             raise NodeError(

@@ -1,4 +1,4 @@
-"""The settings that nodes run with: those of their last deployment, and what running nodes tell."""
+"""Determines the settings that nodes run with, from their last deployment and their own reports."""
 
 from __future__ import annotations
 
@@ -37,10 +37,10 @@ def wait_timeout(timing: Timing | None) -> float:
 
 
 class NodeSettings:
-    """The settings that the nodes of a cluster run with; `compare` asks for them.
+    """The effective settings of a cluster's nodes, which `compare` reads from hosts and nodes.
 
-    ``nodes`` are the nodes with these, ``wait_timeout`` is how long to wait for such nodes by default:
-    a few elections, and some slack.
+    ``nodes`` are the nodes with these settings applied. ``wait_timeout`` is the default timeout of
+    waits in seconds, derived from the election timing.
     """
 
     def __init__(
@@ -63,32 +63,32 @@ class NodeSettings:
 
     @property
     def timing(self) -> Timing | None:
-        """How long elections take."""
+        """The election timing of the cluster, or None if it is unknown."""
         timing = self._system.timing
         return timing.elections(self.nodes[0]) if timing else None
 
     @property
     def timing_unsaid(self) -> str:
-        """How to say how long elections take, where nothing says it so far."""
+        """Advice on configuring the election timing if it is unknown, otherwise ""."""
         return timing_unsaid(self._system, self.nodes[0])
 
     def compare(self) -> tuple[str, ...]:
-        """Record and return the settings of nodes that differ from the inventory.
+        """Read the effective settings, then record and return their differences from the inventory.
 
-        Nodes are restarted with the deployed settings, so their timing follows from these. What
-        running nodes tell themselves counts where the inventory says nothing. Those that do not
-        answer are left out.
+        Nodes restart with their deployed settings, so these determine the timing. Settings that
+        running
+        nodes report fill in values that the inventory omits. Unresponsive nodes are skipped.
         """
         return (*self._compare_deployed(), *self.compare_running())
 
     def compare_running(self) -> tuple[str, ...]:
-        """Do the same with only what running nodes tell."""
+        """Like `compare`, but only with the settings that running nodes report."""
         texts = tuple(self._compare_running())
         self.wait_timeout = wait_timeout(self.timing)
         return texts
 
     def as_running(self, name: str) -> Node:
-        """Return a node with the settings that it tells now; one that is silent has those known so far."""
+        """Return a node completed with the settings that it reports now, if it responds."""
         told: Mapping[str, object] = {}
         with suppress(AccessError):
             told = self._system.own_settings(self._accesses[name], timeout=_TIMEOUT)
@@ -96,7 +96,7 @@ class NodeSettings:
         return replace(node, variables={**told, **node.variables})
 
     def _compare_deployed(self) -> Iterator[str]:
-        """Learn with which settings the hosts start the nodes."""
+        """Read the settings with which the hosts start the nodes, and yield the differences."""
         found: dict[str, Deployed] = {}
 
         def read(name: str) -> None:
@@ -115,7 +115,7 @@ class NodeSettings:
         )
 
     def _compare_running(self) -> Iterator[str]:
-        """Learn what nodes tell themselves; those that are down tell nothing."""
+        """Query the running nodes for their settings, and yield the differences."""
         told: dict[str, Mapping[str, object]] = {}
         errors: dict[str, str] = {}
 
@@ -137,7 +137,7 @@ class NodeSettings:
             yield self._say(
                 f"no node tells its settings, so defaults count ({first}: {errors[first]})"
             )
-        others = next(iter(told.values()), {})  # a silent node is taken to be like another
+        others = next(iter(told.values()), {})  # assume that silent nodes have the same settings
         self.nodes = tuple(
             replace(node, variables={**told.get(node.name, others), **node.variables})
             for node in self.nodes
@@ -148,7 +148,7 @@ class NodeSettings:
             yield self._say(text)
 
     def _differ(self, found: Mapping[str, Sequence[str]], advice: str) -> Iterator[str]:
-        """Record how settings differ, by node."""
+        """Record and yield a message for each difference in ``by_node``."""
         for names, text in describe_differences(found, advice):
             yield self._say(text, names)
 
@@ -158,14 +158,14 @@ class NodeSettings:
 
 
 def timing_unsaid(system: System, node: Node) -> str:
-    """Return how to say how long elections take, if the system wants to know and nothing says it."""
+    """Return advice on configuring the election timing, if the system needs it and it is unknown."""
     if system.timing is None or system.timing.elections(node) is not None:
         return ""
     return system.why_lacking.get("timing", "")
 
 
 def _contradictions(node: Node, told: Mapping[str, object]) -> tuple[str, ...]:
-    """Describe what the node runs with and the inventory says otherwise."""
+    """Describe the settings for which the node reports a different value than the inventory."""
     both = told.keys() & node.variables.keys()
     runs_with, says = (
         {name: _written(one[name]) for name in both} for one in (told, node.variables)
@@ -174,5 +174,5 @@ def _contradictions(node: Node, told: Mapping[str, object]) -> tuple[str, ...]:
 
 
 def _written(value: object) -> str:
-    """Return a value as an inventory has it: a quotient of 2.0 is 2 there."""
+    """Format a value as it would appear in an inventory, for example 2.0 as 2."""
     return str(int(value) if isinstance(value, float) and value.is_integer() else value)

@@ -62,7 +62,7 @@ def identity_of(name: str, variables: Mapping[str, object], node_id: str = "") -
 
 
 def user_to_become(variables: Mapping[str, object]) -> str | None:
-    """Return the user that commands on a host become, None when they do not change user."""
+    """Return the user for `become` on a host, or None if `ansible_become` is not enabled."""
     wanted = variables.get("ansible_become")
     if wanted is True or str(wanted).lower() in {"yes", "true", "1", "on"}:
         return _text(variables, "ansible_become_user") or "root"

@@ -19,14 +19,17 @@ __all__ = ["PodSetup"]
 
 
 class PodSetup(Record, frozen=True):
-    """How a pod is set up: its ``spec``, and the ``container`` in it that is the node."""
+    """A static pod's ``spec``, and the ``container`` in it that runs the node."""
 
     spec: Mapping[str, Any]
     container: Mapping[str, Any]
 
     @classmethod
     def of(cls, text: str, programs: Collection[str], whose: str) -> PodSetup:
-        """Parse a manifest; ``programs`` are the names of the node's program. Raises `UsageError`."""
+        """Parse a manifest, selecting the container that runs one of the binaries in ``programs``.
+
+        Raises `UsageError`, prefixed with ``source``, if the manifest does not describe a pod.
+        """
         try:
             spec = yaml.safe_load(text)["spec"]
             containers = [{**one} for one in spec["containers"]]
@@ -41,12 +44,12 @@ class PodSetup(Record, frozen=True):
 
     @property
     def arguments(self) -> list[str]:
-        """The command line with which it starts."""
+        """The command line of the node's container."""
         return _words(self.container)
 
     @property
     def environment(self) -> dict[str, str]:
-        """The environment that the manifest gives it."""
+        """The environment variables that the manifest sets to literal values."""
         given = self.container.get("env") or ()
         return {one["name"]: str(one["value"]) for one in given if "value" in one}
 
@@ -63,7 +66,7 @@ class PodSetup(Record, frozen=True):
         return "the kubelet (liveness probe)", float(period * (failures - 1))
 
     def api_variables(self, node: str, ports: Sequence[Port]) -> dict[str, object]:
-        """Return nothing: the ports are the host's. Raises `UsageError` for a pod with its own network."""
+        """Return no variables for a pod on the host network. Raise `UsageError` for any other pod."""
         del ports
         if self.spec.get("hostNetwork"):
             return {}

@@ -1,4 +1,4 @@
-"""Compares the ports a node must listen on with the sockets of its host's kernel."""
+"""Checks whether a node listens on its ports, and finds other processes that occupy them."""
 
 from __future__ import annotations
 
@@ -24,11 +24,13 @@ _HOLDERS = 30.0
 
 
 class PortStatus(Record, frozen=True):
-    """A node's latest process, and who listens on its ports.
+    """A node's latest process and the state of its ports.
 
-    ``foreign`` maps ports on which another process listens to the sockets' inodes; while the node
-    does not run, that is any process. Without permission to read /proc/PID/fd, all sockets count as
-    the node's. ``asked_at`` is the time of the request on our clock; the state was read after it.
+    ``foreign`` maps ports that another process occupies to the sockets' inodes. Without permission
+    to
+    read /proc/PID/fd, all sockets count as the running node's. ``asked_at`` is the controller time
+    of
+    the request. The state was read after that time.
     """
 
     process: Process | None

@@ -1,7 +1,7 @@
-"""Which commands a host does not let us run as root, for nodes that others deployed.
+"""Finds the sudo privileges that drills need on externally managed nodes but that are missing.
 
-A drill that may stop a node, but not start it, would leave it down. So the rights are asked for
-before anything is done.
+A drill that is permitted to stop a node but not to start it would leave the node down. Privileges
+are therefore checked before anything is changed.
 """
 
 from __future__ import annotations
@@ -70,12 +70,14 @@ _COMMA: Final = re.compile(r"(?<!\\), *")
 
 
 class MissingPrivilege(Record, frozen=True):
-    """Something that a host does not let us do, and what it costs a drill.
+    """A privilege or tool that is missing on a host, with its consequence for drills.
 
-    ``use`` is what it is for: to ``start``, ``stop`` or ``kill`` the node, another command of
-    `ExternalSupervisor.root_commands` or `ExternalSupervisor.fault_commands`, to ``ask`` the node, or to ``read`` what it prints,
-    without which a drill can be done but not judged as a whole. ``sudoers`` is the line that allows a
-    command. ``grants`` describes what that line grants if it is more than one fixed command.
+    ``use`` is its purpose: a key of `ExternalSupervisor.root_commands` or
+    `ExternalSupervisor.fault_commands` (such as ``start``, ``stop`` or ``kill``), ``ask`` for
+    querying
+    the node, or ``read`` for reading its log. Without ``read``, a drill can run but cannot evaluate
+    the log. ``sudoers`` is the line that allows the command. ``grants`` describes what that line
+    grants, if it is more than one fixed command.
     """
 
     node: str
@@ -92,9 +94,9 @@ class MissingPrivilege(Record, frozen=True):
 def missing_privileges(
     system: System, cluster: str, node: Node, transport: Transport
 ) -> tuple[MissingPrivilege, ...]:
-    """Ask a node's host; nothing is missing where raftfleet deployed the node.
+    """Check a node's host for missing privileges. Nodes that raftfleet deployed need none.
 
-    Raises `UnreachableError`.
+    Raises `UnreachableError` if the host does not respond.
     """
     supervisor = external_supervisor(system, node, cluster)
     if supervisor is None:
@@ -159,7 +161,7 @@ def _for_dependents(
 
 
 def _closed_logs(system: System, node: Node, shell: HostShell) -> Iterator[MissingPrivilege]:
-    """Yield the log files that the login may not read."""
+    """Yield a missing privilege for each log file that the login user cannot read."""
     files = [one for one in system.logs.files(node) if one != OUTPUT] if system.logs else []
     reply = shell.ask("logs.sh", *files, timeout=_TIMEOUT, home=str(node.home)) if files else None
     for line in dict.fromkeys(reply.all("closed")) if reply else ():
@@ -192,15 +194,15 @@ def _sudoers_line(reply: Reply, number: int, words: str) -> str:
 
 
 def _refused(reply: Reply, number: int) -> bool:
-    """Whether sudo refuses a command, or would want a password for it."""
+    """Return whether sudo denies a command or requires a password for it."""
     allowed = reply.last(f"allowed.{number}")
     return not allowed or _wants_password(reply.all("rule"), allowed)
 
 
 def _wants_password(rules: Sequence[str], command: str) -> bool:
-    """Whether the last rule that fits a command lacks NOPASSWD.
+    """Return whether the last sudoers rule that matches a command is missing NOPASSWD.
 
-    `sudo -n -l COMMAND` does not say so: one rule with NOPASSWD is enough for it to answer.
+    `sudo -n -l COMMAND` does not reveal this: it succeeds if any rule has NOPASSWD.
     """
     program, _, arguments = command.partition(" ")
     name, wants = program.rpartition("/")[2], False

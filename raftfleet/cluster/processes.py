@@ -1,7 +1,7 @@
-"""Finds a node's process by its supervisor's record, never by a name pattern.
+"""Finds a node's process through its supervisor's record, never by a name pattern.
 
-A pid alone is not unique, because the kernel reuses it; pid and start time together are. A record
-from before a reboot names no process.
+The kernel reuses PIDs, so a process is identified by its PID and start time together. Records from
+before a reboot are ignored.
 """
 
 from __future__ import annotations
@@ -23,12 +23,12 @@ __all__ = ["ExitRecord", "Process", "Program", "find", "latest_process", "proces
 
 _TIMEOUT = 10.0
 _READING = 120.0
-"""Seconds that reading a whole program may take on a slow host."""
+"""The timeout in seconds for hashing a binary on a slow host."""
 _TICK = 0.01
 _WAITER_LAG = 0.02
-"""Seconds the waiter may need to wake up and read the clock.
+"""Seconds that the waiter (the node's parent shell) can take to wake up and read the clock.
 
-Measured at rest: 0.2-0.4 ms, and up to 2.3 ms until systemd stamps the end of a unit's process.
+Measured on an idle host: 0.2-0.4 ms, and up to 2.3 ms for systemd's exit timestamp.
 """
 
 
@@ -47,11 +47,13 @@ class ExitRecord(Record, frozen=True):
 
 
 class Process(Record, frozen=True):
-    """One process of a node, as its host knows it.
+    """One process of a node, as recorded on its host.
 
-    ``began`` is when the process was made, on the host's boot clock; ``sigign`` are the signals
-    it was started with ignored; ``console`` is the size of its console log before it.
-    ``ended`` is None while it runs, and if its exit was not recorded.
+    ``began`` is its start time on the host's boot clock. ``sigign`` lists the signals that were
+    ignored
+    at its start. ``console`` is the size of the console log before its start. ``ended`` is None if
+    it
+    is still running or its exit was not recorded.
     """
 
     incarnation: Incarnation
@@ -63,7 +65,7 @@ class Process(Record, frozen=True):
 
 
 class Program(Record, frozen=True):
-    """The program of a process with its SHA-256 digest; for an interpreter, the script."""
+    """The binary that a process runs, with its SHA-256 digest. For an interpreter it is the script."""
 
     path: str
     digest: str
@@ -74,7 +76,7 @@ class Program(Record, frozen=True):
 
 
 def find(shell: HostShell) -> Incarnation | None:
-    """Return the incarnation in which a node runs, or None."""
+    """Return the identity of a node's running process, or None if the node is down."""
     process = latest_process(shell)
     return process.incarnation if process and process.alive else None
 
@@ -117,9 +119,9 @@ def process_in(reply: Reply, *, alive: bool) -> Process | None:
 
 
 def exit_in(reply: Reply) -> ExitRecord | None:
-    """Read how a process ended, or None when that is not recorded.
+    """Parse the exit record in a reply, or return None if there is none.
 
-    The waiter's time is the uptime, in steps of 10 ms; systemd's, ``at``, is exact to microseconds.
+    The waiter records the uptime with 10 ms resolution. systemd's time (``at``) has microseconds.
     """
     with contextlib.suppress(ValueError):
         status, uptime = int(reply.last("exit.status")), float(reply.last("exit.uptime"))

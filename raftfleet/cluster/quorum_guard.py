@@ -1,4 +1,4 @@
-"""The quorum guard: whether nodes may be stopped or removed, so that the others go on."""
+"""The quorum guard: checks that the cluster stays available if nodes are stopped or removed."""
 
 from __future__ import annotations
 
@@ -18,17 +18,16 @@ if TYPE_CHECKING:
 __all__ = ["LAG", "check_fault_allowed", "is_too_soon", "may_remove", "may_stop"]
 
 LAG = 100
-"""A node that is more entries behind its leader does not count towards a quorum.
+"""A node that lags behind its leader by more than this many entries does not count for a quorum.
 
-A node that lags cannot acknowledge new entries before it has caught up, so a quorum that needs it
-cannot write. A smaller lag may not be real: the known indices of two nodes can be 0.2 s apart
-(rising indices are recorded five times a second), and even at 500 writes a second that is less than
-this number. At the 10 writes a second of a drill, a node with this lag has missed ten seconds.
+A lagging node cannot acknowledge new entries until it has caught up. A smaller lag can be a
+sampling artefact: the indices of two nodes can be recorded 0.2 s apart, which is 100 entries at 500
+writes per second. At a drill's 10 writes per second, this lag corresponds to ten seconds.
 """
 
 
 def check_fault_allowed(cluster_state: ClusterState, nodes: Sequence[str]) -> None:
-    """Raise `TaskError` if the others would have no quorum without these nodes, or no leader."""
+    """Raise `TaskError` if, without these nodes, there would be no quorum or no eligible leader."""
     who = ", ".join(nodes)
     if reason := may_stop(cluster_state, *nodes):
         if all(
@@ -53,7 +52,10 @@ def check_fault_allowed(cluster_state: ClusterState, nodes: Sequence[str]) -> No
 
 
 def is_too_soon(cluster_state: ClusterState, nodes: Sequence[str]) -> bool:
-    """Whether these nodes must not be stopped yet, although enough others run and are not cut off."""
+    """Return whether stopping these nodes is unsafe now but should become safe after a wait.
+
+    That is the case if enough other nodes are running and reachable but are not ready yet.
+    """
     away = {
         *nodes,
         *cluster_state.isolated,
@@ -75,13 +77,15 @@ def is_too_soon(cluster_state: ClusterState, nodes: Sequence[str]) -> bool:
 
 
 def may_stop(cluster_state: ClusterState, *nodes: str, now: float | None = None) -> str | None:
-    """Return why these nodes must not be stopped now, or None when they may.
+    """Return the reason why these nodes must not be stopped now, or None if it is safe.
 
-    In every group, the remaining nodes that answer and have caught up must be a majority of each
-    observed voter set, including both sets of a joint membership change. Where others choose the leader,
-    they must be as many as a write needs. Unknown nodes and nodes
-    that are stopping count as down, and so do those that are paused or cut off. A node that is already
-    down may be stopped again.
+    In every Raft group, the remaining responsive and caught-up nodes must be a majority of each
+    voter
+    set, including both sets of a joint configuration. If a coordinator elects the leader, enough
+    nodes
+    must remain to acknowledge a write. Nodes that are stopping, paused, partitioned or in an
+    unknown
+    state count as down. Stopping a node that is already down is always allowed.
     """
     if all(cluster_state.process_state(node, now) is ProcessState.DOWN for node in nodes):
         return None
@@ -104,9 +108,9 @@ def may_stop(cluster_state: ClusterState, *nodes: str, now: float | None = None)
 
 
 def may_remove(cluster_state: ClusterState, node: str, now: float | None = None) -> str | None:
-    """Return why this node must not be removed from the cluster now, or None when it may.
+    """Return the reason why this node must not be removed now, or None if it is safe.
 
-    In every group, a majority of the voters that remain must answer and have caught up.
+    In every Raft group, a majority of the remaining voters must be responsive and caught up.
     """
     if not cluster_state.groups:
         return "no node has shown any group yet"
@@ -130,10 +134,10 @@ def may_remove(cluster_state: ClusterState, node: str, now: float | None = None)
 
 
 def _behind(cluster_state: ClusterState, group: str, now: float | None) -> dict[str, int | None]:
-    """Return the answering nodes that lag, with how many entries; None for an unknown log.
+    """Return the lag in entries of each responsive node that lags, or None if it is unknown.
 
-    Measured against the leader, or without one the longest log shown. Where no node shows its log
-    (some systems do not report it) no lag is found.
+    Lag is measured against the leader, or against the longest log if there is no leader. The result
+    is empty for systems that do not report log indices.
     """
     logs = {name: status.last_log for name, status in cluster_state.views(group, now).items()}
     leader = cluster_state.leader(group, now)
@@ -147,7 +151,7 @@ def _behind(cluster_state: ClusterState, group: str, now: float | None) -> dict[
 
 
 def _needs(votes: Votes, voters: Sequence[str]) -> str:
-    """Say who they are, and how many of them have to stay."""
+    """Describe the voters and how many of them have to stay up."""
     names, least = ", ".join(voters), votes.to_go_on(len(voters))
     if not votes.elsewhere:
         return f"voters {names}, and {least} make a quorum"

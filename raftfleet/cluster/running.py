@@ -1,4 +1,4 @@
-"""Finds the nodes that run on a host, and what runs them; it changes nothing there."""
+"""Finds the node processes on a host and their supervisors, without changing anything."""
 
 from __future__ import annotations
 
@@ -29,10 +29,12 @@ _CONTAINER: Final = re.compile(r"(?:libpod-(?:payload-)?|docker[-/])([0-9a-f]{64
 
 
 class RunningNode(Record, frozen=True):
-    """A process of a node.
+    """A node process that was discovered on a host.
 
-    ``variables`` are those with which an inventory says what runs it; empty when that is not known.
-    ``place`` then says where it runs. ``name`` tells it from others on its host.
+    ``variables`` are the inventory variables that identify its supervisor. If the supervisor is
+    unknown, they are empty and ``place`` describes where the process runs. ``name`` distinguishes
+    it
+    from other nodes on the host.
     """
 
     program: str
@@ -42,9 +44,9 @@ class RunningNode(Record, frozen=True):
 
 
 def running_nodes(transport: Transport, programs: Iterable[str]) -> tuple[RunningNode, ...]:
-    """Return the processes of these programs on a host; raise `UnreachableError`.
+    """Return the processes on a host that run these binaries, one per unit or container.
 
-    Of several processes in one unit or container only the first counts.
+    Raises `UnreachableError` if the host does not respond.
     """
     names = f"set -- {' '.join(map(quote, programs))}"
     script = "\n".join([names, IN_MANIFEST, UNIT_OF_CONTAINER, host_script("running.sh")])

@@ -1,4 +1,4 @@
-"""Selects the nodes that `node:` names: a name, a list of names, or a selector such as `leader`."""
+"""Resolves a task's `node:` argument: a name, a list of names, or a selector such as `leader`."""
 
 from __future__ import annotations
 
@@ -22,13 +22,15 @@ SELECTORS = ("all", "any", "down", "follower", "leader", "leader of GROUP")
 
 
 class RaftView(Record, frozen=True):
-    """The state of the cluster at one moment, the same for every host of a task.
+    """A snapshot of the cluster state that is shared by all hosts of a task.
 
-    ``leaders`` maps each group to the node that leads it, None when nobody does, and ``terms`` to
-    the term it leads in. ``down`` are the nodes whose process is not alive. ``log_keeps`` is how many
-    entries a node may miss and still catch up without a snapshot, 0 when that is not known. With
-    ``stopped_leave`` the others may go on without a majority when nodes are stopped, not when they are killed.
-    ``upgraded`` are the nodes that this run gave another program and that did not go back.
+    ``leaders`` maps each Raft group to its leader or None, and ``terms`` to the leader's term.
+    ``down``
+    lists the nodes whose process is not running. ``log_keeps`` is the number of entries that a node
+    can miss and still catch up without a snapshot (0 if unknown). ``stopped_leave`` means that
+    gracefully stopped nodes leave the quorum, whereas killed nodes still count. ``upgraded`` lists
+    the
+    nodes that this run upgraded and did not roll back.
     """
 
     nodes: tuple[str, ...]
@@ -51,7 +53,7 @@ class RaftView(Record, frozen=True):
 
     @property
     def leaders_last(self) -> tuple[str, ...]:
-        """Every node; those that lead fewer groups first, the first group's leader last."""
+        """All nodes, ordered by how many Raft groups they lead, with the first group's leader last."""
 
         def weight(node: str) -> tuple[bool, int, int]:
             return (self.leader == node, len(self.led_by(node)), -self.nodes.index(node))
@@ -60,7 +62,7 @@ class RaftView(Record, frozen=True):
 
     @property
     def followers(self) -> tuple[str, ...]:
-        """Nodes that are up and do not lead the first group, those that lead least first."""
+        """The running nodes other than the first Raft group's leader, in `leaders_last` order."""
         return tuple(n for n in self.leaders_last if n in self.up and n != self.leader)
 
     @property
@@ -69,7 +71,7 @@ class RaftView(Record, frozen=True):
         return self.leaders.get(self.groups[0]) if self.groups else None
 
     def variables(self) -> dict[str, Any]:
-        """Return what templates see as ``raft``; it is ``imagined`` while a plan is made."""
+        """Return the template variable ``raft``. Its key ``imagined`` is true only under `--plan`."""
         return {
             "nodes": list(self.nodes),
             "groups": list(self.groups),
@@ -88,9 +90,9 @@ class RaftView(Record, frozen=True):
 
 
 def view_of(cluster: Cluster) -> RaftView:
-    """Return the latest known state of a cluster; nobody is asked."""
+    """Return the latest known state of a cluster without sending any request."""
     cluster_state, system = cluster.recorder.cluster_state, cluster.system
-    known = system.groups  # the first one is the one that `leader` means
+    known = system.groups  # the selector `leader` refers to the first
     groups = (
         *(group for group in known if group in cluster_state.groups),
         *(group for group in cluster_state.groups if group not in known),
@@ -111,9 +113,9 @@ def view_of(cluster: Cluster) -> RaftView:
 
 
 def select(view: RaftView, wanted: str | Sequence[str]) -> tuple[str, ...]:
-    """Return the nodes that ``node:`` names, in the order to act on them; of ``any`` one by chance.
+    """Return the nodes that ``node:`` selects, in order. The selector ``any`` picks at random.
 
-    Raises `TaskError` for an unknown name, and for a selector that matches no node.
+    Raises `TaskError` for an unknown name or a selector that matches no node.
     """
     if isinstance(wanted, list | tuple):
         return tuple(dict.fromkeys(node for word in wanted for node in select(view, word)))
@@ -138,7 +140,7 @@ def select(view: RaftView, wanted: str | Sequence[str]) -> tuple[str, ...]:
 
 
 def in_words(wanted: str | Sequence[str]) -> str:
-    """Return for people what ``node:`` names."""
+    """Return a readable description of a ``node:`` argument, such as "a follower"."""
     if isinstance(wanted, list | tuple):
         return " or ".join(map(in_words, wanted))
     word = str(wanted)
@@ -146,9 +148,9 @@ def in_words(wanted: str | Sequence[str]) -> str:
 
 
 def possible(view: RaftView, wanted: str | Sequence[str]) -> frozenset[str]:
-    """Return every node that ``node:`` could mean now, where `select` chooses one.
+    """Return all nodes that `select` could currently choose for a ``node:`` argument.
 
-    Nobody may be meant yet; an unknown name raises `TaskError` as in `select`.
+    The result can be empty. An unknown name raises `TaskError`.
     """
     if isinstance(wanted, list | tuple):
         return frozenset(node for word in wanted for node in possible(view, word))

@@ -35,9 +35,9 @@ _MOST_PORTS = 4
 
 
 class Readiness(Record):
-    """A node that was started and is not known to be up yet.
+    """Tracks a started node until it is up.
 
-    ``lacks`` describes what is still missing; it is empty once the node is up.
+    ``unmet`` describes the condition that it does not meet yet, and is empty once the node is up.
     """
 
     process: NodeProcess
@@ -47,10 +47,11 @@ class Readiness(Record):
     _last_not_listening: float | None = None
 
     def look(self) -> bool:
-        """Check once; record and return True when the node is up.
+        """Check once whether the node is up. If so, record that and return True.
 
-        When its process has ended, raises `NodeError` with the exit status, the last output and the
-        processes that use its ports.
+        If its process has exited, raises `NodeError` with the exit status, the last output and any
+        other
+        processes that occupy its ports.
         """
         incarnation = self.recorder.cluster_state.node(self.process.name).incarnation
         ports = self._ports()
@@ -70,7 +71,7 @@ class Readiness(Record):
         return True
 
     def _ports(self) -> list[Port]:
-        """Return the ports that the node itself has to hold."""
+        """Return the ports on which the node's own process has to listen."""
         return [port for port in self.system.ports(self.process.shell.node) if not port.beside]
 
     def _write(
@@ -123,7 +124,7 @@ def _shown(ports: Sequence[Port]) -> str:
 
 
 def _not_a_voter(cluster_state: ClusterState, node: str) -> tuple[str, tuple[str, ...]]:
-    """Return why the node is not yet a voter for all live nodes, and for which it is."""
+    """Return why some live node does not list this node as a voter yet, or else the live nodes."""
     live = cluster_state.live()
     if node not in live:
         return "it does not answer", ()
@@ -143,11 +144,11 @@ def _not_a_voter(cluster_state: ClusterState, node: str) -> tuple[str, tuple[str
 
 _CHECK_EVERY = 0.1
 _QUORUM_WAIT = 1.0
-"""Seconds that a node must wait for others before the next one is started."""
+"""Seconds that a node has to be waiting for a quorum before the next node is started."""
 
 
 def _takes_writes(cluster_state: ClusterState) -> bool:
-    """Whether any node does, where all of them may."""
+    """Return whether any node of a leaderless cluster accepts writes."""
     views = (
         status for group in cluster_state.groups for status in cluster_state.views(group).values()
     )
@@ -155,10 +156,10 @@ def _takes_writes(cluster_state: ClusterState) -> bool:
 
 
 class Starter:
-    """Starts nodes one after another, and remembers those that wait for a quorum.
+    """Starts nodes one after another, and tracks the nodes that wait for a quorum.
 
-    After a shutdown of all nodes, a node cannot be up before a majority of its voters run. It is
-    left waiting, and the next start waits for it too.
+    After a full shutdown, a node cannot come up until a majority of the voters is running. Such a
+    node is left pending, and the next start also waits for it.
     """
 
     def __init__(
@@ -184,10 +185,11 @@ class Starter:
         *,
         begins: bool = False,
     ) -> bool:
-        """Start a node and wait until it is up; return False when it was up already.
+        """Start a node and wait until it is up. Return False if it was already running.
 
-        One that ``begins`` the cluster waits for no others.
-        Raises `NodeError` when it ends, or is not up ``timeout`` seconds later.
+        With ``begins``, the node bootstraps the cluster and has to come up alone. Raises
+        `NodeError` if
+        it exits or is not up within ``timeout`` seconds.
         """
         self._beginner = process.name if begins else ""
         started = self.launch(process, begins=begins)
@@ -208,9 +210,9 @@ class Starter:
         return started
 
     def wait(self, timeout: float, stop: threading.Event | None) -> None:
-        """Wait until every node that was launched is up, or waits for others.
+        """Wait until every launched node is up or is waiting for a quorum.
 
-        Raises `NodeError` when one ends, or is not up ``timeout`` seconds later.
+        Raises `NodeError` if a node exits or is not up within ``timeout`` seconds.
         """
         if self._pending:
             self._await(timeout, stop)
@@ -245,12 +247,12 @@ class Starter:
             wait.last_seen = ""
 
     def _wait_for_others(self) -> bool:
-        """Whether all nodes that are not up wait for more nodes to run."""
+        """Return whether all pending nodes are blocked until more nodes are started."""
         if self._beginner in self._pending:
             return False
         cluster_state = self._recorder.cluster_state
         if cluster_state.leaderless and not _takes_writes(cluster_state):
-            # Those that were killed have to be back, however many run.
+            # Killed nodes have to return, regardless of how many nodes are running.
             return bool(cluster_state.nodes_in_state(ProcessState.DOWN))
         launched = () if self._system.answers_alone else self._pending
         return all(awaits_quorum(cluster_state, name, launched) for name in self._pending)
@@ -262,7 +264,7 @@ class Starter:
             except NodeError:
                 if name in self._pending:
                     raise
-                continue  # a fault that had waited for its start ended it
+                continue  # a fault triggered by its start stopped it
             if up:
                 self._pending.pop(name, None)
         return not self._pending

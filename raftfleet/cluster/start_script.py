@@ -1,7 +1,7 @@
-"""Starts a node with the settings of its last deployment, even if the inventory has changed since.
+"""Renders a node's start script, and compares deployed settings with the inventory.
 
-So a variable that was given only to `up` is not lost when a drill restarts the node. Differences
-from the inventory are reported before anything is changed.
+A node always starts with the settings of its last deployment, so a variable that was given only to
+`up` survives a restart in a drill. Differences are reported before anything is changed.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 __all__ = ["START", "Deployed", "describe_differences", "differences", "start_file"]
 
 START: Final = PurePosixPath("config/start.sh")
-"""Path below a node's home of the script that runs it. Earlier versions did not create one."""
+"""The start script's path relative to the node's home. Earlier versions did not create it."""
 
 _TIMEOUT = 10.0
 _ENVIRONMENT = ".env"
@@ -59,7 +59,10 @@ class Deployed(Record, frozen=True):
 
     @classmethod
     def on(cls, shell: HostShell, system: System, nodes: Sequence[Node]) -> Deployed | None:
-        """Read them from the host, None if there are none; ``nodes`` are all of the cluster."""
+        """Read the deployed settings from the host, or return None if there are none.
+
+        ``nodes`` are all nodes of the cluster.
+        """
         node, deploy = shell.node, system.deploy
         if deploy is None or is_foreign(node.variables):
             return None
@@ -84,7 +87,7 @@ class Deployed(Record, frozen=True):
 def describe_differences(
     found: Mapping[str, Sequence[str]], advice: str
 ) -> Iterator[tuple[tuple[str, ...], str]]:
-    """Yield each difference once, with the nodes that have it; ``found`` is by node."""
+    """Yield the affected nodes and a message for each distinct difference in ``by_node``."""
     nodes: dict[str, list[str]] = {}
     for name, those in found.items():
         for difference in those:
@@ -97,7 +100,7 @@ def describe_differences(
 def differences(
     has: Mapping[str, str], says: Mapping[str, str], secrets: Collection[str] = ()
 ) -> Iterator[str]:
-    """Describe how the settings of a node differ from those that the inventory says."""
+    """Describe how a node's ``actual`` settings differ from the inventory's, hiding secret values."""
     for name in sorted(has.keys() | says.keys()):
         if has.get(name) == says.get(name):
             continue
@@ -126,7 +129,7 @@ def _assigned(start: str) -> dict[str, str]:
 
 
 def _settings(text: str) -> dict[str, str]:
-    """Return the settings of a file with sections and one setting per line; else nothing."""
+    """Parse an INI-style file into `section.key` settings. Other lines are ignored."""
     found, section = {}, ""
     for line in text.splitlines():
         if heading := _SECTION.match(line):
@@ -137,6 +140,6 @@ def _settings(text: str) -> dict[str, str]:
 
 
 def _secrets(system: System, text: str) -> set[str]:
-    """Return the settings of a file whose values its system masks."""
+    """Return the names of the settings in a file that the system redacts as secrets."""
     shown = _settings(system.redact(text.encode()).decode())
     return {name for name, value in _settings(text).items() if shown.get(name) != value}

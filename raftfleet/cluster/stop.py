@@ -1,8 +1,8 @@
-"""Stops a process with one command on its host, which also measures how long the exit takes.
+"""Stops a process with a single command on its host, which also times the exit.
 
-The times are measured on the host, so they do not include the time that SSH needs. Their precision
-depends on the host: python3 and perl get a notice from the kernel (with a process descriptor), and
-report how long they then waited for a processor; a shell reads clocks with steps of 10 ms.
+Measuring on the host excludes SSH latency. The precision depends on the available interpreter.
+Python and Perl are notified through a pidfd and also report their scheduling delay. A shell has a
+resolution of 10 ms.
 """
 
 from __future__ import annotations
@@ -36,11 +36,11 @@ if TYPE_CHECKING:
 __all__ = ["Ending", "Stopped", "arming", "signal_number", "stop"]
 
 _MARGIN = 15.0
-"""Seconds in addition to the grace: to connect, start interpreters and read the waiter's record."""
+"""Seconds beyond the grace period for connecting, starting interpreters and reading the result."""
 
 _RIGHTS = "docs/attach.md lists what sudo must allow"
 _ASKED = 0.001
-"""Seconds that systemd may need from its stamp to the signal."""
+"""Maximum seconds between systemd's timestamp of a stop and its signal."""
 _SHELL_TICK = 0.01
 _SHELL_LAG = 0.05
 
@@ -55,11 +55,12 @@ class Ending(enum.StrEnum):
 
 
 class Stopped(Record, frozen=True):
-    """The result of stopping a node, with details.
+    """The result of stopping a node, with its measurements.
 
-    ``latency`` is seconds from signal to exit on the host's clock, ``status`` as in `NodeExited`,
-    ``led`` the groups it led before, with their terms. ``dependents`` are the systemd units that were
-    active and depend on the node's unit.
+    ``latency`` is the seconds from signal to exit on the host's clock. For ``status``, see
+    `NodeExited`. ``led`` maps the Raft groups that the node led to their terms. ``dependents`` are
+    the
+    systemd units that were active and depend on the node's unit.
     """
 
     node: str
@@ -73,7 +74,7 @@ class Stopped(Record, frozen=True):
 
 
 def signal_number(name: str) -> int:
-    """Return the number of a signal named with or without SIG; raise `UsageError` for another."""
+    """Return the number of a signal such as TERM or SIGTERM. Raise `UsageError` if it is unknown."""
     word = name.upper().removeprefix("SIG")
     try:
         return int(signals.Signals[f"SIG{word}"])
@@ -85,7 +86,7 @@ def signal_number(name: str) -> int:
 
 
 def _signal_name(word: str) -> str:
-    """Return the name without SIG of a signal named or numbered; nothing for any other word."""
+    """Return a signal's name without SIG, given its name or number, or "" if it is unknown."""
     with suppress(ValueError, UsageError):
         number = int(word) if word.isdecimal() else signal_number(word)
         return signals.Signals(number).name.removeprefix("SIG")
@@ -105,10 +106,11 @@ def stop(
     how_to_start: Mapping[str, str] | None = None,
     with_all: bool = False,
 ) -> Stopped:
-    """Signal exactly this incarnation and record the result.
+    """Send a signal to the process ``incarnation``, wait for its exit and record the result.
 
-    With ``undo`` the host starts it again, by ``how_to_start``, when the run does not. ``with_all``: what else
-    belongs to the control plane on its host ends, too.
+    With ``undo``, the host restarts the node using ``how_to_start`` if this run dies. ``with_all``
+    also
+    kills the rest of the Kubernetes control plane on the host.
     """
     name = signal.upper().removeprefix("SIG")
     led = recorder.cluster_state.leads(shell.node.name)
@@ -150,7 +152,7 @@ def stop(
         return Stopped(shell.node.name, Ending.NOT_RUNNING, led=led, dependents=dependents)
     if units := tuple(map(plain, reply.all("stopping"))):
         recorder.record(ev.DependentsStopped(node=shell.node.name, units=units))
-    if "sends" in reply:  # a node that others deployed is stopped in their way
+    if "sends" in reply:  # an external supervisor chooses the signal
         name = _signal_name(reply.last("sends")) or name
     stopped = _StopRecord(shell, incarnation, name, recorder, clocks, reply).write(led)
     if "again" in reply:
@@ -165,7 +167,7 @@ def stop(
 def arming(
     shell: HostShell, incarnation: Incarnation, undo: str, how_to_start: Mapping[str, str]
 ) -> dict[str, Any]:
-    """Return how the host starts the node again by itself; nothing for one that is to stay down."""
+    """Return the variables with which the host restarts the node. They are empty without ``undo``."""
     if not undo:
         return {"undo_script": "", "deadman": ""}
     return shell.arming(
@@ -178,7 +180,7 @@ def arming(
 
 
 def _record_running(shell: HostShell, recorder: Recorder) -> None:
-    """Record what runs now, if the host answers; it is not known whether our signal arrived."""
+    """Record the node's current process after a broken connection, if the host responds."""
     try:
         running = find(shell)
     except UnreachableError:
@@ -187,7 +189,7 @@ def _record_running(shell: HostShell, recorder: Recorder) -> None:
 
 
 class _StopRecord(Record, frozen=True):
-    """The host's reply to a stop, which is written to the journal."""
+    """Converts the host's reply to a stop into journal events."""
 
     shell: HostShell
     incarnation: Incarnation
@@ -217,7 +219,7 @@ class _StopRecord(Record, frozen=True):
 
     @property
     def _gone(self) -> Interval:
-        """When the process ended; the time in the waiter's record cannot be earlier."""
+        """The exit time on the host's clock, narrowed by the waiter's record."""
         lo, hi = self.reply.pair("gone")
         if self._by_shell:
             lo, hi = max(lo - _SHELL_LAG, self._signalled.lo), hi + _SHELL_TICK
@@ -225,7 +227,7 @@ class _StopRecord(Record, frozen=True):
         return meet(Interval(lo, hi), ended.at) if ended else Interval(lo, hi)
 
     def write(self, led: Mapping[str, int]) -> Stopped:
-        """Record signal and end."""
+        """Record the signal and its outcome, and return the result."""
         sigign = self.reply.last("sigign")
         self.recorder.record(
             ev.NodeSignalled(
@@ -249,7 +251,7 @@ class _StopRecord(Record, frozen=True):
         return replace(stopped, ending=Ending.EXITED, latency=latency, status=status)
 
     def _ours(self, theirs: Interval) -> Interval:
-        """Convert a host's time to our clock; it must be between our request and the reply."""
+        """Convert a host time to the controller's clock, bounded by the request and the reply."""
         while_asking = Interval(self.reply.sent, self.reply.received)
         return meet(self.clocks.ours(self.shell, theirs), while_asking)
 

@@ -1,4 +1,4 @@
-"""Lets faults wait for a condition of a node, in their own tasks or beside the tasks that follow."""
+"""Delays a fault until a node meets a condition, either in its task or in the background."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _NOBODY = ("", Interval(0.0, 0.0))
 
 
 def why_not_shown(system: System, condition: str) -> str:
-    """Return why nobody can see a condition of this system's nodes; empty when it can be seen."""
+    """Return why a condition cannot be detected for this system, or "" if it can."""
     if condition not in IN_LOGS:
         return ""
     if system.logs is None:
@@ -40,9 +40,9 @@ def why_not_shown(system: System, condition: str) -> str:
 
 
 class Trigger:
-    """One fault's wait for a condition, which begins when this is made.
+    """One fault's wait for a condition. The condition is tracked from the trigger's creation.
 
-    ``missed`` says that it did not come, once that is known.
+    If the wait ends without the condition, ``missed`` holds the explanation.
     """
 
     def __init__(self, triggers: Triggers, awaits: FaultAwaits, who: str | Sequence[str]) -> None:
@@ -54,7 +54,7 @@ class Trigger:
         self._condition = Condition(awaits.condition, self._recorder.cluster_state)
 
     def wait(self) -> str:
-        """Return the node of which the condition holds; nothing when none came in time."""
+        """Wait for the condition and return the node that met it, or "" on timeout or cancellation."""
         what = f"{self._awaits.who} to be {self._awaits.condition}"
         within = self._awaits.within
         found = self._triggers.waits.find(self._seen, what, within, last_seen=self._others)
@@ -68,7 +68,7 @@ class Trigger:
         return node
 
     def _seen(self, cluster_state: ClusterState) -> tuple[str, Interval] | None:
-        """Return the first node that is meant and of which the condition holds."""
+        """Return the selected node that met the condition first, and when it did."""
         if self._triggers.cancelled:
             return _NOBODY
         holds = self._condition.came_to(cluster_state)
@@ -84,16 +84,16 @@ class Trigger:
         return f"{' and '.join(holds) or 'nobody'} was {self._awaits.condition}"
 
     def struck(self, nodes: Collection[str], reason: str = "") -> None:
-        """Record what came of the fault: it was done to these nodes, or not, for a reason."""
+        """Record the nodes into which the fault was injected, or the reason why it was not."""
         self._recorder.record(
             FaultStruck(wait=self._awaits.wait, nodes=tuple(nodes), reason=reason)
         )
 
 
 class Triggers:
-    """The triggers of one run.
+    """Creates the triggers of one run and manages faults that wait in the background.
 
-    ``look`` asks for the state of the cluster.
+    ``look`` refreshes the cluster state.
     """
 
     def __init__(self, cluster: Cluster, waits: Waits, look: Callable[[], object]) -> None:
@@ -106,16 +106,17 @@ class Triggers:
 
     @property
     def _in_drill(self) -> bool:
-        """Whether the nodes are watched all the time."""
+        """Whether a drill is running, in which case the nodes are observed continuously."""
         return self.cluster.recorder.cluster_state.drill is not None
 
     def arm(
         self, fault: str, condition: str, who: str | Sequence[str], within: float | None
     ) -> Trigger:
-        """Begin to look for a condition; return what waits for it.
+        """Start tracking a condition, and return the `Trigger` that waits for it.
 
-        ``who`` is as in ``node:``. Raises `TaskError` for an unknown name, and when the nodes' logs
-        are needed and cannot be followed.
+        ``who`` selects nodes like a task's ``node:`` argument. Raises `TaskError` for an unknown
+        node, or
+        if the condition needs logs that cannot be followed.
         """
         self.cancelled = False
         if not self._in_drill:
@@ -133,7 +134,7 @@ class Triggers:
         return Trigger(self, self.cluster.recorder.record(awaits), who)
 
     def beside(self, work: Callable[[], Any]) -> None:
-        """Do this in the background of a drill, until `results` or `cancel`."""
+        """Run ``work`` in a background thread of a drill. `results` and `cancel` wait for it."""
         if not self._in_drill:
             raise TaskError(
                 "only in a drill can a fault wait beside other tasks",
@@ -151,12 +152,12 @@ class Triggers:
         threading.Thread(target=run, name="fault that waits", daemon=True).start()
 
     def results(self) -> list[Any]:
-        """Wait until all that runs in the background has ended, and return what it returned."""
+        """Wait for all background work and return its results."""
         ended, self._beside = self._beside, []
         return [one.result() for one in ended]
 
     def cancel(self) -> None:
-        """Let nothing strike any more that still waits, and wait until what has struck has ended."""
+        """Cancel the faults that are still waiting, and wait for those already being injected."""
         self.cancelled = True
         self.cluster.recorder.wake()
         futures.wait(self._beside)

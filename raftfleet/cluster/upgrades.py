@@ -1,4 +1,4 @@
-"""Upgrades of single nodes: what they ran before is kept on their hosts, and put back."""
+"""Upgrades nodes one at a time, keeping their previous files on the hosts for a rollback."""
 
 from __future__ import annotations
 
@@ -31,16 +31,17 @@ _ASK: Final = 5.0
 
 
 def no_way_back(system: System, versions: Mapping[str, str], new: str) -> str:
-    """Return why nodes cannot go back once all run a version; empty when they can, or nobody knows."""
+    """Return why a rollback is impossible once all nodes run ``new``, or "" if no reason is known."""
     reasons = (system.no_way_back(old, new) for old in sorted({*versions.values()}))
     return next(filter(None, reasons), "")
 
 
 class Upgrades:
-    """Gives nodes that raftfleet deployed what they ran before, and records each upgrade.
+    """Records node upgrades, and rolls back the binaries and configuration that raftfleet deployed.
 
-    Their data are never put back: a node would forget what it acknowledged, and whom it voted for.
-    If this run dies in the middle, the host of the node that is down does it by itself.
+    Data is never rolled back, because a node would lose acknowledged writes and its vote. If this
+    run
+    dies during an upgrade, the host of the stopped node rolls it back by itself.
     """
 
     def __init__(self, cluster: Cluster, waits: Waits) -> None:
@@ -51,9 +52,11 @@ class Upgrades:
         self._wants_way_back = False
 
     def foresee(self, names: Collection[str], *, one_way: bool, same_version: bool) -> None:
-        """Raise `TaskError` for nodes that need no upgrade, and for all nodes if they could not go back.
+        """Raise `TaskError` if a node already runs the new version, or a rollback would be impossible.
 
-        Unless that is wanted: ``same_version`` changes only settings, ``one_way`` accepts the other.
+        ``same_version`` allows an upgrade that changes only settings. ``one_way`` allows an upgrade
+        of all
+        nodes that cannot be rolled back.
         """
         cluster = self._cluster
         new = cluster.system.version_to_deploy(cluster.nodes[0])
@@ -72,7 +75,7 @@ class Upgrades:
         self._check_way_back(versions, new)
 
     def _check_way_back(self, versions: Mapping[str, str], new: str) -> None:
-        """Raise `TaskError` if nodes could not go back once all run a version, unless that is wanted."""
+        """Raise `TaskError` if a rollback is required but impossible once all nodes run ``new``."""
         why = no_way_back(self._cluster.system, versions, new)
         if why and self._wants_way_back:
             raise TaskError(
@@ -81,24 +84,27 @@ class Upgrades:
             )
 
     def begin(self, name: str) -> None:
-        """Keep what a node runs, and record that it is about to change."""
+        """Back up a node's binaries and configuration, and record the start of its upgrade."""
         self._files(name, "keep")
         self._under_way.append(name)
         self._before[name] = self._cluster.recorder.cluster_state.node(name).version
         self._cluster.recorder.record(UpgradeBegan(node=name))
 
     def go_back(self, name: str) -> None:
-        """Put back what a node ran before, for its next start; while others run that, it is accepted."""
+        """Restore a node's previous files for its next start.
+
+        If all nodes are already upgraded, the cluster is first made to accept the old version.
+        """
         cluster, before = self._cluster, self._before.get(name)
         all_upgraded = {*cluster.recorder.cluster_state.upgraded} >= {*cluster.names}
         cluster.recorder.record(UpgradeBegan(node=name, back=True))
-        cluster.collect_logs([name])  # a container takes its own along when it is removed
+        cluster.collect_logs([name])  # removing a container deletes its log
         if before and all_upgraded:
             self._allow(before)
         self._restore(name)
 
     def abandon(self) -> None:
-        """Let nodes whose upgrade never ended run again, those that are down with what they ran before."""
+        """Clean up unfinished upgrades. Nodes that are down are rolled back and restarted."""
         cluster = self._cluster
         for name in self._under_way:
             if not cluster.process(name).found():
@@ -115,7 +121,7 @@ class Upgrades:
         self._cluster.process(name).deployed.clear()
 
     def _allow(self, version: str) -> None:
-        """Have the cluster accept nodes of an old version; raise `NodeError` if it does not in time."""
+        """Make the cluster accept nodes of an old version. Raise `NodeError` on timeout."""
         timeout = self._cluster.settings.wait_timeout
         deadline = Deadline.after(timeout, self._cluster.clock)
         with self._cluster.recorder.waiting(f"nodes of {version} to be accepted", timeout) as wait:
@@ -138,10 +144,10 @@ class Upgrades:
                 yield f"{name}: {lacking}"
 
     def end(self, name: str, *, back: bool) -> str:
-        """Start a node unless it runs, wait until it serves as before, and return the version that it says.
+        """Start a node if necessary, wait until it has converged, and return its reported version.
 
-        Raises `NodeError` if it does not come so far in time, and `TaskError` if nodes of that version
-        have no way back.
+        Raises `NodeError` on timeout, and `TaskError` if that version would make a rollback
+        impossible.
         """
         self._cluster.process(name).started_by_others()
         self._cluster.start([name])
@@ -151,14 +157,14 @@ class Upgrades:
         self._files(name, "end")
         self._under_way = [one for one in self._under_way if one != name]
         self._cluster.recorder.record(UpgradeEnded(node=name, back=back))
-        if not back:  # what others bring says its version only now
+        if not back:  # an externally installed version is known only now
             cluster_state = self._cluster.recorder.cluster_state
             versions = {one: cluster_state.node(one).version for one in self._cluster.names}
             self._check_way_back(versions, version)
         return version
 
     def _files(self, name: str, step: str) -> None:
-        """Take a step with the files of a node, unless others deployed it."""
+        """Run a step of `files_before.sh` for a node, unless the node is externally managed."""
         cluster, process = self._cluster, self._cluster.process(name)
         deploy, shell = cluster.system.deploy, process.shell
         if deploy is None or is_foreign(shell.node.variables):

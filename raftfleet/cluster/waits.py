@@ -1,4 +1,4 @@
-"""Waits until the cluster meets a condition or a deadline passes, and reports what was missing."""
+"""Waits for conditions on the cluster state, and reports the unmet condition on timeout."""
 
 from __future__ import annotations
 
@@ -30,12 +30,14 @@ _FIRST_STATUS = 5.0
 
 
 class Failover(Record, frozen=True):
-    """The progress of a failover.
+    """The progress of a failover away from a target node.
 
-    ``moved`` maps groups to their new leaders, elected by a greater vote. ``back`` are groups that
-    the victim leads again in its old term, so no failover happened, or went on leading because the
-    store that chooses leaders still reaches it. ``waiting`` are all others, with their current state.
-    Where every node takes writes, a group waits until the other nodes go on without the victim.
+    ``moved`` maps Raft groups to their newly elected leaders. ``back`` lists the groups that the
+    target
+    still leads in its old term, because it returned before an election or can still reach the DCS.
+    ``waiting`` maps all other groups to a description of their state. In a leaderless system, a
+    group
+    is waiting until the other nodes accept writes without the target.
     """
 
     moved: Mapping[str, Leader]
@@ -44,14 +46,14 @@ class Failover(Record, frozen=True):
 
     @property
     def lacks(self) -> str | None:
-        """What is still missing, or None."""
+        """A description of the Raft groups that have not failed over yet, or None."""
         return "; ".join(self.waiting.values()) or None
 
 
 def failover(
     cluster_state: ClusterState, victim: str, led: Mapping[str, int], *, now: float | None = None
 ) -> Failover:
-    """Return the progress of the failover of the groups that ``victim`` led, in these terms."""
+    """Return the progress of a failover. ``led`` maps the groups that ``victim`` led to their terms."""
     if cluster_state.leaderless:
         return Failover({}, (), _held_up(cluster_state, victim, now))
     moved, back, waiting = {}, [], {}
@@ -78,7 +80,7 @@ def failover(
 
 
 def _held_up(cluster_state: ClusterState, victim: str, now: float | None) -> dict[str, str]:
-    """Return the groups in which others take no writes yet without this node, or still see it."""
+    """Return the leaderless groups whose other nodes still block writes or list the target node."""
     staying = set(cluster_state.live(now)).difference(cluster_state.isolated, [victim])
     if victim in cluster_state.live(now) and victim not in cluster_state.isolated:
         return {}  # it is back
@@ -93,7 +95,7 @@ def _held_up(cluster_state: ClusterState, victim: str, now: float | None) -> dic
 
 
 def _goes_on(cluster_state: ClusterState, victim: str, now: float | None) -> bool:
-    """Whether a node that the others cannot reach would have been replaced by now, if it were to be."""
+    """Return whether a partitioned leader has outlasted the time in which it would be replaced."""
     timing = cluster_state.cluster.timing if cluster_state.cluster else None
     faults = [one.kind for one in cluster_state.faults.values() if victim in one.targets]
     if timing is None or not all(map(cluster_state.votes.may_keep, faults)):
@@ -107,10 +109,11 @@ def _leads(role: Role | None, term: int | None, before: int) -> bool:
 
 
 class Waits:
-    """Waits for what the nodes of a cluster show; each wait returns what is missing, None if nothing is.
+    """Waits for cluster conditions. Most waits return None on success or a message on timeout.
 
-    It lasts at most ``timeout`` seconds, by default as long as the cluster's settings say. Once ``stop``
-    is set all end with `InterruptedRun`; without it nothing interrupts them.
+    ``timeout`` is in seconds and defaults to the cluster's `wait_timeout`. Once ``stop`` is set,
+    all
+    waits raise `InterruptedRun`. Without ``stop`` they cannot be interrupted.
     """
 
     def __init__(self, cluster: Cluster, stop: threading.Event | None = None) -> None:
@@ -125,7 +128,10 @@ class Waits:
         return disagreement(self._recorder.cluster_state) or "they did not agree in time"
 
     def failover(self, victim: str, timeout: float | None = None) -> str | None:
-        """Wait until all that a node led before it was struck has moved, or is back; that is missing too."""
+        """Wait until each Raft group that ``victim`` led has a new leader, or its old leader back.
+
+        Returns None only if every group has a new leader.
+        """
         led = self._cluster.led.get(victim, {})
         self.until(
             lambda cluster_state: failover(cluster_state, victim, led).lacks,
@@ -139,9 +145,9 @@ class Waits:
     def converged(
         self, timeout: float | None = None, nodes: Sequence[str] | None = None
     ) -> str | None:
-        """Wait until these nodes, or all that are not down, have applied what leaders have now.
+        """Wait until these nodes (default: all running) have applied the leaders' current entries.
 
-        "Now" is the first moment at which every group has a leader.
+        The target indices are taken at the first moment at which every Raft group has a leader.
         """
         marks: dict[str, int] = {}
 
@@ -165,7 +171,7 @@ class Waits:
         return None if met else "a node is still behind its leader"
 
     def leaders(self, timeout: float | None = None) -> str | None:
-        """Wait until every group has a leader that a majority names."""
+        """Wait until every Raft group has a leader that a majority reports."""
 
         def lacking(cluster_state: ClusterState) -> str | None:
             without = [g for g in cluster_state.groups if cluster_state.leader(g) is None]
@@ -177,7 +183,7 @@ class Waits:
         return f"nobody leads {', '.join(g for g in view.groups if not view.leaders[g])}"
 
     def answers(self, nodes: Sequence[str], timeout: float | None = None) -> str | None:
-        """Wait until these nodes, since their last start, have shown a status of every group."""
+        """Wait until these nodes have reported a status for every Raft group since their last start."""
 
         def lacking(cluster_state: ClusterState) -> str | None:
             silent = [
@@ -198,10 +204,11 @@ class Waits:
         return f"{', '.join(waiting)} not up: waiting for a quorum" if waiting else None
 
     def disagreement(self) -> str | None:
-        """Return what the nodes disagree about or which are missing, None when all is well.
+        """Describe missing nodes and disagreements between nodes, or return None if there are none.
 
-        A single look cannot distinguish a write in progress from a group that is stuck. So a node
-        that only lags gets time to catch up.
+        A single observation cannot distinguish a write in progress from a stuck Raft group, so a
+        lagging
+        node gets time to catch up.
         """
         names = self._cluster.names
         if lag(self._recorder.cluster_state, names):
@@ -221,11 +228,11 @@ class Waits:
                 node.silent_since is not None
                 for node in self._recorder.cluster_state.nodes.values()
             ):
-                self._cluster.look_again()  # whoever is only just being asked is no silent node
+                self._cluster.look_again()  # allow a first poll in flight to finish
             self.until(lacking, "the first word of every node that runs", _FIRST_STATUS)
 
     def let_pass(self, seconds: float, what: str) -> None:
-        """Keep observing for some time; ``what`` is waited for."""
+        """Wait for ``seconds``. ``what`` describes the purpose of the wait in the journal."""
         clock = self._cluster.clock
         deadline, turn = Deadline.after(seconds, clock), threading.Condition()
         with self._recorder.waiting(what, seconds), turn:
@@ -236,7 +243,7 @@ class Waits:
     def until(
         self, lacking: Callable[[ClusterState], str | None], what: str, timeout: float | None
     ) -> bool:
-        """Wait until nothing is lacking; return False when the deadline came first."""
+        """Wait until ``unmet`` returns None. Return False on timeout."""
         found = self.find(
             lambda cluster_state: True if lacking(cluster_state) is None else None,
             *(what, timeout),
@@ -252,7 +259,7 @@ class Waits:
         *,
         last_seen: Callable[[ClusterState], str],
     ) -> T | None:
-        """Observe until ``look`` returns something and return that; see `Recorder.wait_for`."""
+        """Observe until ``look`` returns a value and return it (see `Recorder.wait_for`)."""
         with self._cluster.observing() as check:
 
             def checked(cluster_state: ClusterState) -> T | None:
@@ -280,9 +287,10 @@ class Waits:
 
 
 def silent_nodes(cluster_state: ClusterState) -> list[str]:
-    """Return the running nodes that have not shown a status of every group, or nothing lately.
+    """Return the running nodes without a recent status for every Raft group.
 
-    A busy machine may not hear them for a moment. Those that are paused or cut off may stay silent.
+    An overloaded controller can briefly miss responses. Paused and partitioned nodes are not
+    expected to respond.
     """
     down = cluster_state.nodes_in_state(ProcessState.DOWN)
     unknown = (
