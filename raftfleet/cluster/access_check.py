@@ -30,10 +30,10 @@ _TIMEOUT: Final = 15.0
 
 def refuse_early(control: Control, *, writes: bool) -> None:
     """Raise `AuthenticationError` or `UsageError` if any node denies access."""
-    found = refusals(control.system, control.accesses(), writes=writes)
-    if found:
-        kind = AuthenticationError if isinstance(found[0], UnreachableError) else UsageError
-        raise kind("\n".join(one.message for one in found), hint=found[0].hint)
+    errors = refusals(control.system, control.accesses(), writes=writes)
+    if errors:
+        kind = AuthenticationError if isinstance(errors[0], UnreachableError) else UsageError
+        raise kind("\n".join(error.message for error in errors), hint=errors[0].hint)
 
 
 def refusals(
@@ -41,12 +41,12 @@ def refusals(
 ) -> list[RaftfleetError]:
     """Check access to all nodes in parallel, and return each distinct error once."""
 
-    def ask(way: tuple[Access, Transport]) -> RaftfleetError | None:
-        return _refusal(system, *way, writes=writes)
+    def ask(connection: tuple[Access, Transport]) -> RaftfleetError | None:
+        return _refusal(system, *connection, writes=writes)
 
-    with ThreadPoolExecutor(len(accesses) or 1, "may we") as pool:
-        asked = dict(zip(accesses, pool.map(ask, accesses.values()), strict=True))
-    return list(_together({name: one for name, one in asked.items() if one is not None}))
+    with ThreadPoolExecutor(len(accesses) or 1, "access check") as pool:
+        results = dict(zip(accesses, pool.map(ask, accesses.values()), strict=True))
+    return list(_merged({name: error for name, error in results.items() if error is not None}))
 
 
 def _refusal(
@@ -64,34 +64,32 @@ def _refusal(
 
 
 def _tls_mismatch(
-    system: System, at: Access, transport: Transport, said: str
+    system: System, at: Access, transport: Transport, reason: str
 ) -> RaftfleetError | None:
     """Return an error if `api_scheme` does not match whether the node's port uses TLS."""
     node, ports = at.node, [port for port in system.ports(at.node) if not port.beside]
     if not ports:
         return None
-    port, settings = ports[0], api_settings_of(node, [one.name for one in ports])
+    port, settings = ports[0], api_settings_of(node, [other.name for other in ports])
     if port.name in settings.tls_ports([port.name]):
-        if "WRONG_VERSION_NUMBER" not in said:
+        if "WRONG_VERSION_NUMBER" not in reason:
             return None
-        text = (
-            f"{node.name}: port {port.number} does not speak TLS, and api_scheme says that it does"
-        )
-        return AuthenticationError(text, hint="api_scheme: http in the inventory")
-    if "refused" in said or not speaks_tls(node, port, transport):
+        text = f"{node.name}: port {port.number} does not use TLS, but api_scheme is https"
+        return AuthenticationError(text, hint="set api_scheme: http in the inventory")
+    if "refused" in reason or not speaks_tls(node, port, transport):
         return None
     return AuthenticationError(
-        f"{node.name}: port {port.number} speaks TLS, and the inventory does not say so",
-        hint=f"api_scheme: {{{port.name}: https}}, and api_ca_file for the CA that signed its certificate",
+        f"{node.name}: port {port.number} uses TLS, but api_scheme is not https",
+        hint=f"set api_scheme: {{{port.name}: https}}, and api_ca_file for the CA that signed its certificate",
     )
 
 
-def _together(found: Mapping[str, RaftfleetError]) -> Iterable[RaftfleetError]:
+def _merged(errors: Mapping[str, RaftfleetError]) -> Iterable[RaftfleetError]:
     """Merge identical errors into one error that lists all affected nodes."""
     nodes: dict[str, list[str]] = {}
-    for name, error in found.items():
+    for name, error in errors.items():
         nodes.setdefault(error.message.removeprefix(name), []).append(name)
-    for what, names in nodes.items():
-        error = found[names[0]]
-        error.message = f"{', '.join(names)}{what}"
+    for text, names in nodes.items():
+        error = errors[names[0]]
+        error.message = f"{', '.join(names)}{text}"
         yield error

@@ -78,7 +78,7 @@ def describe_cluster(
     """
     timing, logs = system.timing, system.logs
     exits = [timing.exits(node) for node in nodes] if timing else [_DEFAULT_EXITS]
-    watchdogs = [one.watchdog for one in exits if one.watchdog is not None]
+    watchdogs = [times.watchdog for times in exits if times.watchdog is not None]
     return ClusterDescribed(
         system=system.name,
         nodes=tuple(node.identity for node in nodes),
@@ -86,7 +86,7 @@ def describe_cluster(
         timing=timing.elections(nodes[0]) if timing else None,
         ports={node.name: tuple(system.ports(node)) for node in nodes},
         markers=dict(logs.markers) if logs else {},
-        exit_bound=max(one.bound for one in exits),
+        exit_bound=max(times.bound for times in exits),
         watchdog=max(watchdogs, default=None),
         poll_period=period,
         build=build,
@@ -190,13 +190,15 @@ class Cluster:
             shells = tuple(self._shells.values())
             self.lock = ClusterLock(shells, fence, holder, recorder, clock, ttl=lock_ttl)
         self._processes = {
-            one: NodeProcess(shell, system, recorder, self.clocks)
-            for one, shell in self._shells.items()
+            node_name: NodeProcess(shell, system, recorder, self.clocks)
+            for node_name, shell in self._shells.items()
         }
-        self._shells = {one: process.shell for one, process in self._processes.items()}
+        self._shells = {node_name: process.shell for node_name, process in self._processes.items()}
         self._logs = {
-            one: NodeLogs(shell, system, recorder, self.clocks, [node.identity for node in nodes])
-            for one, shell in self._shells.items()
+            node_name: NodeLogs(
+                shell, system, recorder, self.clocks, [node.identity for node in nodes]
+            )
+            for node_name, shell in self._shells.items()
         }
         self._accesses = {
             node.name: access_to(node, system.ports(node), transports[node.name]) for node in nodes
@@ -255,7 +257,9 @@ class Cluster:
         versions = self.read_versions(self.names)
         self.recorder.record(
             describe_cluster(
-                *(self.name, self.system, self.settings.nodes),
+                self.name,
+                self.system,
+                self.settings.nodes,
                 period=max(self._period, EVERY) if self.system.asked_by_host else self._period,
                 build=" and ".join(sorted({*versions.values()})),
                 simulated=simulated_nodes(self.system, self._accesses, timeout=_VERSION),
@@ -272,19 +276,19 @@ class Cluster:
 
         with ThreadPoolExecutor(len(names), "version") as pool:
             versions = dict(zip(names, pool.map(ask, names), strict=True))
-        found = {name: version for name, version in versions.items() if version}
-        for name, version in found.items():
+        reported = {name: version for name, version in versions.items() if version}
+        for name, version in reported.items():
             self.recorder.record(ev.NodeVersion(node=name, version=version))
-        return found
+        return reported
 
     def data_folder(self, name: str) -> str:
         """Return the path of a node's data directory as the node sees it, or "" if it is unknown.
 
         If the node's settings do not specify it, it is derived from the process's open files.
         """
-        said = self.system.data_folder(self.settings.as_running(name))
+        configured = self.system.data_folder(self.settings.as_running(name))
         shell = self.process(name).shell
-        return said or shell.ask("data_folder.sh", timeout=_VERSION).last("folder")
+        return configured or shell.ask("data_folder.sh", timeout=_VERSION).last("folder")
 
     def deployed(self, name: str, path: str, digest: str) -> None:
         """Record the binary installed on a node's host. `start` verifies that the node runs it."""
@@ -293,13 +297,13 @@ class Cluster:
 
     def leftovers(self) -> tuple[list[Leftover], dict[str, RaftfleetError]]:
         """Return the residue of interrupted runs, and the errors of nodes with unreachable hosts."""
-        found: dict[str, list[Leftover]] = {}
+        by_node: dict[str, list[Leftover]] = {}
 
         def look(name: str) -> None:
-            found[name] = leftovers(self._shells[name])
+            by_node[name] = leftovers(self._shells[name])
 
         failed = on_each(self.names, look)
-        return [one for name in self.names for one in found.get(name, ())], failed
+        return [residue for name in self.names for residue in by_node.get(name, ())], failed
 
     # --- processes -------------------------------------------------------------------------
 
@@ -315,9 +319,7 @@ class Cluster:
 
         failed = on_each(self.names, ask)
         for error in failed.values():
-            if isinstance(
-                error, UsageError
-            ):  # the host responded, and the inventory does not fit it
+            if isinstance(error, UsageError):  # the host responded, but contradicts the inventory
                 raise error
         return failed
 
@@ -413,16 +415,16 @@ class Cluster:
         self, processes: Sequence[NodeProcess], timeout: float, stop: threading.Event | None
     ) -> tuple[str, ...]:
         """Start a fully stopped cluster: its bootstrap node first if it has one, else all at once."""
-        first = beginner(self.system, self._accesses, [one.name for one in processes])
+        first = beginner(self.system, self._accesses, [process.name for process in processes])
         if not first:
-            started = tuple(one.name for one in processes if self._starter.launch(one))
+            started = tuple(process.name for process in processes if self._starter.launch(process))
             self._starter.wait(timeout, stop)
             return started
-        ordered = sorted(processes, key=lambda one: one.name != first)
+        ordered = sorted(processes, key=lambda process: process.name != first)
         return tuple(
-            one.name
-            for one in ordered
-            if self._starter.start(one, timeout, stop, begins=one.name == first)
+            process.name
+            for process in ordered
+            if self._starter.start(process, timeout, stop, begins=process.name == first)
         )
 
     def launch(self, name: str) -> bool:

@@ -20,7 +20,7 @@ __all__ = ["ContainerSetup"]
 class ContainerSetup(Record, frozen=True):
     """A container's configuration. ``inspection`` is its JSON object from `container inspect`."""
 
-    said: Mapping[str, Any]
+    inspection: Mapping[str, Any]
 
     @classmethod
     def of(cls, text: str) -> ContainerSetup:
@@ -30,12 +30,12 @@ class ContainerSetup(Record, frozen=True):
     @property
     def arguments(self) -> list[str]:
         """The container's command line."""
-        return [self.said["Path"], *(self.said["Args"] or ())]
+        return [self.inspection["Path"], *(self.inspection["Args"] or ())]
 
     @property
     def environment(self) -> dict[str, str]:
         """The container's environment variables."""
-        words = (one.partition("=") for one in self.said["Config"]["Env"] or ())
+        words = (entry.partition("=") for entry in self.inspection["Config"]["Env"] or ())
         return {name: value for name, _, value in words}
 
     def api_variables(self, node: str, ports: Sequence[Port]) -> dict[str, object]:
@@ -44,27 +44,27 @@ class ContainerSetup(Record, frozen=True):
         The addresses in the node's own settings are not valid there. Raises `UsageError` if the
         container has its own network and publishes none of the node's ports.
         """
-        if self.said["HostConfig"]["NetworkMode"] == "host":
+        if self.inspection["HostConfig"]["NetworkMode"] == "host":
             return {}
-        published = {port.name: one for port in ports if (one := self._published(port))}
+        published = {port.name: binding for port in ports if (binding := self._published(port))}
         if not published:
             shown = ", ".join(f"{port.number} ({port.name})" for port in ports)
             raise UsageError(
                 f"{node}: its container publishes none of the ports {shown}",
-                hint="say with api_address where they are, and with api_via: ssh if only the host "
-                "reaches that address; it has to stay the same when the container is restarted",
+                hint="set api_address to the container's address, and api_via: ssh if only its host can "
+                "reach that address. The address must not change when the container restarts",
             )
         address = next(iter(published.values()))[0]
-        found = ipaddress.ip_address(address or "0.0.0.0")  # noqa: S104 - an empty HostIp means this
+        bound_to = ipaddress.ip_address(address or "0.0.0.0")  # noqa: S104 - an empty HostIp means this
         return {
             "api_ports": {name: number for name, (_, number) in published.items()},
-            "api_via": "ssh" if found.is_loopback else "direct",
-            "api_address": "" if found.is_loopback or found.is_unspecified else address,
+            "api_via": "ssh" if bound_to.is_loopback else "direct",
+            "api_address": "" if bound_to.is_loopback or bound_to.is_unspecified else address,
         }
 
     def _published(self, port: Port) -> tuple[str, int] | None:
         """Return the host's address and port number for a port of the container."""
-        known = self.said["NetworkSettings"]["Ports"] or {}
-        for one in known.get(f"{port.number}/{port.protocol}") or ():
-            return one["HostIp"], int(one["HostPort"])
+        known = self.inspection["NetworkSettings"]["Ports"] or {}
+        for binding in known.get(f"{port.number}/{port.protocol}") or ():
+            return binding["HostIp"], int(binding["HostPort"])
         return None

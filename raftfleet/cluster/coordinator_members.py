@@ -31,21 +31,21 @@ def stop_store_members(
     """
     store, record = find_store(), control.recorder.record
     members = store.look().leaders_last[::-1]
-    most = len(members) - majority(len(members)) + 1
-    count = most if count is None else count
+    breaks_quorum = len(members) - majority(len(members)) + 1
+    count = breaks_quorum if count is None else count
     if not 0 < count <= len(members):
-        raise TaskError(f"{count} of {len(members)} members of the store cannot be stopped")
+        raise TaskError(f"cannot stop {count} members of the DCS: it has {len(members)}")
     chosen, fault = members[:count], f"{_KIND}-{token_hex(4)}"
     store.dependent_nodes.check(dict.fromkeys(chosen, "TERM"))
     store.acquire_lock()
     control.cluster.remember_led(control.cluster.names)
-    if count >= most:
+    if count >= breaks_quorum:
         record(ev.FaultIntent(fault=fault, kind=_KIND, targets=control.cluster.names))
     try:
         began = control.now
         for name in chosen:
             store.cluster.stop(name, "TERM", _GRACE, heals=True)
-        if count >= most:
+        if count >= breaks_quorum:
             record(ev.FaultConfirmed(fault=fault, at=Interval(began, control.now)))
         control.waits.let_pass(seconds, f"{', '.join(chosen)} to be started again")
     finally:
@@ -54,6 +54,6 @@ def stop_store_members(
             store.cluster.start(chosen)
         finally:
             store.release()
-            if count >= most:
+            if count >= breaks_quorum:
                 record(ev.FaultUndone(fault=fault, at=Interval(began, control.now)))
     return chosen

@@ -38,9 +38,7 @@ def watching_store(control: Control, find_store: Callable[[], Control]) -> Itera
         yield
         return
     ended = threading.Event()
-    follower = threading.Thread(
-        target=_follow, args=(control, store, ended), name="watch the store"
-    )
+    follower = threading.Thread(target=_follow, args=(control, store, ended), name="watch the DCS")
     with store.cluster.observing():
         follower.start()
         try:
@@ -54,11 +52,11 @@ def _follow(control: Control, store: Control, ended: threading.Event) -> None:
     leader, since = None, control.now
     while not ended.wait(_EVERY):
         now = control.now
-        found = leader_of_store(store.recorder.cluster_state, store.cluster.names, now)
-        if found is not None:
-            if found != leader:
-                control.recorder.record(StoreLed(since=since, leader=found))
-            leader, since = found, now
+        current = leader_of_store(store.recorder.cluster_state, store.cluster.names, now)
+        if current is not None:
+            if current != leader:
+                control.recorder.record(StoreLed(since=since, leader=current))
+            leader, since = current, now
 
 
 def leader_of_store(
@@ -72,12 +70,14 @@ def leader_of_store(
     for group in cluster_state.groups:
         views = cluster_state.views(group, now)
         named = Counter(
-            one.leader for one in views.values() if one.leader and one.leader not in down
+            status.leader
+            for status in views.values()
+            if status.leader and status.leader not in down
         )
-        leader, count = max(named.items(), key=lambda one: one[1], default=("", 0))
-        unheard = len(members) - len({*views, *down})
+        leader, count = max(named.items(), key=lambda item: item[1], default=("", 0))
+        unresponsive = len(members) - len({*views, *down})
         if count >= majority(len(members)):
             return leader
-        if count + unheard < majority(len(members)):
+        if count + unresponsive < majority(len(members)):
             return ""
     return None

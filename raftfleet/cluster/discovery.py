@@ -59,7 +59,7 @@ def find_setup(
     if "refused" in reply:
         raise _no_such(shell.node, reply)
     container = _container(reply, system, f"{name}: {supervisor}")
-    found: dict[str, Any] = {}
+    discovered: dict[str, Any] = {}
     if system.discovery:
         process = _process(reply, container, system.discovery, f"{name}: {supervisor}")
         readable = "environment" in reply or not system.reads_environment
@@ -69,61 +69,69 @@ def find_setup(
             hidden += [path for path in files if path not in process.files]
         if hidden and "raft_node_id" not in variables:
             raise _hidden(name, plain(hidden[0]))
-        found = _with_certificates(system.discovery.variables(process), variables, shell)
-    said = {"raft_addresses": "addresses", "raft_output_file": "output"}
-    said |= {name: name for name in ("kubernetes_config", "kubernetes_server", "kubernetes_port")}
-    found |= {name: plain(reply.last(key)).strip() for name, key in said.items() if key in reply}
+        discovered = _with_certificates(system.discovery.variables(process), variables, shell)
+    reply_keys = {"raft_addresses": "addresses", "raft_output_file": "output"}
+    reply_keys |= {
+        name: name for name in ("kubernetes_config", "kubernetes_server", "kubernetes_port")
+    }
+    discovered |= {
+        name: plain(reply.last(key)).strip() for name, key in reply_keys.items() if key in reply
+    }
     if container:
         if "engine" in reply:
-            found["raft_container_engine"] = reply.last("engine")
+            discovered["raft_container_engine"] = reply.last("engine")
         if "api_address" not in variables:
-            node_id = system.node_id(name, {**found, **variables}) or name
+            node_id = system.node_id(name, {**discovered, **variables}) or name
             identity = identity_of(name, variables, node_id)
-            ports = system.ports(replace(node, identity=identity, variables={**found, **variables}))
-            found |= container.api_variables(name, ports)
-    return {**found, **variables}
+            ports = system.ports(
+                replace(node, identity=identity, variables={**discovered, **variables})
+            )
+            discovered |= container.api_variables(name, ports)
+    return {**discovered, **variables}
 
 
 def _with_certificates(
-    found: Mapping[str, object], variables: Mapping[str, object], shell: HostShell
+    discovered: Mapping[str, object], variables: Mapping[str, object], shell: HostShell
 ) -> dict[str, Any]:
     """Replace discovered certificate paths with settings that the controller can use.
 
     Either the host keeps its client certificate and sends the requests, or the CA's text is copied.
     """
-    path = found.get("api_ca_file")
-    ours = {key: value for key, value in found.items() if key not in {*ON_HOST, "api_ca_file"}}
-    if "api_host_cert_file" in found and "api_cert_file" not in variables:
-        return ours | {key: value for key, value in found.items() if key in ON_HOST}
+    path = discovered.get("api_ca_file")
+    usable = {
+        key: value for key, value in discovered.items() if key not in {*ON_HOST, "api_ca_file"}
+    }
+    if "api_host_cert_file" in discovered and "api_cert_file" not in variables:
+        return usable | {key: value for key, value in discovered.items() if key in ON_HOST}
     if path:  # the file may not exist on the controller
-        ours["api_ca"] = "".join(_read(shell, [str(path)]).values())
-    return ours
+        usable["api_ca"] = "".join(_read(shell, [str(path)]).values())
+    return usable
 
 
-def _container(reply: Reply, system: System, whose: str) -> ContainerSetup | PodSetup | None:
+def _container(reply: Reply, system: System, source: str) -> ContainerSetup | PodSetup | None:
     """Return the configuration of the node's container or pod, if it has one."""
     if "container" in reply:
         return ContainerSetup.of(_text(reply.last("container")))
     if "manifest" in reply:
         programs = system.discovery.programs if system.discovery else ()
-        return PodSetup.of(_text(reply.last("manifest")), programs, whose)
+        return PodSetup.of(_text(reply.last("manifest")), programs, source)
     return None
 
 
 def _read(shell: HostShell, paths: Sequence[str]) -> dict[str, str]:
     """Return the contents of those files on the host that are readable, by path."""
     reply = shell.ask("setup.sh", *paths, timeout=_TIMEOUT)
-    return {path: _text(text) for text, path in (one.split(" ", 1) for one in reply.all("file"))}
+    return {path: _text(text) for text, path in (line.split(" ", 1) for line in reply.all("file"))}
 
 
 def _process(
-    reply: Reply, container: ContainerSetup | PodSetup | None, discovery: Discovery, whose: str
+    reply: Reply, container: ContainerSetup | PodSetup | None, discovery: Discovery, source: str
 ) -> RunningProcess:
     program = reply.last("program")
     if program and program not in discovery.programs:
         raise UsageError(
-            f"{whose} runs {plain(program)}, not {discovery.programs[0]}",
-            hint="name what runs the node itself: raft_service, raft_container or raft_commands. "
+            f"{source} runs {plain(program)}, not {discovery.programs[0]}",
+            hint="set raft_service, raft_container or raft_commands to the unit, container or commands of the node itself. "
             "If a unit runs a container, set both raft_service and raft_container",
         )
     if container and "environment" not in reply:
@@ -147,16 +155,16 @@ def _no_such(node: Node, reply: Reply) -> UsageError:
         f"{node.name}: {plain(reply.last('refused'))}",
         hint=f"did you mean {close}?"
         if close
-        else plain(reply.last("hint", "raftfleet init finds out what runs the node")),
+        else plain(reply.last("hint", "run `raftfleet init` to detect how the node is managed")),
     )
 
 
 def _hidden(node: str, path: str) -> UsageError:
     """Return the error for a configuration file that the login user cannot read."""
     return UsageError(
-        f"{node}: {path} says how the node is set up, and cannot be read",
-        hint=f"let sudo allow `cat -- {path}` (docs/attach.md), or set raft_node_id, and what differs "
-        "from the defaults, in the inventory",
+        f"{node}: cannot read the node's configuration file {path}",
+        hint=f"allow `cat -- {path}` in sudoers (docs/attach.md), or set raft_node_id and all "
+        "non-default settings in the inventory",
     )
 
 
@@ -168,19 +176,23 @@ def _environment(reply: Reply) -> dict[str, str]:
         for line in _text(reply.last("planned.environment")).splitlines():
             with suppress(ValueError):  # a quote that is never closed
                 words += shlex.split(line, comments=True)
-    return {name: value for name, sets, value in (one.partition("=") for one in words) if sets}
+    return {name: value for name, sets, value in (word.partition("=") for word in words) if sets}
 
 
 def _planned_arguments(command: str, environment: Mapping[str, str]) -> list[str]:
     """Return a unit's command line, with variables expanded as systemd expands them."""
-    found = _ARGUMENTS.search(command)
+    match = _ARGUMENTS.search(command)
     words = []
-    for word in found[1].split(" ") if found else ():
+    for word in match[1].split(" ") if match else ():
         whole = re.fullmatch(r"\$(\w+)", word)
         if whole:
             words += environment.get(whole[1], "").split()
         else:
-            words.append(_VARIABLE.sub(lambda one: environment.get(one[1] or one[2], ""), word))
+            words.append(
+                _VARIABLE.sub(
+                    lambda variable: environment.get(variable[1] or variable[2], ""), word
+                )
+            )
     return words
 
 

@@ -65,7 +65,7 @@ class DrillWrites:
         Then wait until every live node has acknowledged writes since the period began.
         """
         before = self.traffic.acknowledged() if self.traffic else {}
-        self._waits.let_pass(seconds, "late effects of what was done")
+        self._waits.let_pass(seconds, "delayed effects of the faults")
         if self.traffic and self.traffic.under_way:
             self.traffic.await_acknowledged(_BASELINE, _LAST_WRITES, before)
         self._waits.raise_if_interrupted()
@@ -79,26 +79,28 @@ class DrillWrites:
         """
         traffic, cluster_state = self.traffic, self._cluster.recorder.cluster_state
         others = [
-            one
-            for one in cluster_state.live()
-            if one != victim and one not in cluster_state.isolated
+            node
+            for node in cluster_state.live()
+            if node != victim and node not in cluster_state.isolated
         ]
         if traffic is None or not traffic.under_way or not others:
             return None
         before = traffic.acknowledged()
         if cluster_state.leaderless:
             within = self._cluster.settings.wait_timeout if timeout is None else timeout
-            missing = [traffic.await_acknowledged(_BASELINE, within, before, one) for one in others]
+            missing = [
+                traffic.await_acknowledged(_BASELINE, within, before, node) for node in others
+            ]
             self._waits.raise_if_interrupted()
             return "; ".join(filter(None, missing)) or None
 
-        def lacking(_: ClusterState) -> str | None:
+        def unmet(_: ClusterState) -> str | None:
             now = traffic.acknowledged()
             taken = any(now[name] > before.get(name, 0) for name in others)
             return None if taken else f"no write through {', '.join(others)} was acknowledged"
 
-        met = self._waits.until(lacking, f"a write without {victim}", timeout)
-        return None if met else lacking(cluster_state)
+        met = self._waits.until(unmet, f"a write without {victim}", timeout)
+        return None if met else unmet(cluster_state)
 
     def end(self) -> None:
         """Stop writing, and wait for writes in flight."""
@@ -157,7 +159,7 @@ class DrillWrites:
         with traffic.paused():
             if alone := self.without_quorum():
                 problem: str | None = (
-                    f"read without a quorum, possibly outdated: own data of {' and '.join(alone)}"
+                    f"read without a quorum, possibly outdated: local data of {' and '.join(alone)}"
                 )
             else:
                 problem = self._waits.agreement(timeout) or self._waits.converged(timeout)
@@ -172,7 +174,7 @@ class DrillWrites:
     def _writing(self) -> Traffic:
         if self.traffic is None:
             raise TaskError(
-                "nothing is written outside a drill that expects something of writes",
-                hint="expects: [writes-survive], or evidence: {acknowledged_writes: 1}",
+                "this task needs a drill with a write workload",
+                hint="under drill:, add expects: [writes-survive] or evidence: {acknowledged_writes: 1}",
             )
         return self.traffic

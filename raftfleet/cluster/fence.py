@@ -8,7 +8,9 @@ from raftfleet.errors import LockLostError
 
 __all__ = ["AFTER_LOSS", "Fence"]
 
-AFTER_LOSS = "nothing more is changed by this run; see what it left: raftfleet heal -i INVENTORY"
+AFTER_LOSS = (
+    "this run makes no further changes. To undo its faults, run: raftfleet heal -i INVENTORY"
+)
 
 
 class Fence:

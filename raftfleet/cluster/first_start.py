@@ -31,15 +31,17 @@ def beginner(system: System, accesses: Mapping[str, Access], wanted: Sequence[st
     queried,
     because that node could have newer data.
     """
-    found: dict[str, int] = {}
+    positions: dict[str, int] = {}
     for name, at in accesses.items():
         try:
             position = system.may_begin(at, timeout=_TIMEOUT)
         except AccessError as error:
-            raise NodeError(f"{name} does not say whether it has to start first: {error}") from None
+            raise NodeError(
+                f"cannot determine whether {name} has to start first: {error}"
+            ) from None
         if position is not None:
-            found[name] = position
-    first = max(found, key=found.__getitem__, default="")
+            positions[name] = position
+    first = max(positions, key=positions.__getitem__, default="")
     if first and first not in wanted:
         raise NodeError(
             f"{first} has to start first: no node runs, and it has the latest data",

@@ -59,22 +59,22 @@ class Leftover(Record, frozen=True):
             return f"{self.node} still had a {self.kind} from {self.by}"
         did = "removed from its cluster" if self.removed else "stopped"
         units = f" (dependent units: {', '.join(self.dependents)})" if self.dependents else ""
-        return f"{self.node} was {did} for the time being by {self.by}{units}"
+        return f"{self.node} was temporarily {did} by {self.by}{units}"
 
 
 def leftovers(shell: HostShell) -> list[Leftover]:
     """Return the residue on a node's host. Raise `RaftfleetError` if the host does not respond."""
     reply = shell.ask("leftover.sh", timeout=_TIMEOUT, home=str(shell.node.home))
     node = shell.node.name
-    found = [
+    faults = [
         Leftover(node, _holder(reply, f"armed.{fault}"), fault=fault)
         for fault in map(plain, reply.all("fault"))
     ]
     for record in ("removed", "undo"):
         if f"{record}.run" in reply:
             by, units = _holder(reply, record), tuple(map(plain, reply.all("dependent")))
-            return [*found, Leftover(node, by, record == "removed", dependents=units)]
-    return found
+            return [*faults, Leftover(node, by, record == "removed", dependents=units)]
+    return faults
 
 
 def _holder(reply: Reply, record: str) -> Holder:
@@ -95,15 +95,15 @@ def take_over(lock: ClusterLock, clock: Clock, *, stop: threading.Event | None =
             before = lock.acquire(timeout=0, stop=stop)
         except LockHeldError:
             now = _expiries(lock)
-            renewed = any(now[one] > first[one] + _RENEWED for one in now.keys() & first.keys())
+            renewed = any(now[key] > first[key] + _RENEWED for key in now.keys() & first.keys())
             if renewed or deadline.passed or (stop is not None and stop.is_set()):
                 raise
             first = now | first
         else:
             return before if first else ""
-        turn = threading.Condition()
-        with turn:
-            clock.wait(turn, min(_LOOK_AGAIN, deadline.left))
+        wakeup = threading.Condition()
+        with wakeup:
+            clock.wait(wakeup, min(_LOOK_AGAIN, deadline.left))
 
 
 def _expiries(lock: ClusterLock) -> dict[tuple[str, str], float]:

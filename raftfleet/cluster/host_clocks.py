@@ -65,10 +65,10 @@ def bounds(reply: Reply) -> list[HostClock]:
         return []
     began, ended = float(reply.last("began")), float(reply.last("ended"))
     tick = _SHELL_TICK if reply.last("method") == "shell" else 0.0
-    found = [_bound(reply, began, ended, tick)]
+    samples = [_bound(reply, began, ended, tick)]
     if "up" in reply:
-        found.append(_bound(reply, float(reply.last("up")), ended, _SHELL_TICK))
-    return found
+        samples.append(_bound(reply, float(reply.last("up")), ended, _SHELL_TICK))
+    return samples
 
 
 def _bound(reply: Reply, first: float, last: float, tick: float) -> HostClock:
@@ -134,21 +134,25 @@ class HostClocks:
 
     def learn(self, shell: HostShell, reply: Reply) -> None:
         """Add a reply's timestamps to the host's samples. Discard older samples after a reboot."""
-        found = bounds(reply)
+        new_samples = bounds(reply)
         with self._lock:
             samples = self._samples.setdefault(shell.host, deque(maxlen=_KEPT))
-            if samples and found and _booted(found[0]) > _booted(samples[-1]) + _ANOTHER_BOOT:
+            if (
+                samples
+                and new_samples
+                and _booted(new_samples[0]) > _booted(samples[-1]) + _ANOTHER_BOOT
+            ):
                 samples.clear()
-            samples.extend(found)
+            samples.extend(new_samples)
 
     def _at(self, host: str, theirs: float) -> HostClock:
         """Convert a host time. If the samples contradict each other, use only the nearest."""
         with self._lock:
             samples = list(self._samples[host])
-        nearest = min(samples, key=lambda one: abs(one.theirs - theirs))
-        found = combined(samples, theirs) or combined([nearest], theirs)
-        assert found is not None  # noqa: S101 - one sample does not contradict itself
-        return found
+        nearest = min(samples, key=lambda sample: abs(sample.theirs - theirs))
+        converted = combined(samples, theirs) or combined([nearest], theirs)
+        assert converted is not None  # noqa: S101 - one sample does not contradict itself
+        return converted
 
     def fresh(self, shell: HostShell) -> None:
         """Read a host's clocks unless they were read in the last few seconds."""
@@ -193,17 +197,19 @@ class HostClocks:
         readings or none may qualify, and the result covers all candidates.
         """
         with self._lock:
-            known = [one for one in self._readings.get(host, ()) if one[1] > 0]
+            known = [reading for reading in self._readings.get(host, ()) if reading[1] > 0]
         if not known:
             return None
         placed = [_mapped(mapping, mapping.theirs + stamp - wall) for mapping, wall in known]
         times = [float("-inf"), *(mapping.sent for mapping, _ in known), float("inf")]
         counting = [
-            one
-            for index, one in enumerate(placed)
-            if one.hi >= times[index] and one.lo <= times[index + 2]
+            candidate
+            for index, candidate in enumerate(placed)
+            if candidate.hi >= times[index] and candidate.lo <= times[index + 2]
         ] or placed
-        return Interval(min(one.lo for one in counting), max(one.hi for one in counting))
+        return Interval(
+            min(candidate.lo for candidate in counting), max(candidate.hi for candidate in counting)
+        )
 
 
 def _booted(sample: HostClock) -> float:
@@ -212,6 +218,6 @@ def _booted(sample: HostClock) -> float:
 
 
 def _mapped(mapping: HostClock, theirs: float) -> Interval:
-    found = combined([mapping], theirs)
-    assert found is not None  # noqa: S101 - one sample does not contradict itself
-    return Interval(found.sent, found.received)
+    converted = combined([mapping], theirs)
+    assert converted is not None  # noqa: S101 - one sample does not contradict itself
+    return Interval(converted.sent, converted.received)

@@ -94,7 +94,7 @@ class HostFaults:
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._recorder = cluster.recorder
-        self._rights: dict[str, tuple[MissingPrivilege, ...]] = {}
+        self._missing_by_node: dict[str, tuple[MissingPrivilege, ...]] = {}
         self._forgetting: set[str] = set()
         self._watchdogs = Watchdogs()
 
@@ -108,22 +108,27 @@ class HostFaults:
 
     def lacking(self, plan: FaultPlan) -> str:
         """Return the missing tools or privileges for a fault, or why it could not be observed."""
-        found = []
+        problems = []
         for node, reply in self._on_each(plan, "lacks").items():
-            lacks = reply.all("lacks")
-            if refused := [one for one in self._missing_rights(node) if one.use in plan.rights]:
-                lacks = [f"the right to a {plan.kind}: {_how_to_allow(refused)}"]
-            found += [f"{node}: its host lacks {one}" for one in lacks]
-        return "; ".join(found) or plan.unseen()
+            missing = reply.all("lacks")
+            if refused := [
+                privilege
+                for privilege in self._missing_privileges(node)
+                if privilege.use in plan.rights
+            ]:
+                missing = [f"the right to a {plan.kind}: {_how_to_allow(refused)}"]
+            problems += [f"{node}: its host lacks {prerequisite}" for prerequisite in missing]
+        return "; ".join(problems) or plan.unseen()
 
-    def _missing_rights(self, node: str) -> tuple[MissingPrivilege, ...]:
+    def _missing_privileges(self, node: str) -> tuple[MissingPrivilege, ...]:
         """Return the missing privileges on a node's host, which is queried once per run."""
-        if node not in self._rights:
+        if node not in self._missing_by_node:
             shell = self._cluster.process(node).shell
             running = self._cluster.settings.as_running(node)
-            asked = (self._cluster.system, self._cluster.name, running, shell.transport)
-            self._rights[node] = missing_privileges(*asked)
-        return self._rights[node]
+            self._missing_by_node[node] = missing_privileges(
+                self._cluster.system, self._cluster.name, running, shell.transport
+            )
+        return self._missing_by_node[node]
 
     def inject(self, plan: FaultPlan) -> bool:
         """Arm all target hosts, inject the fault, and return whether it took effect.
@@ -142,7 +147,7 @@ class HostFaults:
                 settings=dict(plan.settings),
             )
         )
-        struck: dict[str, Interval] = {}
+        injected_at: dict[str, Interval] = {}
         replies: dict[str, Reply] = {}
         failed = ""
         try:
@@ -156,23 +161,25 @@ class HostFaults:
                     self._forgetting.add(fault)
                 moments = self._moments(plan, max(_PREPARE, _SLOWER * took))
             if plan.reboots:
-                struck = self._reboot(plan, fault, moments)
+                injected_at = self._reboot(plan, fault, moments)
             else:
                 replies = self._on_each(plan, "inject", fault, moments)
                 holds = self._on_each(plan, "holds", fault)
                 held = all("holds" in reply for reply in holds.values())
                 failed = "" if held and plan.in_effect() else "its effect was not seen"
                 if plan.concurrently and not failed:
-                    struck = {node: self._struck(node, reply) for node, reply in replies.items()}
-            failed = failed or _too_far_apart(struck)
+                    injected_at = {
+                        node: self._injected_at(node, reply) for node, reply in replies.items()
+                    }
+            failed = failed or _too_far_apart(injected_at)
         except RaftfleetError as error:
             failed = error.message
         if failed:
             self.undo_on(fault, plan.targets)
             self._recorder.record(ev.FaultFailed(fault=fault, reason=failed))
             return False
-        at = _hull(struck.values()) if struck else _span(replies.values())
-        self._recorder.record(ev.FaultConfirmed(fault=fault, at=at, struck=struck))
+        at = _hull(injected_at.values()) if injected_at else _span(replies.values())
+        self._recorder.record(ev.FaultConfirmed(fault=fault, at=at, struck=injected_at))
         if plan.reboots:
             back = Interval(at.hi, self._cluster.clock.monotonic())
             self._recorder.record(ev.FaultUndone(fault=fault, at=back))
@@ -191,7 +198,7 @@ class HostFaults:
     ) -> dict[str, Interval]:
         """Reset the hosts, wait until they have booted, and return when each was reset."""
         processes = [self._cluster.process(node) for node in plan.targets]
-        meant = {
+        scheduled = {
             node: self._cluster.clocks.ours(process.shell, Interval(moment, moment)).lo
             for process, (node, moment) in zip(processes, moments.items(), strict=True)
         }
@@ -201,12 +208,12 @@ class HostFaults:
             replies = self._on_each(plan, "inject", fault, moments)
             if not_set := [node for node, reply in replies.items() if "set" not in reply]:
                 raise NodeError(f"{', '.join(not_set)}: the host refused to be reset")
-            return await_boots(self._cluster, meant)
+            return await_boots(self._cluster, scheduled)
         finally:
             for process in processes:
                 process.host_resets = False
 
-    def _struck(self, node: str, reply: Reply) -> Interval:
+    def _injected_at(self, node: str, reply: Reply) -> Interval:
         """Return when a host injected the fault, on the controller's clock."""
         shell = self._cluster.process(node).shell
         return self._cluster.clocks.ours(shell, Interval(*reply.pair("struck")))
@@ -229,27 +236,29 @@ class HostFaults:
             ask = shell.ask if act in {"lacks", "holds"} else shell.change
             return ask("fault.sh", timeout=_TIMEOUT, act=act, functions=plan.functions, **variables)
 
-        return _at_once(plan.targets, step)
+        return _in_parallel(plan.targets, step)
 
     def nodes_with(self, kind: str) -> tuple[str, ...]:
         """Return the nodes that have an active fault of this kind."""
-        return tuple(node for one in self._standing(kind) for node in one.targets)
+        return tuple(node for intent in self._active(kind) for node in intent.targets)
 
     def undo(self, kind: str, nodes: Sequence[str]) -> None:
         """Undo every fault of this kind that affects any of these nodes, on all its target hosts."""
 
-        def undo(one: ev.FaultIntent) -> None:
-            at, by = self.undo_on(one.fault, one.targets)
-            self._recorder.record(ev.FaultUndone(fault=one.fault, at=at, by=by))
-            if one.fault in self._forgetting:
-                self._cluster.remember_logs(one.targets)
+        def undo(intent: ev.FaultIntent) -> None:
+            at, by = self.undo_on(intent.fault, intent.targets)
+            self._recorder.record(ev.FaultUndone(fault=intent.fault, at=at, by=by))
+            if intent.fault in self._forgetting:
+                self._cluster.remember_logs(intent.targets)
 
-        active = [one for one in self._standing(kind) if set(one.targets).intersection(nodes)]
-        try_all(partial(undo, one) for one in active)
+        active = [
+            intent for intent in self._active(kind) if set(intent.targets).intersection(nodes)
+        ]
+        try_all(partial(undo, intent) for intent in active)
 
-    def _standing(self, kind: str) -> list[ev.FaultIntent]:
+    def _active(self, kind: str) -> list[ev.FaultIntent]:
         faults = self._recorder.cluster_state.faults.values()
-        return [one for one in faults if one.fault.startswith(f"{kind}-")]
+        return [intent for intent in faults if intent.fault.startswith(f"{kind}-")]
 
     def undo_on(self, fault: str, nodes: Sequence[str]) -> tuple[Interval, str]:
         """Undo the fault with this ID, even if another run injected it.
@@ -263,13 +272,15 @@ class HostFaults:
             shell = self._cluster.process(node).shell
             return shell.change("fault.sh", timeout=_TIMEOUT, act="undo", fault=fault, functions="")
 
-        replies = _at_once(nodes, step)
-        if left := [n for n, one in replies.items() if not ("undone" in one or "before" in one)]:
+        replies = _in_parallel(nodes, step)
+        if left := [
+            n for n, reply in replies.items() if not ("undone" in reply or "before" in reply)
+        ]:
             raise NodeError(
                 f"{fault} could not be undone on {', '.join(left)}",
-                hint="the host goes on trying; raftfleet heal tries again",
+                hint="the host keeps retrying. To retry now, run `raftfleet heal`",
             )
-        by_host = any("before" in one for one in replies.values())
+        by_host = any("before" in reply for reply in replies.values())
         return _span(replies.values()), "deadman" if by_host else "us"
 
 
@@ -284,24 +295,24 @@ def _how_to_allow(refused: Sequence[MissingPrivilege]) -> str:
     )
 
 
-def _at_once(nodes: Sequence[str], step: Callable[[str], Reply]) -> dict[str, Reply]:
+def _in_parallel(nodes: Sequence[str], step: Callable[[str], Reply]) -> dict[str, Reply]:
     """Run a step for all nodes in parallel. Raise the first error after all have finished."""
     with ThreadPoolExecutor(len(nodes), "fault") as pool:
         steps = {node: pool.submit(step, node) for node in nodes}
-    return {node: one.result() for node, one in steps.items()}
+    return {node: future.result() for node, future in steps.items()}
 
 
-def _too_far_apart(struck: Mapping[str, Interval]) -> str:
+def _too_far_apart(injected_at: Mapping[str, Interval]) -> str:
     """Return a message if the hosts certainly did not inject the fault simultaneously."""
-    if not struck:
+    if not injected_at:
         return ""
-    apart = max(at.lo for at in struck.values()) - min(at.hi for at in struck.values())
+    apart = max(at.lo for at in injected_at.values()) - min(at.hi for at in injected_at.values())
     return f"its hosts were {apart * 1000:.0f} ms apart" if apart > _APART else ""
 
 
 def _hull(spans: Collection[Interval]) -> Interval:
-    return Interval(min(one.lo for one in spans), max(one.hi for one in spans))
+    return Interval(min(span.lo for span in spans), max(span.hi for span in spans))
 
 
 def _span(replies: Collection[Reply]) -> Interval:
-    return Interval(min(one.sent for one in replies), max(one.received for one in replies))
+    return Interval(min(reply.sent for reply in replies), max(reply.received for reply in replies))

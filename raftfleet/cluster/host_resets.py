@@ -22,21 +22,25 @@ _LONGEST_BOOT: Final = 600.0
 _LOOK: Final = 0.5
 
 
-def await_boots(cluster: Cluster, meant: Mapping[str, float]) -> dict[str, Interval]:
+def await_boots(cluster: Cluster, scheduled: Mapping[str, float]) -> dict[str, Interval]:
     """Wait until the nodes' hosts have booted and accept commands. Return when each was reset.
 
     Each reset lies between its ``scheduled`` time and the boot. Raises `NodeError` if a host is not
     back within ten minutes.
     """
     deadline = Deadline.after(_LONGEST_BOOT, cluster.clock)
-    with ThreadPoolExecutor(len(meant), "boot") as pool:
-        boots = pool.map(lambda node: _await_boot(cluster, node, meant[node], deadline), meant)
-        struck = {node: Interval(meant[node], at) for node, at in zip(meant, boots, strict=True)}
+    with ThreadPoolExecutor(len(scheduled), "boot") as pool:
+        boots = pool.map(
+            lambda node: _await_boot(cluster, node, scheduled[node], deadline), scheduled
+        )
+        reset_at = {
+            node: Interval(scheduled[node], at) for node, at in zip(scheduled, boots, strict=True)
+        }
     if cluster.lock is not None:
         cluster.lock.regain(timeout=deadline.left)
-    for node, at in struck.items():
+    for node, at in reset_at.items():
         cluster.process(node).ended_by_reset(at)
-    return struck
+    return reset_at
 
 
 def _await_boot(cluster: Cluster, node: str, after: float, deadline: Deadline) -> float:
@@ -50,7 +54,7 @@ def _await_boot(cluster: Cluster, node: str, after: float, deadline: Deadline) -
         if deadline.passed:
             raise NodeError(
                 f"{shell.host} is not back {_LONGEST_BOOT:g} s after its reset",
-                hint="look at its console; its nodes start as it boots",
+                hint="check the host's console. Its nodes start automatically when it boots",
             )
         with turn:
             cluster.clock.wait(turn, _LOOK)

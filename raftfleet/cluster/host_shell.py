@@ -102,11 +102,11 @@ class Reply(Record, frozen=True):
     @classmethod
     def of(cls, outcome: Outcome) -> Reply:
         """Parse the standard output of a command."""
-        said: dict[str, list[str]] = {}
+        values: dict[str, list[str]] = {}
         for line in outcome.out.splitlines():
             key, _, value = line.partition(" ")
-            said.setdefault(key, []).append(value)
-        return cls(outcome.out, outcome.began, outcome.ended, said)
+            values.setdefault(key, []).append(value)
+        return cls(outcome.out, outcome.began, outcome.ended, values)
 
     def __contains__(self, key: str) -> bool:
         return key in self._values
@@ -247,10 +247,8 @@ class HostShell(Record, frozen=True):
         if self.supervisor and not self.supervisor.keeps_records:
             given |= self.supervisor.variables
             functions = self.supervisor.functions
-        return [
-            *(f"{name}={quote(str(value))}" for name, value in given.items()),
-            *(host_script("state.sh"), functions),
-        ]
+        assignments = [f"{name}={quote(str(value))}" for name, value in given.items()]
+        return [*assignments, host_script("state.sh"), functions]
 
     def _checked(self, script: str, outcome: Outcome) -> Outcome:
         if isinstance(outcome, Lost):
@@ -262,11 +260,15 @@ class HostShell(Record, frozen=True):
         if isinstance(outcome, Exited) and outcome.status == FENCED:
             raise self._lock_lost(outcome)
         how = f"exit status {outcome.status}" if isinstance(outcome, Exited) else "a signal"
-        said = plain(outcome.err or outcome.out).strip().splitlines()
-        last = said[-1] if said else "it printed nothing"
+        lines = plain(outcome.err or outcome.out).strip().splitlines()
+        last = lines[-1] if lines else "it printed nothing"
         raise TaskError(f"{self.host}: {script} of {self.node.name} ended with {how}: {last}")
 
     def _lock_lost(self, outcome: Outcome) -> LockLostError:
-        said = plain(outcome.err).strip().splitlines()
-        reason = said[-1].removeprefix("fenced: ") if said else "the cluster lock is not ours"
+        lines = plain(outcome.err).strip().splitlines()
+        reason = (
+            lines[-1].removeprefix("fenced: ")
+            if lines
+            else "this run does not hold the cluster lock"
+        )
         return LockLostError(f"{self.host} refused: {reason}", hint=AFTER_LOSS)

@@ -86,11 +86,11 @@ class ClusterLock:
         self._ttl = ttl
         self._read: dict[str, int] = {}  # each host's clock as last read
         self._proven: dict[str, int] = {}  # its reading before the last successful round
-        self._lacking: set[str] = set()  # hosts that respond but still reject commands
+        self._not_ready: set[str] = set()  # hosts that respond but still reject commands
         self._granted = 0.0
         self._epoch = 0
-        self._after = ""
-        self._turn = threading.Condition()
+        self._previous_lock = ""
+        self._wakeup = threading.Condition()
         self._ending = False
         self._renewer: threading.Thread | None = None
 
@@ -133,58 +133,63 @@ class ClusterLock:
         while (refusal := self._try_to_acquire()) is not None:
             if deadline.passed or (stop is not None and stop.is_set()):
                 raise refusal
-            turn = threading.Condition()
-            with turn:  # jitter keeps two controllers from colliding again
-                self._clock.wait(turn, min(random.uniform(*_JITTER), deadline.left))  # noqa: S311
+            wakeup = threading.Condition()
+            with wakeup:  # jitter keeps two controllers from colliding again
+                self._clock.wait(wakeup, min(random.uniform(*_JITTER), deadline.left))  # noqa: S311
         self._fence.open()
         self._ending = False
         self._renewer = threading.Thread(
             target=self._renew_until_released, name="lock", daemon=True
         )
         self._renewer.start()
-        return self._after
+        return self._previous_lock
 
     def _try_to_acquire(self) -> RaftfleetError | None:
         """Try once to acquire the lock. On failure, release it everywhere and return the error."""
         seen = self._hosts.look()
-        shown = {host: one for host, one in seen.items() if isinstance(one, LockStatus)}
-        if len(shown) < self._hosts.majority:
+        statuses = {host: status for host, status in seen.items() if isinstance(status, LockStatus)}
+        if len(statuses) < self._hosts.majority:
             return self._hosts.silent(seen)
-        dead = {s.token for s in shown.values() if s.held and s.holder.is_dead(self._holder)}
+        dead = {s.token for s in statuses.values() if s.held and s.holder.is_dead(self._holder)}
         replaceable = {*dead, self._fence.token}  # our token remains if a release was lost
-        others = [s for s in shown.values() if s.held and s.token not in replaceable]
+        others = [s for s in statuses.values() if s.held and s.token not in replaceable]
         if len(self._hosts) - len(others) < self._hosts.majority:
             return lock_held_error(others)
-        self._read = {host: one.now for host, one in shown.items()}
-        self._epoch = 1 + max(one.epoch for one in shown.values())
-        refusal = self._take(shown, dead)
+        self._read = {host: status.now for host, status in statuses.items()}
+        self._epoch = 1 + max(status.epoch for status in statuses.values())
+        refusal = self._take(statuses, dead)
         if refusal is None and self._renew() < self._hosts.majority:
             refusal = LockHeldError("the cluster lock was lost while it was being taken")
         if refusal is not None:
             self._release_hosts()
             return refusal
         self._wait_for_all_hosts()
-        before = next((s for s in shown.values() if s.is_left_from(self._fence.token, dead)), None)
-        self._after = before.describe(dead=before.token in dead) if before else ""
+        before = next(
+            (s for s in statuses.values() if s.is_left_from(self._fence.token, dead)), None
+        )
+        self._previous_lock = before.describe(dead=before.token in dead) if before else ""
         self._recorder.record(
             ev.LockAcquired(
-                epoch=self._epoch, hosts=tuple(self._read), life=self._ttl, after=self._after
+                epoch=self._epoch,
+                hosts=tuple(self._read),
+                life=self._ttl,
+                after=self._previous_lock,
             )
         )
         return None
 
     def _wait_for_all_hosts(self) -> None:
         """Briefly wait for hosts on which a competing controller has yet to release its claim."""
-        deadline, turn = Deadline.after(_RELEASE_TIMEOUT, self._clock), threading.Condition()
-        while self._lacking and not deadline.passed:
-            with turn:
-                self._clock.wait(turn, min(random.uniform(*_RELEASE_POLL), deadline.left))  # noqa: S311
+        deadline, wakeup = Deadline.after(_RELEASE_TIMEOUT, self._clock), threading.Condition()
+        while self._not_ready and not deadline.passed:
+            with wakeup:
+                self._clock.wait(wakeup, min(random.uniform(*_RELEASE_POLL), deadline.left))  # noqa: S311
             self._renew()
 
-    def _take(self, shown: Mapping[str, LockStatus], dead: set[str]) -> RaftfleetError | None:
+    def _take(self, statuses: Mapping[str, LockStatus], dead: set[str]) -> RaftfleetError | None:
         """Request the lock on every host. Return the error if no majority grants it."""
         began = self._clock.boottime()
-        replies = self._hosts.ask(lambda host: self._take_variables(shown.get(host), dead))
+        replies = self._hosts.ask(lambda host: self._take_variables(statuses.get(host), dead))
         if self._grant(began, replies) >= self._hosts.majority:
             return None
         seen = [LockStatus.of(r) for r in replies.values() if not isinstance(r, RaftfleetError)]
@@ -220,15 +225,15 @@ class ClusterLock:
         limit = _ticks(self._ttl * (1 - _DRIFT))
         acts = {host: read + limit for host, read in self._proven.items()}
 
-        def words(host: str) -> Mapping[str, str | float]:
+        def variables_for(host: str) -> Mapping[str, str | float]:
             if host not in self._read:
                 return self._take_variables(None, set())
             given = {"epoch": self._epoch, "ttl": _ticks(self._ttl)}
             return {"act": "renew", "acts": acts.get(host, 0), **given}
 
-        replies = self._hosts.ask(words)
+        replies = self._hosts.ask(variables_for)
         held = self._grant(start, replies)
-        self._lacking = {
+        self._not_ready = {
             host
             for host, reply in replies.items()
             if not isinstance(reply, RaftfleetError) and not ("renewed" in reply and host in acts)
@@ -260,9 +265,9 @@ class ClusterLock:
     def _renew_until_released(self) -> None:
         """Renew until the lock is released or lost."""
         while True:
-            with self._turn:
+            with self._wakeup:
                 if not self._ending:
-                    self._clock.wait(self._turn, self._ttl / _RENEWALS)
+                    self._clock.wait(self._wakeup, self._ttl / _RENEWALS)
                 if self._ending:
                     return
             before = self._granted
@@ -280,7 +285,7 @@ class ClusterLock:
 
     def _record_loss(self, held: int, late: float) -> None:
         reason = (
-            f"the cluster lock is lost: {held} of {len(self._hosts)} hosts still hold it for us, "
+            f"the cluster lock is lost: {held} of {len(self._hosts)} hosts still hold it for this run, "
             f"{late:.1f} s after the last renewal"
         )
         self._fence.close(reason)
@@ -291,17 +296,17 @@ class ClusterLock:
 
         If the lock was lost because a majority rebooted, it is acquired again.
         """
-        deadline, turn = Deadline.after(timeout, self._clock), threading.Condition()
+        deadline, wakeup = Deadline.after(timeout, self._clock), threading.Condition()
         began = self._clock.boottime()
         while self._renewer is not None and not deadline.passed:
             if not self._renewer.is_alive():
                 self.release()
                 self.acquire(timeout=deadline.left)
                 return
-            if self._granted > began and not self._lacking:
+            if self._granted > began and not self._not_ready:
                 return
-            with turn:
-                self._clock.wait(turn, min(_JITTER[1], deadline.left))
+            with wakeup:
+                self._clock.wait(wakeup, min(_JITTER[1], deadline.left))
 
     # --- releasing ---------------------------------------------------------------------------
 
@@ -309,9 +314,9 @@ class ClusterLock:
         """Release the lock if it is held. On unreachable hosts it expires instead."""
         if self._renewer is None:
             return
-        with self._turn:
+        with self._wakeup:
             self._ending = True
-            self._turn.notify_all()
+            self._wakeup.notify_all()
         self._renewer.join()
         self._renewer = None
         self._fence.close("the cluster lock has been released")
@@ -359,23 +364,23 @@ class LockHosts:
         }
 
     def ask(
-        self, words: Callable[[str], Mapping[str, str | float]]
+        self, variables_for: Callable[[str], Mapping[str, str | float]]
     ) -> dict[str, Reply | RaftfleetError]:
         """Run `lock.sh` on all hosts in parallel. ``variables_for`` returns each host's variables."""
 
-        def one(host: str) -> Reply | RaftfleetError:
-            said = {"token": self._fence.token, **words(host)}
+        def run_on(host: str) -> Reply | RaftfleetError:
+            variables = {"token": self._fence.token, **variables_for(host)}
             try:
-                return self._shells[host].ask("lock.sh", timeout=_TIMEOUT, stdin=b"", **said)
+                return self._shells[host].ask("lock.sh", timeout=_TIMEOUT, stdin=b"", **variables)
             except RaftfleetError as error:
                 return error
 
         with ThreadPoolExecutor(len(self), "lock") as pool:
-            return dict(zip(self._shells, pool.map(one, self._shells), strict=True))
+            return dict(zip(self._shells, pool.map(run_on, self._shells), strict=True))
 
     def silent(self, seen: Mapping[str, LockStatus | RaftfleetError]) -> RaftfleetError:
         """Return the error to raise when fewer than a majority of the hosts respond."""
-        errors = [one for one in seen.values() if isinstance(one, RaftfleetError)]
+        errors = [result for result in seen.values() if isinstance(result, RaftfleetError)]
         kind = UnreachableError if isinstance(errors[0], UnreachableError) else TaskError
         return kind(
             f"no cluster lock: {len(errors)} of {len(self)} hosts did not answer: "
@@ -387,9 +392,9 @@ class LockHosts:
 def lock_held_error(others: Sequence[LockStatus]) -> LockHeldError:
     """Return a `LockHeldError` for the holder that most hosts report."""
     tokens = [other.token for other in others]
-    one = max(others, key=lambda other: tokens.count(other.token))
+    status = max(others, key=lambda other: tokens.count(other.token))
     return LockHeldError(
-        f"another controller has the cluster: {one.describe()}",
-        hint=f"wait until it is done; if it is dead, its lock expires in {one.left:.0f} s at the "
-        "latest: then raftfleet heal -i INVENTORY",
+        f"another controller holds the cluster lock: {status.describe()}",
+        hint=f"wait until that run has finished. If it is dead, its lock expires within {status.left:.0f} s. "
+        "Then run: raftfleet heal -i INVENTORY",
     )

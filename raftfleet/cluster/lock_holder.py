@@ -58,8 +58,8 @@ class Holder(Record, frozen=True):
 
     def lines(self) -> str:
         """Serialize the holder as `KEY VALUE` lines for a record on a host."""
-        said = ((f, " ".join(str(getattr(self, f)).split())) for f in self.__struct_fields__)
-        return "\n".join(f"{name} {text or '-'}" for name, text in said)
+        fields = ((f, " ".join(str(getattr(self, f)).split())) for f in self.__struct_fields__)
+        return "\n".join(f"{name} {text or '-'}" for name, text in fields)
 
     def is_dead(self, us: Holder) -> bool:
         """Return whether the process has certainly ended. Only local processes can be checked."""
@@ -90,9 +90,9 @@ class LockStatus(Record, frozen=True):
     @classmethod
     def of(cls, reply: Reply) -> Self:
         """Parse a host's reply; the holder's texts are untrusted, so control codes are removed."""
-        said = {f: plain(reply.last(f"lock.{f}")) for f in Holder.__struct_fields__}
+        fields = {f: plain(reply.last(f"lock.{f}")) for f in Holder.__struct_fields__}
         return cls(
-            holder=Holder(**said),
+            holder=Holder(**fields),
             token=reply.last("lock.token"),
             held=reply.last("lock.state") == "held",
             left=max(0.0, number(reply.last("lock.left", "0")) / 100),

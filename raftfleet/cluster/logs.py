@@ -76,8 +76,8 @@ class _Listing(Record, frozen=True):
     @classmethod
     def of(cls, reply: Reply) -> _Listing:
         """Parse a host's list of files; several patterns may match one file."""
-        files = {one.inode: one for one in map(_file, reply.all("file"))}
-        beside = {one.inode: one for one in map(_file, reply.all("beside"))}
+        files = {file.inode: file for file in map(_file, reply.all("file"))}
+        beside = {file.inode: file for file in map(_file, reply.all("beside"))}
         unmatched = tuple(reply.all("no")) + tuple(reply.all("no_home"))
         return cls(
             tuple(files.values()),
@@ -105,11 +105,11 @@ def _file(line: str) -> _File:
 
 def _zone(offset: str) -> timezone:
     """Parse a UTC offset from `date +%z`, such as +0530. Return UTC if it is invalid."""
-    found = re.fullmatch(r"([+-])(\d\d)(\d\d)", offset)
-    if not found:
+    match = re.fullmatch(r"([+-])(\d\d)(\d\d)", offset)
+    if not match:
         return UTC
-    ahead = timedelta(hours=int(found[2]), minutes=int(found[3]))
-    return timezone(-ahead if found[1] == "-" else ahead)
+    ahead = timedelta(hours=int(match[2]), minutes=int(match[3]))
+    return timezone(-ahead if match[1] == "-" else ahead)
 
 
 class NodeLogs:
@@ -146,25 +146,29 @@ class NodeLogs:
 
     @property
     def _patterns(self) -> tuple[str, ...]:
-        output = self._others.output_file if self._others else ""
-        files = [output if one == OUTPUT else one for one in self._named]
-        files = [one for one in files if one]
-        return (*files, CONSOLE) if self._system.deploy and not self._others else tuple(files)
+        output = self._external.output_file if self._external else ""
+        files = [output if path == OUTPUT else path for path in self._configured_files]
+        files = [path for path in files if path]
+        return (*files, CONSOLE) if self._system.deploy and not self._external else tuple(files)
 
     @property
-    def _others(self) -> ExternalSupervisor | None:
+    def _external(self) -> ExternalSupervisor | None:
         """The node's supervisor, if the node is externally managed."""
         supervisor = self._shell.supervisor
         return supervisor if isinstance(supervisor, ExternalSupervisor) else None
 
     @property
-    def _keeper(self) -> ExternalSupervisor | None:
+    def _output_supervisor(self) -> ExternalSupervisor | None:
         """The external supervisor, if the node's log is the output that it captures."""
-        others = self._others
-        return others if others and OUTPUT in self._named and not others.output_file else None
+        external = self._external
+        return (
+            external
+            if external and OUTPUT in self._configured_files and not external.output_file
+            else None
+        )
 
     @property
-    def _named(self) -> Sequence[str]:
+    def _configured_files(self) -> Sequence[str]:
         return self._logs.files(self.node) if self._logs else ()
 
     def remember(self) -> bool:
@@ -173,15 +177,15 @@ class NodeLogs:
         Returns False if the disk is full, so that the node cannot log any more.
         """
         try:
-            if self._keeper:
+            if self._output_supervisor:
                 reply = self._shell.ask("output.sh", timeout=_TIMEOUT, since="")
                 self._since = reply.last("now") if "readable" in reply else ""
             self._collected = self._recorder.cluster_state.t
             listing = self._list()
-            self._read = {one.inode: one for one in listing.files}
+            self._read = {file.inode: file for file in listing.files}
         except RaftfleetError as error:
             for pattern in self._patterns:
-                self._missing(pattern, f"its earlier end is not known: {error.message}")
+                self._missing(pattern, f"its size before the drill is unknown: {error.message}")
             return True
         return not listing.disk_full
 
@@ -190,32 +194,32 @@ class NodeLogs:
 
         Raises `TaskError` if the output of an externally managed node cannot be read.
         """
-        if self._keeper and not self._since:
-            raise _unreadable(self._keeper)
-        patterns = () if self._keeper else self._patterns
+        if self._output_supervisor and not self._since:
+            raise _unreadable(self._output_supervisor)
+        patterns = () if self._output_supervisor else self._patterns
         home = str(self._shell.node.home)
         return self._shell.follow("follow_log.sh", *patterns, timeout=_TIMEOUT, home=home)
 
     def latest(self) -> bytes:
         """Return the end of the node's log, which can be empty. Raises `RaftfleetError` on failure."""
-        if self._keeper:
-            if not self._keeper.keeps_output:
-                raise _unreadable(self._keeper)
+        if self._output_supervisor:
+            if not self._output_supervisor.keeps_output:
+                raise _unreadable(self._output_supervisor)
             now = self._shell.ask("output.sh", timeout=_TIMEOUT, since="").last("now", "0")
             since = str(max(0, int(now) - _LATEST_SECONDS))
             reply = self._shell.ask("output.sh", timeout=_FETCH, since=since)
-            lines = [line.text for line in self._keeper.output_lines(reply.text)]
+            lines = [line.text for line in self._output_supervisor.output_lines(reply.text)]
             return "\n".join(lines).encode()[-_LATEST:]
         files = self._list().files
         home = self._shell.node.home
-        parts = [self._content(home / one.path, max(0, one.size - _LATEST)) for one in files]
+        parts = [self._content(home / file.path, max(0, file.size - _LATEST)) for file in files]
         return self._system.redact(b"\n".join(parts))
 
     def messages_in(self, line: bytes) -> Iterator[tuple[float, Interval | None, str]]:
         """Parse a line from `follow`. Yield each entry's timestamp, controller time and message."""
-        if self._keeper:
-            printed = self._keeper.output_lines(line.decode("utf-8", "replace"))
-            records: Sequence[LogLine] = [self._record_of(one) for one in printed]
+        if self._output_supervisor:
+            printed = self._output_supervisor.output_lines(line.decode("utf-8", "replace"))
+            records: Sequence[LogLine] = [self._record_of(entry) for entry in printed]
         else:
             records = self._parse(line)
         for stamp, _, _, message in records:
@@ -225,7 +229,7 @@ class NodeLogs:
         home = str(self._shell.node.home)
         reply = self._shell.ask("logs.sh", *self._patterns, timeout=_TIMEOUT, home=home)
         listing = _Listing.of(reply)
-        if self._others:  # nodes that raftfleet deployed run in UTC
+        if self._external:  # nodes that raftfleet deployed run in UTC
             self._logs = self._system.logs_in(listing.zone)
         return listing
 
@@ -253,8 +257,8 @@ class NodeLogs:
             self._missing(path, reason)
         for file, start in self._due(listing):
             self._fetch(file, start)
-        if self._keeper:
-            self._fetch_output(self._keeper)
+        if self._output_supervisor:
+            self._fetch_output(self._output_supervisor)
         rules = self._logs.rules() if self._logs else ()
         for counted in tally(self._node, self._lines, rules, self._nodes):
             self._recorder.record(counted)
@@ -263,7 +267,7 @@ class NodeLogs:
 
     def _due(self, listing: _Listing) -> Iterator[tuple[_File, int]]:
         """Yield each file with the offset to read from, and record any lost lines."""
-        here = {one.inode: one for one in listing.files}
+        here = {file.inode: file for file in listing.files}
         for inode, before in self._read.items():
             now = here.get(inode) or listing.beside.get(inode)
             if now is None:
@@ -292,7 +296,7 @@ class NodeLogs:
         source = self._shell.node.home / file.path
         kept = _below(file.path)
         if kept is None:
-            self._missing(file.path, "its name would leave the run folder")
+            self._missing(file.path, "its name would leave the run directory")
             return
         try:
             content = self._content(source, start)
@@ -301,12 +305,12 @@ class NodeLogs:
             self._missing(file.path, error.message)
             return
         except OSError as error:
-            self._missing(file.path, f"the controller could not keep it: {error.strerror}")
+            self._missing(file.path, f"the controller could not store it: {error.strerror}")
             return
         end = start + len(content)
         console = file.path == CONSOLE
         # For most systems the console only repeats the log, apart from early start-up output.
-        is_log = not console or OUTPUT in self._named
+        is_log = not console or OUTPUT in self._configured_files
         newest = self._add_lines(content) if is_log else None
         self._recorder.record(
             ev.LogCollected(
@@ -328,7 +332,7 @@ class NodeLogs:
         """Collect the output that an external supervisor captured from the node."""
         path = f"output of {supervisor}"
         if not self._since:
-            self._missing(path, f"nothing of it can be read: {supervisor.no_output}", is_file=False)
+            self._missing(path, f"it cannot be read: {supervisor.no_output}", is_file=False)
             return
         try:
             reply = self._shell.ask("output.sh", timeout=_FETCH, since=self._since)
@@ -340,7 +344,7 @@ class NodeLogs:
             return
         except OSError as error:
             self._missing(
-                path, f"the controller could not keep it: {error.strerror}", is_file=False
+                path, f"the controller could not store it: {error.strerror}", is_file=False
             )
             return
         records = [self._record_of(line) for line in lines]
@@ -357,8 +361,8 @@ class NodeLogs:
         """Parse a line, using the supervisor's timestamp. The line's own may be local or missing."""
         text = self._system.redact(line.text.encode())
         parsed = self._parse(text)
-        said = text.decode("utf-8", "replace")
-        level, target, message = parsed[0][1:] if parsed else (line.level, line.target, said)
+        decoded = text.decode("utf-8", "replace")
+        level, target, message = parsed[0][1:] if parsed else (line.level, line.target, decoded)
         return line.time, level, target, message
 
     def _content(self, source: PurePosixPath, start: int) -> bytes:
@@ -378,9 +382,8 @@ class NodeLogs:
             return ""
         path = PurePosixPath("logs", self._node) / kept
         target = folder / path
-        for parent in reversed(
-            path.parents[:-1]
-        ):  # with `parents=True` only the last gets the mode
+        # With `parents=True`, only the last directory would get the mode.
+        for parent in reversed(path.parents[:-1]):
             (folder / parent).mkdir(mode=0o700, exist_ok=True)
         flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_NOFOLLOW | os.O_CLOEXEC
         with os.fdopen(os.open(target, flags, 0o600), "ab") as out:
@@ -408,16 +411,19 @@ class NodeLogs:
         """
         at = self._clocks.of_wall(self._shell.host, stamp)
         cluster_state = self._recorder.cluster_state
-        found = []
+        candidates = []
         for jump in cluster_state.clock_jumps:
             if at and jump.node == self._node:
                 jumped = Interval(at.lo - jump.ahead, at.hi - jump.ahead)
-                found += [jumped] if jumped.overlaps(Interval(jump.lo, jump.hi)) else []
-        if not (at and found):
+                candidates += [jumped] if jumped.overlaps(Interval(jump.lo, jump.hi)) else []
+        if not (at and candidates):
             return at
         if at.overlaps(Interval(self._collected, cluster_state.t)):
-            found.append(at)
-        return Interval(min(one.lo for one in found), max(one.hi for one in found))
+            candidates.append(at)
+        return Interval(
+            min(candidate.lo for candidate in candidates),
+            max(candidate.hi for candidate in candidates),
+        )
 
     def _parse(self, text: bytes) -> Sequence[tuple[float, str, str, str]]:
         return self._logs.parse(text) if self._logs else ()
@@ -426,8 +432,8 @@ class NodeLogs:
         """Record every line that contains a marker."""
         offset = start
         for line in content.splitlines(keepends=True):
-            said = _CONTROL.sub(b"", line) if b"\x1b" in line else line
-            if any(text in said for text in self._markers.values()):
+            text_only = _CONTROL.sub(b"", line) if b"\x1b" in line else line
+            if any(text in text_only for text in self._markers.values()):
                 self._record_line(line, offset)
             offset += len(line)
 
@@ -458,14 +464,16 @@ def closed_to_us(line: str) -> tuple[str, str, str]:
     """Parse a host's report of an unreadable log into its path, the reason and a hint."""
     group, _, path = line.partition(" ")
     if group == "root":
-        return path, "only root may read it", "log in as root, or give it a group that may"
+        return (
+            path,
+            "only root may read it",
+            "log in as root, or make it readable for a group of the login user",
+        )
     return path, f"only its group {group} may read it", f"usermod -aG {group} LOGIN, on each host"
 
 
 def _unreadable(supervisor: ExternalSupervisor) -> TaskError:
-    return TaskError(
-        f"nothing of the output of {supervisor} can be read", hint=supervisor.no_output
-    )
+    return TaskError(f"the output of {supervisor} cannot be read", hint=supervisor.no_output)
 
 
 def _below(path: str) -> PurePosixPath | None:

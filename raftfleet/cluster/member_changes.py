@@ -108,7 +108,7 @@ class MemberChanges:
                 self._check()
                 stopped = stop is not None and stop.is_set()
                 if stopped or deadline.passed:
-                    reason = reason or "the leaders do not show it"
+                    reason = reason or "the leaders do not report the change"
                     wait.last_seen = reason
                     self._recorder.record(
                         ev.MemberChangeFailed(node=name, to=to, reason=reason, refused=refused)
@@ -151,5 +151,8 @@ class MemberChanges:
 def _changed_at(cluster_state: ClusterState) -> Interval:
     """Return when the last of the Raft group leaders first reported its current status."""
     leaders = cluster_state.leaders().items()
-    sights = [cluster_state.node(node).groups[group] for group, node in leaders]
-    return Interval(max(sight.since for sight in sights), max(sight.t for sight in sights))
+    observations = [cluster_state.node(node).groups[group] for group, node in leaders]
+    return Interval(
+        max(observation.since for observation in observations),
+        max(observation.t for observation in observations),
+    )

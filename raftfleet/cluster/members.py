@@ -39,7 +39,7 @@ class Members:
         if (reason := may_remove(self._recorder.cluster_state, name)) is not None:
             raise TaskError(
                 f"removing {name} would cost the quorum: {reason}",
-                hint="start what is down first, and let it catch up",
+                hint="first start the stopped nodes and let them catch up",
             )
 
     def may_wipe(self, name: str) -> bool:
@@ -56,8 +56,8 @@ class Members:
         if self._waits.converged(SETTLES, [name]) is None:
             return ""
         marks = watermarks(self._recorder.cluster_state)
-        lacking = behind(self._recorder.cluster_state, marks, [name])
-        return lacking.get(name, "" if marks else "no group has a leader")
+        lagging = behind(self._recorder.cluster_state, marks, [name])
+        return lagging.get(name, "" if marks else "no group has a leader")
 
     def put_back(self, name: str) -> None:
         """Make a removed node a voter again. Its data is wiped unless it is still a member.
@@ -70,20 +70,20 @@ class Members:
             cluster.look_again()
             if waits.leaders():
                 raise NodeError(
-                    f"{name} cannot be put back into its cluster, which has no leader",
+                    f"{name} cannot be added back to its cluster, which has no leader",
                     hint="start the other nodes, then: raftfleet heal -i INVENTORY",
                 )
             state = self.state(name)
             running = self._recorder.cluster_state.node(name).process is not ProcessState.DOWN
             if state is not MemberState.VOTER and not (state is MemberState.LEARNER and running):
-                self._begin_anew(name, state)
+                self._rejoin_empty(name, state)
                 waits.answers([name])
             if state is not MemberState.VOTER and waits.converged(None, [name]):
                 raise NodeError(f"{name} is a learner and does not catch up with its leader")
             cluster.change_member(name, MemberState.VOTER)
             cluster.start([name])
 
-    def _begin_anew(self, name: str, state: MemberState | None) -> None:
+    def _rejoin_empty(self, name: str, state: MemberState | None) -> None:
         """Wipe a node, add it as a learner and start it."""
         cluster = self._cluster
         if cluster.stop(name, "TERM", _GRACE).ending is Ending.ALIVE:

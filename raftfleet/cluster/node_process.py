@@ -111,7 +111,7 @@ class NodeProcess:
             )
         return current
 
-    # --- found -----------------------------------------------------------------------------
+    # --- process state ---------------------------------------------------------------------
 
     def found(self) -> bool:
         """Check the process on the host, record its state, and return whether it is running.
@@ -274,8 +274,8 @@ class NodeProcess:
     def _ask_to_start(self, *, begins: bool) -> Reply:
         if begins and "begin" not in getattr(self.supervisor, "root_commands", ()):
             raise NodeError(
-                f"{self.name} has to begin the cluster, and only units of systemd are told to do so",
-                hint="start it as the first node on its host, then the others with `raftfleet up`",
+                f"{self.name} has to bootstrap the cluster, which raftfleet supports only for systemd units",
+                hint="bootstrap it manually on its host, then start the other nodes with `raftfleet up`",
             )
         if isinstance(self.supervisor, ExternalSupervisor):
             how = {"begins": "yes" if begins else "", **self._how_to_start()}
@@ -300,12 +300,16 @@ class NodeProcess:
             name: kind(self._system, shell.node, shell.cluster, shell.root)
             for name, kind in SUPERVISORS.items()
         }
-        variables = {name: text for one in known.values() for name, text in one.variables.items()}
+        variables = {
+            name: text
+            for supervisor in known.values()
+            for name, text in supervisor.variables.items()
+        }
         return {
             "home": str(shell.node.home),
             "console": str(self.console),
             "begin": start_file(self._system, shell.node),
-            **{f"supervisor_{name}": one.functions for name, one in known.items()},
+            **{f"supervisor_{name}": supervisor.functions for name, supervisor in known.items()},
             **variables,
         }
 
@@ -337,34 +341,36 @@ class NodeProcess:
 
     def last_output(self, process: Process | None) -> str:
         """Return the last lines of a process's console, or else of its log, with secrets masked."""
-        logs, others, said = self._system.logs, self.supervisor, ""
+        logs, supervisor, output = self._system.logs, self.supervisor, ""
         if (
-            isinstance(others, ExternalSupervisor)
-            and others.keeps_output
-            and not others.output_file
+            isinstance(supervisor, ExternalSupervisor)
+            and supervisor.keeps_output
+            and not supervisor.output_file
         ):
             reply = self.shell.ask("output.sh", timeout=_TIMEOUT, since=int(time.time()) - _RECENT)
-            printed = [line.text for line in others.output_lines(reply.text)]
-            said = "\n".join(printed[-_LAST_LINES:])
-        if not said.strip():
-            own = others.output_file if isinstance(others, ExternalSupervisor) else ""
-            said = self.shell.ask(
+            printed = [line.text for line in supervisor.output_lines(reply.text)]
+            output = "\n".join(printed[-_LAST_LINES:])
+        if not output.strip():
+            output_file = (
+                supervisor.output_file if isinstance(supervisor, ExternalSupervisor) else ""
+            )
+            output = self.shell.ask(
                 "console.sh",
                 *(logs.files(self.shell.node) if logs else ()),
                 timeout=_TIMEOUT,
                 home=str(self.shell.node.home),
-                console=own or str(self.console),
+                console=output_file or str(self.console),
                 offset=process.console if process else 0,
                 lines=_LAST_LINES,
             ).text
-        text = plain(self._system.redact(said.encode()).decode("utf-8", "replace"))
+        text = plain(self._system.redact(output.encode()).decode("utf-8", "replace"))
         lines = [line[:_LONGEST_LINE] for line in text.splitlines() if line.strip()]
         if (
             not lines
-            and isinstance(others, ExternalSupervisor)
-            and not (others.keeps_output or others.output_file)
+            and isinstance(supervisor, ExternalSupervisor)
+            and not (supervisor.keeps_output or supervisor.output_file)
         ):
-            return f"    (not known: {others.no_output})"
+            return f"    (not known: {supervisor.no_output})"
         return "\n".join(f"    {line}" for line in lines) or "    (it printed nothing)"
 
     # --- stop and wipe ---------------------------------------------------------------------
@@ -377,9 +383,9 @@ class NodeProcess:
         also kills the rest of the Kubernetes control plane on the host. Raises `UsageError` for an
         unknown signal.
         """
-        on_its_way_out = self._stopping
-        if stopping.signal_number(signal) == signals.SIGKILL and on_its_way_out is not None:
-            return self._signal(on_its_way_out, signal, grace, undo, with_all=with_all)
+        being_stopped = self._stopping
+        if stopping.signal_number(signal) == signals.SIGKILL and being_stopped is not None:
+            return self._signal(being_stopped, signal, grace, undo, with_all=with_all)
         with self._lock:
             self._clocks.fresh(self.shell)
             process = self._look()
@@ -406,7 +412,12 @@ class NodeProcess:
         self, incarnation: Incarnation, signal: str, grace: float, undo: str, *, with_all: bool
     ) -> Stopped:
         return stopping.stop(
-            *(self.shell, incarnation, signal, grace, self._recorder, self._clocks),
+            self.shell,
+            incarnation,
+            signal,
+            grace,
+            self._recorder,
+            self._clocks,
             undo=undo,
             how_to_start=self._how_to_start() if undo else None,
             with_all=with_all,
@@ -450,7 +461,7 @@ class NodeProcess:
         """
         if self.supervisor.foreign:
             raise NodeError(
-                f"{self.name} was not wiped: others deployed it ({self.supervisor})",
+                f"{self.name} was not wiped: it is externally managed ({self.supervisor})",
                 hint="raftfleet removes only data of nodes that it deployed itself",
             )
         deploy = needed(self._system.deploy, "deploy", self._system)

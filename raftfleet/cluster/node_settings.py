@@ -89,70 +89,78 @@ class NodeSettings:
 
     def as_running(self, name: str) -> Node:
         """Return a node completed with the settings that it reports now, if it responds."""
-        told: Mapping[str, object] = {}
+        reported: Mapping[str, object] = {}
         with suppress(AccessError):
-            told = self._system.own_settings(self._accesses[name], timeout=_TIMEOUT)
-        node = next(one for one in self.nodes if one.name == name)
-        return replace(node, variables={**told, **node.variables})
+            reported = self._system.own_settings(self._accesses[name], timeout=_TIMEOUT)
+        node = next(candidate for candidate in self.nodes if candidate.name == name)
+        return replace(node, variables={**reported, **node.variables})
 
     def _compare_deployed(self) -> Iterator[str]:
         """Read the settings with which the hosts start the nodes, and yield the differences."""
-        found: dict[str, Deployed] = {}
+        deployments: dict[str, Deployed] = {}
 
         def read(name: str) -> None:
-            if there := Deployed.on(self._shells[name], self._system, self._inventory):
-                found[name] = there
+            if deployment := Deployed.on(self._shells[name], self._system, self._inventory):
+                deployments[name] = deployment
 
         on_each(self._names, read)
-        differing = {name: found[name].differences for name in self._names if name in found}
+        differing = {
+            name: deployments[name].differences for name in self._names if name in deployments
+        }
         yield from self._differ(differing, "`raftfleet up` to apply it")
         deploy = self._system.deploy
         self.nodes = tuple(
-            deploy.as_started(node, found[node.name].environment)
-            if deploy and node.name in found
+            deploy.as_started(node, deployments[node.name].environment)
+            if deploy and node.name in deployments
             else node
             for node in self._inventory
         )
 
     def _compare_running(self) -> Iterator[str]:
         """Query the running nodes for their settings, and yield the differences."""
-        told: dict[str, Mapping[str, object]] = {}
+        reported: dict[str, Mapping[str, object]] = {}
         errors: dict[str, str] = {}
 
         def ask(name: str) -> None:
             try:
-                told[name] = self._system.own_settings(self._accesses[name], timeout=_TIMEOUT)
+                reported[name] = self._system.own_settings(self._accesses[name], timeout=_TIMEOUT)
             except UnsentError:
                 pass
             except AccessError as error:
                 errors[name] = str(error)
 
         on_each(self._names, ask)
-        found = {
-            node.name: _contradictions(node, told.get(node.name, {})) for node in self._inventory
+        conflicts = {
+            node.name: _contradictions(node, reported.get(node.name, {}))
+            for node in self._inventory
         }
-        yield from self._differ(found, "the drill goes by the inventory, unless it leaves that out")
-        if errors and not told:
+        yield from self._differ(
+            conflicts,
+            "the drill uses the inventory's value. Remove it there to use the node's value",
+        )
+        if errors and not reported:
             first = min(errors)
-            yield self._say(
-                f"no node tells its settings, so defaults count ({first}: {errors[first]})"
+            yield self._record_warning(
+                f"no node reported its settings, so defaults are assumed ({first}: {errors[first]})"
             )
-        others = next(iter(told.values()), {})  # assume that silent nodes have the same settings
+        fallback = next(
+            iter(reported.values()), {}
+        )  # assume that silent nodes have the same settings
         self.nodes = tuple(
-            replace(node, variables={**told.get(node.name, others), **node.variables})
+            replace(node, variables={**reported.get(node.name, fallback), **node.variables})
             for node in self.nodes
         )
         for node in self.nodes:
             self._logs[node.name].node = node
-        if told and (text := self.timing_unsaid):
-            yield self._say(text)
+        if reported and (text := self.timing_unsaid):
+            yield self._record_warning(text)
 
-    def _differ(self, found: Mapping[str, Sequence[str]], advice: str) -> Iterator[str]:
+    def _differ(self, by_node: Mapping[str, Sequence[str]], advice: str) -> Iterator[str]:
         """Record and yield a message for each difference in ``by_node``."""
-        for names, text in describe_differences(found, advice):
-            yield self._say(text, names)
+        for names, text in describe_differences(by_node, advice):
+            yield self._record_warning(text, names)
 
-    def _say(self, text: str, names: tuple[str, ...] = ()) -> str:
+    def _record_warning(self, text: str, names: tuple[str, ...] = ()) -> str:
         self._recorder.record(SettingsDiffer(nodes=names or self._names, text=text))
         return text
 
@@ -164,13 +172,13 @@ def timing_unsaid(system: System, node: Node) -> str:
     return system.why_lacking.get("timing", "")
 
 
-def _contradictions(node: Node, told: Mapping[str, object]) -> tuple[str, ...]:
+def _contradictions(node: Node, reported: Mapping[str, object]) -> tuple[str, ...]:
     """Describe the settings for which the node reports a different value than the inventory."""
-    both = told.keys() & node.variables.keys()
-    runs_with, says = (
-        {name: _written(one[name]) for name in both} for one in (told, node.variables)
+    both = reported.keys() & node.variables.keys()
+    runs_with, configured = (
+        {name: _written(source[name]) for name in both} for source in (reported, node.variables)
     )
-    return tuple(differences(runs_with, says))
+    return tuple(differences(runs_with, configured))
 
 
 def _written(value: object) -> str:

@@ -81,5 +81,5 @@ def _check_ids(nodes: Sequence[Node]) -> None:
         if other != node.name:
             raise UsageError(
                 f"{other} and {node.name} have the same raft_node_id {node.identity.id}",
-                hint="every node of a cluster needs its own",
+                hint="every node of a cluster needs its own id",
             )

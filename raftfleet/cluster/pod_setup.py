@@ -25,22 +25,26 @@ class PodSetup(Record, frozen=True):
     container: Mapping[str, Any]
 
     @classmethod
-    def of(cls, text: str, programs: Collection[str], whose: str) -> PodSetup:
+    def of(cls, text: str, programs: Collection[str], source: str) -> PodSetup:
         """Parse a manifest, selecting the container that runs one of the binaries in ``programs``.
 
         Raises `UsageError`, prefixed with ``source``, if the manifest does not describe a pod.
         """
         try:
             spec = yaml.safe_load(text)["spec"]
-            containers = [{**one} for one in spec["containers"]]
+            containers = [{**container} for container in spec["containers"]]
             containers[0]
         except (yaml.YAMLError, TypeError, LookupError):
             raise UsageError(
-                f"{whose}: the file does not describe a pod",
-                hint="raft_static_pod names the manifest of the node's own pod",
+                f"{source}: the file does not describe a pod",
+                hint="set raft_static_pod to the manifest of the node's own pod",
             ) from None
-        own = (one for one in containers if PurePosixPath(_words(one)[0]).name in programs)
-        return cls(spec, next(own, containers[0]))
+        matching = (
+            container
+            for container in containers
+            if PurePosixPath(_words(container)[0]).name in programs
+        )
+        return cls(spec, next(matching, containers[0]))
 
     @property
     def arguments(self) -> list[str]:
@@ -51,7 +55,7 @@ class PodSetup(Record, frozen=True):
     def environment(self) -> dict[str, str]:
         """The environment variables that the manifest sets to literal values."""
         given = self.container.get("env") or ()
-        return {one["name"]: str(one["value"]) for one in given if "value" in one}
+        return {entry["name"]: str(entry["value"]) for entry in given if "value" in entry}
 
     @property
     def liveness_probe(self) -> tuple[str, float]:
@@ -71,9 +75,9 @@ class PodSetup(Record, frozen=True):
         if self.spec.get("hostNetwork"):
             return {}
         raise UsageError(
-            f"{node}: its pod has a network of its own",
-            hint="say with api_address where its ports are, and with api_via: ssh if only the host "
-            "reaches that address",
+            f"{node}: its pod does not use the host network",
+            hint="set api_address to the pod's address, and api_via: ssh if only its host can reach "
+            "that address",
         )
 
 

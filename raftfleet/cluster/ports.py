@@ -73,16 +73,16 @@ def holders(shell: HostShell, foreign: dict[Port, tuple[str, ...]]) -> list[str]
         return []
     wanted = " ".join(inode for inodes in foreign.values() for inode in inodes)
     reply = shell.ask("holders.sh", timeout=_HOLDERS, inodes=wanted)
-    found = dict(line.split(" ", 1) for line in reply.all("holder"))
+    by_inode = dict(line.split(" ", 1) for line in reply.all("holder"))
     return [
-        f"{port.protocol} port {port.number} ({port.name}) is held by {_holder(found, inodes)}"
+        f"{port.protocol} port {port.number} ({port.name}) is held by {_holder(by_inode, inodes)}"
         for port, inodes in foreign.items()
     ]
 
 
-def _holder(found: dict[str, str], inodes: Iterable[str]) -> str:
+def _holder(by_inode: dict[str, str], inodes: Iterable[str]) -> str:
     for inode in inodes:
-        if inode in found:
-            pid, _, what = found[inode].partition(" ")
-            return f"pid {pid} ({plain(what).strip()})"
-    return "a process we cannot see"
+        if inode in by_inode:
+            pid, _, command = by_inode[inode].partition(" ")
+            return f"pid {pid} ({plain(command).strip()})"
+    return "a process that is not visible to the login user"

@@ -33,7 +33,7 @@ __all__ = ["MissingPrivilege", "missing_privileges"]
 _TIMEOUT: Final = 20.0
 _COSTS: Final = {
     "start": "start {} again",
-    "begin": "begin the cluster with {} when no node runs",
+    "begin": "bootstrap the cluster with {} when no node runs",
     "stop": "stop or kill {}",
     "kill": "kill {}",
     "pause": "pause {}",
@@ -44,7 +44,7 @@ _COSTS: Final = {
     "trace": "make the disk of {} hang or fail",
     "hold": "fill the disk of {}",
     "fill": "fill the disk of {}",
-    "free": "make room on the disk of {} again",
+    "free": "free the space on the disk of {} again",
 }
 _FILL_DISK: Final = (
     "writing to one file in the data directory as root, which can fill its disk. With write access to that "
@@ -108,16 +108,16 @@ def missing_privileges(
     size_first = _FILE_FIRST.sub(r"fallocate -l \\* \1", commands.get("fill", ""))
     lines = [*commands.values(), *filter(None, [size_first])]
     reply = shell.ask("rights.sh", *lines, timeout=_TIMEOUT, python=python)
-    found = []
+    missing = []
     if "pythonless" in reply:
-        found.append(MissingPrivilege(node.name, "ask", f"there is {NO_PYTHON}", INSTALL_PYTHON))
+        missing.append(MissingPrivilege(node.name, "ask", f"there is {NO_PYTHON}", INSTALL_PYTHON))
     printed = system.logs is not None and OUTPUT in system.logs.files(node)
     if printed and "blind" in reply and not supervisor.output_file:
-        message = f"what {supervisor} prints cannot be read: the drill could not judge its log"
-        found.append(MissingPrivilege(node.name, "read", message, supervisor.no_output))
-    found += _closed_logs(system, node, shell)
+        message = f"the output of {supervisor} cannot be read: the drill could not judge its log"
+        missing.append(MissingPrivilege(node.name, "read", message, supervisor.no_output))
+    missing += _closed_logs(system, node, shell)
     if "root" in reply or not ("sudo" in reply or supervisor.only_root):
-        return tuple(found)
+        return tuple(missing)
     reason, hint = _why(reply)
     for number, (use, command) in enumerate(commands.items()):
         if _refused(reply, number) and (use != "fill" or _refused(reply, len(commands))):
@@ -125,10 +125,10 @@ def missing_privileges(
             message = f"{reason} `{words}`: the drill could not {_COSTS[use].format(node.name)}"
             line = _sudoers_line(reply, number, words)
             grants = _broad_grant(use, words)
-            found.append(MissingPrivilege(node.name, use, message, hint, line, grants))
+            missing.append(MissingPrivilege(node.name, use, message, hint, line, grants))
     if isinstance(supervisor, ExternalUnit):
-        found += _for_dependents(system, shell, supervisor)
-    return tuple(found)
+        missing += _for_dependents(system, shell, supervisor)
+    return tuple(missing)
 
 
 def _for_dependents(
@@ -162,7 +162,7 @@ def _for_dependents(
 
 def _closed_logs(system: System, node: Node, shell: HostShell) -> Iterator[MissingPrivilege]:
     """Yield a missing privilege for each log file that the login user cannot read."""
-    files = [one for one in system.logs.files(node) if one != OUTPUT] if system.logs else []
+    files = [file for file in system.logs.files(node) if file != OUTPUT] if system.logs else []
     reply = shell.ask("logs.sh", *files, timeout=_TIMEOUT, home=str(node.home)) if files else None
     for line in dict.fromkeys(reply.all("closed")) if reply else ():
         path, why, hint = closed_to_us(plain(line))

@@ -28,26 +28,26 @@ writes per second. At a drill's 10 writes per second, this lag corresponds to te
 
 def check_fault_allowed(cluster_state: ClusterState, nodes: Sequence[str]) -> None:
     """Raise `TaskError` if, without these nodes, there would be no quorum or no eligible leader."""
-    who = ", ".join(nodes)
+    names = ", ".join(nodes)
     if reason := may_stop(cluster_state, *nodes):
         if all(
             cluster_state.process_state(node) is ProcessState.UNKNOWN
             for node in cluster_state.nodes
         ):
             raise TaskError(
-                f"{who} must not be stopped now: no node answers, so nobody knows what would be left",
-                hint="raftfleet status shows whether they do again; hosts that are busy answer late",
+                f"{names} must not be stopped now: no node answers, so the remaining quorum cannot be checked",
+                hint="check the nodes with `raftfleet status`. Overloaded hosts can respond late",
             )
         missing = len(cluster_state.live()) < len(cluster_state.nodes)
-        mends = "start what is down first" if missing else "add a node that votes"
+        remedy = "start the stopped nodes first" if missing else "add a voting member"
         raise TaskError(
-            f"stopping {who} would cost the quorum: {reason}",
-            hint=f"{mends}, or say allow_quorum_loss: true in drill:",
+            f"stopping {names} would cost the quorum: {reason}",
+            hint=f"{remedy}, or set allow_quorum_loss: true under drill:",
         )
     if reason := no_successor(cluster_state, *nodes):
         raise TaskError(
-            f"{who} would not be replaced: {reason}",
-            hint="mend that first, or say allow_quorum_loss: true in drill:",
+            f"{names} would not be replaced: {reason}",
+            hint="fix that first, or set allow_quorum_loss: true under drill:",
         )
 
 
@@ -67,11 +67,11 @@ def is_too_soon(cluster_state: ClusterState, nodes: Sequence[str]) -> bool:
         return False
     if may_stop(cluster_state, *nodes):
         return True
-    # One that is not barred from leading only lags, or has yet to be made the synchronous replica.
+    # An eligible node only has to catch up or become the synchronous replica.
     barred = {
         name
         for name, node in cluster_state.nodes.items()
-        if any(sight.status.cannot_lead for sight in node.groups.values())
+        if any(observation.status.cannot_lead for observation in node.groups.values())
     }
     return bool(staying - barred) and no_successor(cluster_state, *nodes) is not None
 
@@ -90,7 +90,7 @@ def may_stop(cluster_state: ClusterState, *nodes: str, now: float | None = None)
     if all(cluster_state.process_state(node, now) is ProcessState.DOWN for node in nodes):
         return None
     if not cluster_state.groups:
-        return "no node has shown any group yet"
+        return "no node has reported a Raft group yet"
     staying = set(cluster_state.live(now)).difference(nodes, cluster_state.isolated)
     for group in cluster_state.groups:
         sets = cluster_state.voters(group, now)
@@ -113,7 +113,7 @@ def may_remove(cluster_state: ClusterState, node: str, now: float | None = None)
     In every Raft group, a majority of the remaining voters must be responsive and caught up.
     """
     if not cluster_state.groups:
-        return "no node has shown any group yet"
+        return "no node has reported a Raft group yet"
     live = set(cluster_state.live(now))
     for group in cluster_state.groups:
         sets = cluster_state.voters(group, now)
@@ -160,11 +160,11 @@ def _needs(votes: Votes, voters: Sequence[str]) -> str:
 
 
 def _lags(behind: dict[str, int | None], staying: Iterable[str]) -> str:
-    said = [
+    descriptions = [
         f"{name} is {'an unknown number of' if behind[name] is None else behind[name]} entries behind"
         for name in sorted(behind.keys() & set(staying))
     ]
-    return f" ({', '.join(said)})" if said else ""
+    return f" ({', '.join(descriptions)})" if descriptions else ""
 
 
 def _nodes(names: list[str]) -> str:

@@ -52,22 +52,26 @@ def running_nodes(transport: Transport, programs: Iterable[str]) -> tuple[Runnin
     script = "\n".join([names, IN_MANIFEST, UNIT_OF_CONTAINER, host_script("running.sh")])
     outcome = transport.run(Command(script), timeout=_TIMEOUT)
     if not isinstance(outcome, Exited):
-        raise UnreachableError(f"{transport.host}: it does not say what runs there")
+        raise UnreachableError(f"{transport.host}: could not list the running processes")
     reply = Reply.of(outcome)
-    found: dict[str, RunningNode] = {}
+    nodes: dict[str, RunningNode] = {}
     for line in reply.all("process"):
         pid, _, program = line.partition(" ")
-        groups = [one.partition(" ")[2] for one in reply.all("cgroup") if one.startswith(f"{pid} ")]
+        groups = [
+            cgroup.partition(" ")[2]
+            for cgroup in reply.all("cgroup")
+            if cgroup.startswith(f"{pid} ")
+        ]
         node = _node(pid, plain(program), groups, reply)
-        found.setdefault(node.name, node)
-    return tuple(found.values())
+        nodes.setdefault(node.name, node)
+    return tuple(nodes.values())
 
 
 def _node(pid: str, program: str, groups: Iterable[str], reply: Reply) -> RunningNode:
     names = {id_: (how, name) for how, id_, name in map(str.split, reply.all("container"))}
     runners = dict(line.split(" ", 1) for line in reply.all("runner"))
     become = {} if "root" in reply else {"ansible_become": True}
-    for its_pid, manifest in (one.split(" ", 1) for one in reply.all("pod")):
+    for its_pid, manifest in (pod.split(" ", 1) for pod in reply.all("pod")):
         if its_pid == pid:
             name = PurePosixPath(manifest).stem
             return RunningNode(program, name, {ExternalPod.variable: manifest, **become}, "")
@@ -84,4 +88,4 @@ def _node(pid: str, program: str, groups: Iterable[str], reply: Reply) -> Runnin
         if unit and "/user.slice/" not in group and f"{pid} {pid}" in reply.all("main"):
             name = unit[1].removesuffix(".service")
             return RunningNode(program, name, {ExternalUnit.variable: unit[1], **become}, "")
-    return RunningNode(program, pid, {}, "by no unit of systemd and in no container")
+    return RunningNode(program, pid, {}, "outside any systemd unit or container")

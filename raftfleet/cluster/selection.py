@@ -101,8 +101,8 @@ def view_of(cluster: Cluster) -> RaftView:
     return RaftView(
         nodes=cluster.names,
         groups=groups,
-        leaders={group: one.node if one else None for group, one in leaders.items()},
-        terms={group: one.term if one else None for group, one in leaders.items()},
+        leaders={group: leader.node if leader else None for group, leader in leaders.items()},
+        terms={group: leader.term if leader else None for group, leader in leaders.items()},
         down=tuple(
             name for name in cluster.names if cluster_state.node(name).process is ProcessState.DOWN
         ),
@@ -127,9 +127,9 @@ def select(view: RaftView, wanted: str | Sequence[str]) -> tuple[str, ...]:
     if word == "down":
         return view.down
     if word == "follower":
-        return (_somebody(view.followers, "follower"),)
+        return (_first(view.followers, "follower"),)
     if word == "any":
-        _somebody(view.up, "node that is up")
+        _first(view.up, "node that is up")
         return (random.choice(view.up),)  # noqa: S311 - no secret
     if word == "leader" or word.startswith("leader of "):
         return (_leader(view, word),)
@@ -178,7 +178,7 @@ def _selector(value: object) -> str:
     return str(value).strip()
 
 
-def _somebody(nodes: Sequence[str], what: str) -> str:
+def _first(nodes: Sequence[str], what: str) -> str:
     if not nodes:
         raise TaskError(f"there is no {what}")
     return nodes[0]
@@ -198,5 +198,5 @@ def _leader(view: RaftView, word: str) -> str:
     group = _group(view, word)
     leader = view.leaders.get(group)
     if leader is None:
-        raise TaskError(f"nobody leads {group} right now")
+        raise TaskError(f"{group} has no leader right now")
     return leader

@@ -43,7 +43,7 @@ class Readiness(Record):
     process: NodeProcess
     system: System
     recorder: Recorder
-    lacks: str = "its state is not known yet"
+    unmet: str = "its state is not known yet"
     _last_not_listening: float | None = None
 
     def look(self) -> bool:
@@ -56,18 +56,22 @@ class Readiness(Record):
         incarnation = self.recorder.cluster_state.node(self.process.name).incarnation
         ports = self._ports()
         status = look(self.process.shell, ports)
-        found = status.process
-        if found is None or not found.alive or not same_process(found.incarnation, incarnation):
+        process = status.process
+        if (
+            process is None
+            or not process.alive
+            or not same_process(process.incarnation, incarnation)
+        ):
             raise self._died(incarnation)
         closed = [*status.missing, *status.foreign]
         if closed:
-            self.lacks = f"not listening on {_shown(closed)}"
+            self.unmet = f"not listening on {_shown(closed)}"
             self._last_not_listening = status.asked_at
             return False
-        self.lacks, seen_by = _not_a_voter(self.recorder.cluster_state, self.process.name)
-        if self.lacks:
+        self.unmet, seen_by = _not_a_voter(self.recorder.cluster_state, self.process.name)
+        if self.unmet:
             return False
-        self._write(found.incarnation, ports, seen_by)
+        self._write(process.incarnation, ports, seen_by)
         return True
 
     def _ports(self) -> list[Port]:
@@ -129,16 +133,16 @@ def _not_a_voter(cluster_state: ClusterState, node: str) -> tuple[str, tuple[str
     if node not in live:
         return "it does not answer", ()
     if not cluster_state.groups:
-        return "no node shows any group", ()
+        return "no node reports a Raft group", ()
     for other in live:
         for group in cluster_state.groups:
             status = cluster_state.status(other, group)
             if status is None or not status.voters:
-                return f"{other} shows no voters of {group}", ()
+                return f"{other} reports no voters of {group}", ()
             if not all(node in voters for voters in status.voters):
-                return f"{other} does not name it a voter of {group}", ()
+                return f"{other} does not list it as a voter of {group}", ()
             if other == node and status.role is Role.WAITING:
-                return f"it takes no writes of {group} yet", ()
+                return f"it does not accept writes for {group} yet", ()
     return "", live
 
 
@@ -147,7 +151,7 @@ _QUORUM_WAIT = 1.0
 """Seconds that a node has to be waiting for a quorum before the next node is started."""
 
 
-def _takes_writes(cluster_state: ClusterState) -> bool:
+def _accepts_writes(cluster_state: ClusterState) -> bool:
     """Return whether any node of a leaderless cluster accepts writes."""
     views = (
         status for group in cluster_state.groups for status in cluster_state.views(group).values()
@@ -170,7 +174,7 @@ class Starter:
         self._clock = clock
         self._check = check
         self._pending: dict[str, Readiness] = {}
-        self._beginner = ""
+        self._bootstrap_node = ""
 
     @property
     def pending(self) -> tuple[str, ...]:
@@ -191,7 +195,7 @@ class Starter:
         `NodeError` if
         it exits or is not up within ``timeout`` seconds.
         """
-        self._beginner = process.name if begins else ""
+        self._bootstrap_node = process.name if begins else ""
         started = self.launch(process, begins=begins)
         if not started and self._recorder.cluster_state.node(process.name).ready:
             return False
@@ -228,7 +232,9 @@ class Starter:
         quorum_deadline: Deadline | None = None
         with self._recorder.waiting(f"{names} to be up", timeout) as wait:
             while not self._all_up():
-                wait.last_seen = "; ".join(f"{n}: {one.lacks}" for n, one in self._pending.items())
+                wait.last_seen = "; ".join(
+                    f"{n}: {readiness.unmet}" for n, readiness in self._pending.items()
+                )
                 self._check()
                 if not self._wait_for_others():
                     quorum_deadline = None
@@ -240,27 +246,27 @@ class Starter:
                 if stop is not None and stop.is_set():
                     raise InterruptedRun(f"interrupted while waiting for {names}")
                 if deadline.passed:
-                    raise self._too_late(timeout)
-                turn = threading.Condition()
-                with turn:
-                    self._clock.wait(turn, min(_CHECK_EVERY, deadline.left))
+                    raise self._timeout_error(timeout)
+                wakeup = threading.Condition()
+                with wakeup:
+                    self._clock.wait(wakeup, min(_CHECK_EVERY, deadline.left))
             wait.last_seen = ""
 
     def _wait_for_others(self) -> bool:
         """Return whether all pending nodes are blocked until more nodes are started."""
-        if self._beginner in self._pending:
+        if self._bootstrap_node in self._pending:
             return False
         cluster_state = self._recorder.cluster_state
-        if cluster_state.leaderless and not _takes_writes(cluster_state):
+        if cluster_state.leaderless and not _accepts_writes(cluster_state):
             # Killed nodes have to return, regardless of how many nodes are running.
             return bool(cluster_state.nodes_in_state(ProcessState.DOWN))
         launched = () if self._system.answers_alone else self._pending
         return all(awaits_quorum(cluster_state, name, launched) for name in self._pending)
 
     def _all_up(self) -> bool:
-        for name, one in list(self._pending.items()):
+        for name, readiness in list(self._pending.items()):
             try:
-                up = one.look()
+                up = readiness.look()
             except NodeError:
                 if name in self._pending:
                     raise
@@ -269,9 +275,9 @@ class Starter:
                 self._pending.pop(name, None)
         return not self._pending
 
-    def _too_late(self, timeout: float) -> NodeError:
-        name, one = next(iter(self._pending.items()))
+    def _timeout_error(self, timeout: float) -> NodeError:
+        name, readiness = next(iter(self._pending.items()))
         return NodeError(
-            f"{name} is not up after {timeout:g} s: {one.lacks}\n{one.explain()}",
+            f"{name} is not up after {timeout:g} s: {readiness.unmet}\n{readiness.explain()}",
             hint=f"check the node on its host, or allow more time (timeout: {2 * timeout:g})",
         )

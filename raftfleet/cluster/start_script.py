@@ -74,23 +74,23 @@ class Deployed(Record, frozen=True):
         if not start:
             return None
         environment, (wanted, *others) = _assigned(start), files.values()
-        found = [*differences(environment, _assigned(wanted))]
-        for path, has, says in zip([*files][1:], texts, others, strict=True):
-            secrets = _secrets(system, has) | _secrets(system, says)
+        changes = [*differences(environment, _assigned(wanted))]
+        for path, actual, configured in zip([*files][1:], texts, others, strict=True):
+            secrets = _secrets(system, actual) | _secrets(system, configured)
             read = _assigned if path.suffix == _ENVIRONMENT else _settings
-            found += differences(read(has), read(says), secrets)
+            changes += differences(read(actual), read(configured), secrets)
             if path.suffix == _ENVIRONMENT:
-                environment |= read(has)
-        return cls(environment, tuple(found))
+                environment |= read(actual)
+        return cls(environment, tuple(changes))
 
 
 def describe_differences(
-    found: Mapping[str, Sequence[str]], advice: str
+    by_node: Mapping[str, Sequence[str]], advice: str
 ) -> Iterator[tuple[tuple[str, ...], str]]:
     """Yield the affected nodes and a message for each distinct difference in ``by_node``."""
     nodes: dict[str, list[str]] = {}
-    for name, those in found.items():
-        for difference in those:
+    for name, node_differences in by_node.items():
+        for difference in node_differences:
             nodes.setdefault(difference, []).append(name)
     for difference, names in nodes.items():
         run = "runs" if len(names) == 1 else "run"
@@ -98,45 +98,45 @@ def describe_differences(
 
 
 def differences(
-    has: Mapping[str, str], says: Mapping[str, str], secrets: Collection[str] = ()
+    actual: Mapping[str, str], configured: Mapping[str, str], secrets: Collection[str] = ()
 ) -> Iterator[str]:
     """Describe how a node's ``actual`` settings differ from the inventory's, hiding secret values."""
-    for name in sorted(has.keys() | says.keys()):
-        if has.get(name) == says.get(name):
+    for name in sorted(actual.keys() | configured.keys()):
+        if actual.get(name) == configured.get(name):
             continue
         hidden = name in secrets or is_secret_name(name)
-        if name not in says:
-            yield f"with {name}{'' if hidden else f' {has[name]}'}, the inventory leaves it out"
+        if name not in configured:
+            yield f"with {name}{'' if hidden else f' {actual[name]}'}, the inventory leaves it out"
         elif hidden:
             yield f"with another {name} than the inventory says"
-        elif name in has:
-            yield f"with {name} {has[name]}, the inventory says {says[name]}"
+        elif name in actual:
+            yield f"with {name} {actual[name]}, the inventory says {configured[name]}"
         else:
-            yield f"without {name}, the inventory says {says[name]}"
+            yield f"without {name}, the inventory says {configured[name]}"
 
 
 def _assigned(start: str) -> dict[str, str]:
     """Return the variables that a start script sets before its first command."""
-    words, found = shlex.shlex(start, posix=True), {}
+    words, variables = shlex.shlex(start, posix=True), {}
     words.whitespace_split = True
     for word in words:
         name, sets, value = word.partition("=")
         if sets:
-            found[name] = value
+            variables[name] = value
         elif word != "export":
             break
-    return found
+    return variables
 
 
 def _settings(text: str) -> dict[str, str]:
     """Parse an INI-style file into `section.key` settings. Other lines are ignored."""
-    found, section = {}, ""
+    settings, section = {}, ""
     for line in text.splitlines():
         if heading := _SECTION.match(line):
             section = f"{heading[1]}."
         elif setting := _SETTING.match(line):
-            found[section + setting[1]] = setting[2]
-    return found
+            settings[section + setting[1]] = setting[2]
+    return settings
 
 
 def _secrets(system: System, text: str) -> set[str]:

@@ -79,7 +79,7 @@ def signal_number(name: str) -> int:
     try:
         return int(signals.Signals[f"SIG{word}"])
     except KeyError:
-        known = [one.name.removeprefix("SIG") for one in signals.Signals]
+        known = [member.name.removeprefix("SIG") for member in signals.Signals]
         close = nearest(word, known)
         hint = f"did you mean {close}?" if close else "for example INT, TERM, QUIT, HUP or KILL"
         raise UsageError(f"{name!r} is not a signal", hint=hint) from None
@@ -159,7 +159,7 @@ def stop(
         raise TaskError(
             f"{shell.node.name} did not stay down: something on its host has started it again "
             f"(pid {reply.last('again')})",
-            hint="docs/attach.md says what keeps nodes down that others deployed",
+            hint="docs/attach.md explains how to keep externally managed nodes from being restarted",
         )
     return replace(stopped, dependents=dependents)
 

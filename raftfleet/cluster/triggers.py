@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Trigger", "Triggers", "why_not_shown"]
 
-_NOBODY = ("", Interval(0.0, 0.0))
+_NO_NODE = ("", Interval(0.0, 0.0))
 
 
 def why_not_shown(system: System, condition: str) -> str:
@@ -35,7 +35,7 @@ def why_not_shown(system: System, condition: str) -> str:
     if system.logs is None:
         return f"the adapter of {system.name} has no part logs"
     if IN_LOGS[condition][0] not in system.logs.markers:
-        return f"the adapter of {system.name} does not tell when a node is {condition}"
+        return f"the adapter of {system.name} cannot detect when a node is {condition}"
     return ""
 
 
@@ -49,7 +49,7 @@ class Trigger:
         self.missed = ""
         self._triggers = triggers
         self._awaits = awaits
-        self._who = who
+        self._selector = who
         self._recorder = triggers.cluster.recorder
         self._condition = Condition(awaits.condition, self._recorder.cluster_state)
 
@@ -57,12 +57,14 @@ class Trigger:
         """Wait for the condition and return the node that met it, or "" on timeout or cancellation."""
         what = f"{self._awaits.who} to be {self._awaits.condition}"
         within = self._awaits.within
-        found = self._triggers.waits.find(self._seen, what, within, last_seen=self._others)
-        node, at = found or _NOBODY
+        match = self._triggers.waits.find(
+            self._seen, what, within, last_seen=self._describe_progress
+        )
+        node, at = match or _NO_NODE
         if node:
             self._recorder.record(FaultDue(wait=self._awaits.wait, node=node, at=at))
         else:
-            until = "before the tasks were over" if found else f"within {within:g} s"
+            until = "before the tasks were over" if match else f"within {within:g} s"
             self.missed = f"{self._awaits.who} was not seen {self._awaits.condition} {until}"
             self.struck((), self.missed)
         return node
@@ -70,16 +72,16 @@ class Trigger:
     def _seen(self, cluster_state: ClusterState) -> tuple[str, Interval] | None:
         """Return the selected node that met the condition first, and when it did."""
         if self._triggers.cancelled:
-            return _NOBODY
+            return _NO_NODE
         holds = self._condition.came_to(cluster_state)
-        meant = possible(view_of(self._triggers.cluster), self._who) if holds else ()
+        selected = possible(view_of(self._triggers.cluster), self._selector) if holds else ()
         return min(
-            ((node, at) for node, at in holds.items() if node in meant),
-            key=lambda one: one[1].hi,
+            ((node, at) for node, at in holds.items() if node in selected),
+            key=lambda item: item[1].hi,
             default=None,
         )
 
-    def _others(self, cluster_state: ClusterState) -> str:
+    def _describe_progress(self, cluster_state: ClusterState) -> str:
         holds = self._condition.came_to(cluster_state)
         return f"{' and '.join(holds) or 'nobody'} was {self._awaits.condition}"
 
@@ -102,7 +104,7 @@ class Triggers:
         self.cancelled = False
         self._look = look
         self._numbers = count(1)
-        self._beside: list[futures.Future[Any]] = []
+        self._background: list[futures.Future[Any]] = []
 
     @property
     def _in_drill(self) -> bool:
@@ -137,8 +139,8 @@ class Triggers:
         """Run ``work`` in a background thread of a drill. `results` and `cancel` wait for it."""
         if not self._in_drill:
             raise TaskError(
-                "only in a drill can a fault wait beside other tasks",
-                hint="remove poll: the task then waits by itself",
+                "a fault can wait in the background only during a drill",
+                hint="remove `poll`, so that the task itself waits",
             )
         result: futures.Future[Any] = futures.Future()
 
@@ -148,17 +150,17 @@ class Triggers:
             except BaseException as error:  # noqa: BLE001 - raised again by `results`
                 result.set_exception(error)
 
-        self._beside.append(result)
+        self._background.append(result)
         threading.Thread(target=run, name="fault that waits", daemon=True).start()
 
     def results(self) -> list[Any]:
         """Wait for all background work and return its results."""
-        ended, self._beside = self._beside, []
-        return [one.result() for one in ended]
+        ended, self._background = self._background, []
+        return [future.result() for future in ended]
 
     def cancel(self) -> None:
         """Cancel the faults that are still waiting, and wait for those already being injected."""
         self.cancelled = True
         self.cluster.recorder.wake()
-        futures.wait(self._beside)
-        self._beside = []
+        futures.wait(self._background)
+        self._background = []

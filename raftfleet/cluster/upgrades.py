@@ -66,7 +66,7 @@ class Upgrades:
         if done and not same_version:
             others = ",".join(name for name in left if name not in done)
             raise TaskError(
-                f"{', '.join(done)} {'says' if len(done) == 1 else 'say'} {new} already",
+                f"{', '.join(done)} already {'runs' if len(done) == 1 else 'run'} {new}",
                 hint=f"-e order={others} upgrades the others"
                 if others
                 else "-e same_version=true changes only settings",
@@ -79,8 +79,8 @@ class Upgrades:
         why = no_way_back(self._cluster.system, versions, new)
         if why and self._wants_way_back:
             raise TaskError(
-                f"there is no way back once every node runs {new}: {why}",
-                hint="-e one_way=true upgrades all the same, -e back=first goes back in time",
+                f"a rollback is impossible once every node runs {new}: {why}",
+                hint="-e one_way=true upgrades anyway; -e back=first rolls back while that is still possible",
             )
 
     def begin(self, name: str) -> None:
@@ -109,9 +109,8 @@ class Upgrades:
         for name in self._under_way:
             if not cluster.process(name).found():
                 self._restore(name)
-                if (
-                    name not in cluster.recorder.cluster_state.stopped_by_us
-                ):  # these are started anyway
+                # Nodes that this run stopped are restarted by the drill's clean-up.
+                if name not in cluster.recorder.cluster_state.stopped_by_us:
                     cluster.start([name])
             self._files(name, "end")
         self._under_way.clear()
@@ -126,22 +125,22 @@ class Upgrades:
         deadline = Deadline.after(timeout, self._cluster.clock)
         with self._cluster.recorder.waiting(f"nodes of {version} to be accepted", timeout) as wait:
             for _ in attempts(deadline, patient=True):
-                lacking = wait.last_seen = "; ".join(self._refusals(version))
-                if not lacking:
+                reasons = wait.last_seen = "; ".join(self._refusals(version))
+                if not reasons:
                     return
                 self._waits.raise_if_interrupted()
-            raise NodeError(f"the cluster does not accept nodes of {version}: {lacking}")
+            raise NodeError(f"the cluster does not accept nodes of {version}: {reasons}")
 
     def _refusals(self, version: str) -> Iterator[str]:
         cluster = self._cluster
         for name in cluster.recorder.cluster_state.live():
             try:
                 access = cluster.access(name)
-                lacking = cluster.system.allow_way_back(access, version, timeout=_ASK)
+                reason = cluster.system.allow_way_back(access, version, timeout=_ASK)
             except AccessError as error:
-                lacking = str(error)
-            if lacking:
-                yield f"{name}: {lacking}"
+                reason = str(error)
+            if reason:
+                yield f"{name}: {reason}"
 
     def end(self, name: str, *, back: bool) -> str:
         """Start a node if necessary, wait until it has converged, and return its reported version.
@@ -152,14 +151,14 @@ class Upgrades:
         self._cluster.process(name).started_by_others()
         self._cluster.start([name])
         if missing := self._waits.converged(None, [name]) or self._waits.agreement():
-            raise NodeError(f"{name} is up, but not as before: {missing}")
+            raise NodeError(f"{name} is up, but has not converged: {missing}")
         version = self._cluster.read_versions([name]).get(name, "")
         self._files(name, "end")
-        self._under_way = [one for one in self._under_way if one != name]
+        self._under_way = [node for node in self._under_way if node != name]
         self._cluster.recorder.record(UpgradeEnded(node=name, back=back))
         if not back:  # an externally installed version is known only now
             cluster_state = self._cluster.recorder.cluster_state
-            versions = {one: cluster_state.node(one).version for one in self._cluster.names}
+            versions = {node: cluster_state.node(node).version for node in self._cluster.names}
             self._check_way_back(versions, version)
         return version
 
@@ -183,4 +182,4 @@ class Upgrades:
             "files_before.sh", *words, timeout=_TIMEOUT, home=home, step=step, **more
         )
         if "refused" in reply:
-            raise NodeError(f"{name} cannot go back: {reply.last('refused')}")
+            raise NodeError(f"{name} cannot be rolled back: {reply.last('refused')}")

@@ -55,7 +55,7 @@ def failover(
 ) -> Failover:
     """Return the progress of a failover. ``led`` maps the groups that ``victim`` led to their terms."""
     if cluster_state.leaderless:
-        return Failover({}, (), _held_up(cluster_state, victim, now))
+        return Failover({}, (), _blocked_groups(cluster_state, victim, now))
     moved, back, waiting = {}, [], {}
     returned = set(cluster_state.live(now)).difference(cluster_state.isolated)
     for group, term in sorted(led.items()):
@@ -67,7 +67,7 @@ def failover(
             moved[group] = leader
         elif (
             view is not None
-            and (victim in returned or _goes_on(cluster_state, victim, now))
+            and (victim in returned or _remains_leader(cluster_state, victim, now))
             and _leads(view.role, view.term, term)
         ):
             back.append(group)
@@ -75,29 +75,31 @@ def failover(
             shown = "; ".join(
                 f"{n} {describe_status(s)}" for n, s in cluster_state.views(group, now).items()
             )
-            waiting[group] = f"nobody leads {group} after term {term}: {shown or 'no node answers'}"
+            waiting[group] = (
+                f"{group} has no leader after term {term}: {shown or 'no node answers'}"
+            )
     return Failover(moved, tuple(back), waiting)
 
 
-def _held_up(cluster_state: ClusterState, victim: str, now: float | None) -> dict[str, str]:
+def _blocked_groups(cluster_state: ClusterState, victim: str, now: float | None) -> dict[str, str]:
     """Return the leaderless groups whose other nodes still block writes or list the target node."""
     staying = set(cluster_state.live(now)).difference(cluster_state.isolated, [victim])
     if victim in cluster_state.live(now) and victim not in cluster_state.isolated:
         return {}  # it is back
-    found: dict[str, str] = {}
+    blocked: dict[str, str] = {}
     for group in cluster_state.groups:
         for name, status in cluster_state.views(group, now).items():
             if name in staying and status.role is not Role.PEER:
-                found[group] = f"{name} takes no writes without {victim}"
+                blocked[group] = f"{name} accepts no writes without {victim}"
             elif name in staying and victim in (status.sees or ()):
-                found[group] = f"{name} does not know yet that {victim} is gone"
-    return found
+                blocked[group] = f"{name} has not yet detected that {victim} is gone"
+    return blocked
 
 
-def _goes_on(cluster_state: ClusterState, victim: str, now: float | None) -> bool:
+def _remains_leader(cluster_state: ClusterState, victim: str, now: float | None) -> bool:
     """Return whether a partitioned leader has outlasted the time in which it would be replaced."""
     timing = cluster_state.cluster.timing if cluster_state.cluster else None
-    faults = [one.kind for one in cluster_state.faults.values() if victim in one.targets]
+    faults = [fault.kind for fault in cluster_state.faults.values() if victim in fault.targets]
     if timing is None or not all(map(cluster_state.votes.may_keep, faults)):
         return False
     since = cluster_state.isolated.get(victim, math.inf)
@@ -138,9 +140,9 @@ class Waits:
             f"failover of {', '.join(sorted(led)) or 'nothing'}, which {victim} led",
             timeout,
         )
-        found = failover(self._recorder.cluster_state, victim, led)
-        back = [f"{group} is led by {victim} as before, in its old term" for group in found.back]
-        return "; ".join([*back, *found.waiting.values()]) or None
+        progress = failover(self._recorder.cluster_state, victim, led)
+        back = [f"{group} is led by {victim} as before, in its old term" for group in progress.back]
+        return "; ".join([*back, *progress.waiting.values()]) or None
 
     def converged(
         self, timeout: float | None = None, nodes: Sequence[str] | None = None
@@ -151,50 +153,52 @@ class Waits:
         """
         marks: dict[str, int] = {}
 
-        def lacking(cluster_state: ClusterState) -> str | None:
+        def unmet(cluster_state: ClusterState) -> str | None:
             if not marks:
-                found = watermarks(cluster_state)
-                if not found or set(found) != set(cluster_state.groups):
+                indices = watermarks(cluster_state)
+                if not indices or set(indices) != set(cluster_state.groups):
                     return "not every group has a leader that reports its log index"
-                marks.update(found)
+                marks.update(indices)
             down = cluster_state.nodes_in_state(ProcessState.DOWN)
             names = (
-                [one for one in cluster_state.nodes if one not in down] if nodes is None else nodes
+                [node for node in cluster_state.nodes if node not in down]
+                if nodes is None
+                else nodes
             )
             late = behind(cluster_state, marks, names)
             return "; ".join(f"{name}: {what}" for name, what in late.items()) or None
 
         with self._cluster.observing():
             self._cluster.look_again()  # the last status may be older than the last write
-            who = "all live nodes" if nodes is None else ", ".join(nodes)
-            met = self.until(lacking, f"{who} to catch up", timeout)
+            description = "all live nodes" if nodes is None else ", ".join(nodes)
+            met = self.until(unmet, f"{description} to catch up", timeout)
         return None if met else "a node is still behind its leader"
 
     def leaders(self, timeout: float | None = None) -> str | None:
         """Wait until every Raft group has a leader that a majority reports."""
 
-        def lacking(cluster_state: ClusterState) -> str | None:
+        def unmet(cluster_state: ClusterState) -> str | None:
             without = [g for g in cluster_state.groups if cluster_state.leader(g) is None]
-            return f"nobody leads {', '.join(without)}" if without else None
+            return f"no leader for {', '.join(without)}" if without else None
 
-        if self.until(lacking, "a leader of every group", timeout):
+        if self.until(unmet, "a leader of every group", timeout):
             return None
         view = view_of(self._cluster)
-        return f"nobody leads {', '.join(g for g in view.groups if not view.leaders[g])}"
+        return f"no leader for {', '.join(g for g in view.groups if not view.leaders[g])}"
 
     def answers(self, nodes: Sequence[str], timeout: float | None = None) -> str | None:
         """Wait until these nodes have reported a status for every Raft group since their last start."""
 
-        def lacking(cluster_state: ClusterState) -> str | None:
+        def unmet(cluster_state: ClusterState) -> str | None:
             silent = [
                 name
                 for name in nodes
                 if name not in cluster_state.live()
                 or set(cluster_state.groups) - cluster_state.node(name).groups.keys()
             ]
-            return f"nothing from {', '.join(silent)}" if silent else None
+            return f"no status from {', '.join(silent)}" if silent else None
 
-        met = self.until(lacking, f"the first word of {', '.join(nodes)}", timeout)
+        met = self.until(unmet, f"the first status of {', '.join(nodes)}", timeout)
         return None if met else f"{', '.join(nodes)} did not answer in time"
 
     def ready(self, timeout: float | None = None) -> str | None:
@@ -212,16 +216,16 @@ class Waits:
         """
         names = self._cluster.names
         if lag(self._recorder.cluster_state, names):
-            what = "every node to apply what others have"
+            what = "every node to apply the latest entries"
             self.until(lambda cluster_state: lag(cluster_state, names), what, SETTLES)
         return disagreement(self._recorder.cluster_state, nodes=names)
 
     def first_statuses(self, without: Collection[str] = ()) -> None:
         """Wait for the first status of every running node, except those in ``without``."""
 
-        def lacking(cluster_state: ClusterState) -> str | None:
+        def unmet(cluster_state: ClusterState) -> str | None:
             silent = [name for name in silent_nodes(cluster_state) if name not in without]
-            return f"nothing from {', '.join(silent)}" if silent else None
+            return f"no status from {', '.join(silent)}" if silent else None
 
         with self._cluster.observing():
             if any(
@@ -229,27 +233,28 @@ class Waits:
                 for node in self._recorder.cluster_state.nodes.values()
             ):
                 self._cluster.look_again()  # allow a first poll in flight to finish
-            self.until(lacking, "the first word of every node that runs", _FIRST_STATUS)
+            self.until(unmet, "the first status of every running node", _FIRST_STATUS)
 
     def let_pass(self, seconds: float, what: str) -> None:
         """Wait for ``seconds``. ``what`` describes the purpose of the wait in the journal."""
         clock = self._cluster.clock
-        deadline, turn = Deadline.after(seconds, clock), threading.Condition()
-        with self._recorder.waiting(what, seconds), turn:
+        deadline, wakeup = Deadline.after(seconds, clock), threading.Condition()
+        with self._recorder.waiting(what, seconds), wakeup:
             while not (deadline.passed or self._stopped):
-                clock.wait(turn, min(deadline.left, _CHECK_STOP_EVERY))
+                clock.wait(wakeup, min(deadline.left, _CHECK_STOP_EVERY))
         self.raise_if_interrupted()
 
     def until(
-        self, lacking: Callable[[ClusterState], str | None], what: str, timeout: float | None
+        self, unmet: Callable[[ClusterState], str | None], what: str, timeout: float | None
     ) -> bool:
         """Wait until ``unmet`` returns None. Return False on timeout."""
-        found = self.find(
-            lambda cluster_state: True if lacking(cluster_state) is None else None,
-            *(what, timeout),
-            last_seen=lambda cluster_state: lacking(cluster_state) or "",
+        met = self.find(
+            lambda cluster_state: True if unmet(cluster_state) is None else None,
+            what,
+            timeout,
+            last_seen=lambda cluster_state: unmet(cluster_state) or "",
         )
-        return found is True
+        return met is True
 
     def find(
         self,
@@ -266,7 +271,7 @@ class Waits:
                 check()
                 return look(cluster_state)
 
-            found = self._recorder.wait_for(
+            result = self._recorder.wait_for(
                 checked,
                 what=what,
                 timeout=self._cluster.settings.wait_timeout if timeout is None else timeout,
@@ -274,7 +279,7 @@ class Waits:
                 stop=self._stop,
             )
         self.raise_if_interrupted()
-        return found
+        return result
 
     @property
     def _stopped(self) -> bool:

@@ -150,7 +150,7 @@ def test_a_failover_is_waited_for_in_the_terms_the_victim_led(bench: Bench) -> N
         stopped = cluster.stop("n1", "INT", TIMEOUT)
         assert stopped.led == {"main": 1}
         waiting = Waits(cluster).failover("n1", timeout=0.5) or ""
-        assert "nobody leads main after term 1" in waiting, "nobody has told the toys to elect"
+        assert "main has no leader after term 1" in waiting, "nobody has told the toys to elect"
     assert [event.signal for event in bench.all(NodeExited)] == ["INT"]
 
 

@@ -320,7 +320,7 @@ def test_a_name_that_leads_out_of_the_run_folder_is_refused(bench: Bench) -> Non
     (bench.folder / "outside").mkdir()
     logged.write("terminating", path=bench.folder / "outside/evil.log")
     logged.logs.collect()
-    assert any("would leave the run folder" in one for one in logged.missing())
+    assert any("would leave the run directory" in one for one in logged.missing())
     assert not list(bench.folder.glob("run/**/evil.log"))
     assert bench.all(LogLine) == []
 
@@ -350,7 +350,7 @@ def test_a_full_disk_of_the_controller_leaves_the_log_missing_by_its_cause(
     logged.write("one")
     monkeypatch.setattr(NodeLogs, "_keep", full)
     logged.logs.collect()
-    reason = "the controller could not keep it: No space left on device"
+    reason = "the controller could not store it: No space left on device"
     assert f"{logged.log}: {reason}" in logged.missing()
 
 

@@ -33,7 +33,7 @@ def test_the_container_with_the_nodes_program_counts() -> None:
 
 
 def test_a_network_of_its_own_needs_an_address() -> None:
-    with pytest.raises(UsageError, match="n1: its pod has a network of its own") as asked:
+    with pytest.raises(UsageError, match="n1: its pod does not use the host network") as asked:
         pod(MANIFEST.format(network="")).api_variables("n1", ())
     assert "api_address" in str(asked.value.hint)
 

@@ -82,7 +82,7 @@ def test_a_host_without_python_cannot_ask_its_node() -> None:
 def test_a_log_that_cannot_be_read_is_said_where_it_counts() -> None:
     said = missing("blind yes\nroot yes\n", system_named("etcd"))
     assert said == {
-        "read": "n1: what the unit db.service prints cannot be read: the drill could not judge its log"
+        "read": "n1: the output of the unit db.service cannot be read: the drill could not judge its log"
     }
     assert missing("blind yes\nroot yes\n") == {}
 

@@ -242,7 +242,7 @@ def test_unknown_voters_and_groups_are_reasons() -> None:
     assert (
         may_stop(cluster_state(ALL_UP, {"main": None}), "n1") == "the voters of main are not known"
     )
-    assert may_stop(ClusterState(), "n1") == "no node has shown any group yet"
+    assert may_stop(ClusterState(), "n1") == "no node has reported a Raft group yet"
 
 
 def test_a_picture_that_has_grown_old_counts_as_unknown() -> None:

@@ -45,7 +45,7 @@ def test_a_wrong_word_names_the_nearest(wanted: str, words: str) -> None:
 
 def test_nobody_leads_is_said() -> None:
     leaderless = RaftView(VIEW.nodes, VIEW.groups, {"metadata_0": None}, ())
-    with pytest.raises(TaskError, match="nobody leads metadata_0"):
+    with pytest.raises(TaskError, match="metadata_0 has no leader"):
         select(leaderless, "leader")
 
 

@@ -69,5 +69,5 @@ def test_what_still_waits_when_the_tasks_are_over_never_strikes(looking: Looking
 
 
 def test_nothing_waits_in_the_background_outside_of_a_drill() -> None:
-    with pytest.raises(TaskError, match="only in a drill"):
+    with pytest.raises(TaskError, match="only during a drill"):
         Looking().control.triggers.beside(lambda: None)

@@ -171,7 +171,7 @@ def test_a_failover_is_waited_for_and_returned(scene: Scene) -> None:
 
 def test_a_failover_that_never_comes_is_censored(scene: Scene) -> None:
     scene.say(None, 1)
-    assert "nobody leads main after term 1" in (scene.waits.failover("n1", timeout=5) or "")
+    assert "main has no leader after term 1" in (scene.waits.failover("n1", timeout=5) or "")
     assert not scene.ended.met
 
 
@@ -215,13 +215,13 @@ def test_a_leader_is_waited_for_until_a_majority_names_it(scene: Scene) -> None:
 def test_without_a_leader_the_group_is_named(scene: Scene) -> None:
     scene.say(None, 2)
     assert scene.waits.leaders(timeout=5) is not None
-    assert scene.ended.last_seen == "nobody leads main"
+    assert scene.ended.last_seen == "no leader for main"
 
 
 def test_an_answer_is_one_of_the_process_that_runs_now(scene: Scene) -> None:
     scene.recorder.record(NodeFound(node="n2", incarnation=None))
     assert scene.waits.answers(["n1", "n2"], timeout=5) is not None
-    assert scene.ended.last_seen == "nothing from n2"
+    assert scene.ended.last_seen == "no status from n2"
     scene.recorder.record(NodeFound(node="n2", incarnation=Incarnation(9, 9, 2)))
     scene.after(2, lambda: scene.say("n1", 1, names=("n2",)))
     assert scene.waits.answers(["n1", "n2"], timeout=60) is None
@@ -270,7 +270,7 @@ def test_groups_move_one_by_one() -> None:
     state = failover(cluster_state, "n1", LED)
     assert state.moved == {"main": Leader("n2", 2)}
     assert set(state.waiting) == {"other"}
-    assert "nobody leads other after term 1" in str(state.lacks)
+    assert "other has no leader after term 1" in str(state.lacks)
 
 
 def test_all_groups_moved_is_all() -> None:

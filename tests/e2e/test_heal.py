@@ -98,7 +98,7 @@ def test_heal_starts_what_a_killed_drill_had_stopped_and_says_so(cluster: Fleet)
     seen = cluster.run("status", "-i", cluster.inventory)
     assert seen.code == 2, seen.text
     assert f"run {run.name}" in seen.text
-    assert f"{victim} was stopped for the time being by" in seen.text
+    assert f"{victim} was temporarily stopped by" in seen.text
     output = cluster.run("heal", "-i", cluster.inventory)
     assert output.code == 0, output.text
     assert "released the cluster lock of " in output.text
@@ -122,13 +122,13 @@ def test_the_next_drill_gets_in_after_expiry_and_heals_first(cluster: Fleet) -> 
     drill = ("drill", "a-remove", "-i", cluster.inventory, "-e", f"victim={victim}")
     refused = cluster.run(*drill)
     assert refused.code == 2, refused.text
-    assert "another controller has the cluster: " in refused.text
+    assert "another controller holds the cluster lock: " in refused.text
     expire_lock(cluster)
     output = cluster.run(*drill)
     assert output.code == 0, output.text
     healed, _, drilled = output.text.partition("drill a-remove started")
     assert "took over the cluster lock of " in healed
-    assert f"{victim} was stopped for the time being by" in healed
+    assert f"{victim} was temporarily stopped by" in healed
     assert f"{victim} started" in healed
     assert f"{victim} exited" in drilled
     assert cluster.run("heal", "-i", cluster.inventory).text == "nothing to heal\n"
@@ -216,7 +216,7 @@ def test_while_a_drill_runs_nobody_else_changes_the_cluster(cluster: Fleet) -> N
         began = time.monotonic()
         output = cluster.run(*words, "-i", cluster.inventory)
         assert output.code == 2, output.text
-        assert "another controller has the cluster: " in output.text, output.text
+        assert "another controller holds the cluster lock: " in output.text, output.text
         assert f"(pid {process.pid}), run {run.name}, since " in output.text
         assert "raftfleet heal" in output.text
         assert time.monotonic() - began < 30

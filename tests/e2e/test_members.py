@@ -69,8 +69,8 @@ def test_heal_puts_back_what_a_killed_drill_had_removed(etcd: Fleet) -> None:
     os.kill(process.pid, signal.SIGKILL)
     process.communicate()
     seen = etcd.run("status", "-i", etcd.inventory)
-    assert "n2 was removed from its cluster for the time being by" in seen.text
     assert "raftfleet heal adds it again" in seen.text
+    assert "n2 was temporarily removed from its cluster by" in seen.text
     output = etcd.run("heal", "-i", etcd.inventory)
     assert output.code == 0, output.text
     assert "n2 is a voter of its cluster again" in output.text

@@ -155,7 +155,7 @@ def test_etcd_goes_through_its_minor_versions_and_back(tmp_path: Path) -> None:
 
         code, text = upgrade(newer)
         assert code == 2, text
-        assert "there is no way back once every node runs 3.5.21" in text
+        assert "once every node runs 3.5.21" in text
         for binary, variables in [
             (newer, ["back=first"]),
             (newer, ["one_way=true", "then=crash"]),

@@ -108,7 +108,7 @@ def upgrade(fleet: Fleet, new: str, old: str, *variables: str) -> tuple[int, str
 def test_a_package_without_a_way_back_is_taken_back_in_time(etcd: Fleet) -> None:
     code, text = upgrade(etcd, NEW_PACKAGE, OLD_PACKAGE)
     assert code == 2, text
-    assert f"there is no way back once every node runs {NEWER}" in text
+    assert f"once every node runs {NEWER}" in text
     for host in ("n1", "n2", "n3"):
         assert "3.4.23" in on(etcd, host, "etcd --version")
 

@@ -102,7 +102,7 @@ def test_a_condition_that_the_adapter_cannot_detect_is_skipped() -> None:
     control = Waiting()
     result = run(control, "raft_pause", node="n1", **{"while": "taking a snapshot"})
     assert result.status is Status.SKIPPED
-    why = "raft_pause: the adapter of toy does not tell when a node is taking a snapshot"
+    why = "raft_pause: the adapter of toy cannot detect when a node is taking a snapshot"
     assert (control.given_up, control.did) == (why, [])
 
 
