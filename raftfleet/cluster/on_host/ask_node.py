@@ -1,22 +1,23 @@
-"""Asks a node on its own host, for as long as a controller listens: over HTTP or TCP, or through a program.
+"""A helper that queries a node from its own host over HTTP, TCP or a client program.
 
-`cluster/api/dialogue.py` starts it with any Python from 3.6 on, without the annotations. Each line of
+`cluster/api/dialogue.py` strips the annotations and runs it with Python 3.6 or newer. Each line of
 standard input and output is a JSON object:
 
     {"ask": 1, "question": QUESTION, "within": SECONDS}  ->  {"ask": 1, "answers": [ANSWER]}
     {"watch": 2, "questions": [QUESTION], "every": SECONDS, "within": SECONDS}
-        ->  {"watch": 2, "answers": [ANSWER], "before": [TIMES]}  when answers change
-        ->  {"watch": 2, "again": [TIMES]}                        now and then while they do not
+        ->  {"watch": 2, "answers": [ANSWER], "before": [TIMES]}  when the responses change
+        ->  {"watch": 2, "again": [TIMES]}                        periodically while they do not
     {"ping": 3}  ->  {"ping": 3, "began": TIME, "ended": TIME}
-    {"renew": true}  the node's process is another one: open connections and programs are not used again
+    {"renew": true}  the node was restarted: discard open connections and client programs
     {"end": 4}
 
-TIMES are ``began`` and ``ended``, seconds on the boot clock. An ANSWER has them too, and ``text`` and
-``status``, or else ``error`` and ``unsent``: whether the node certainly got nothing of the question.
-``before`` are those of the last answers that were still the old ones, unless these were told already.
+TIMES are ``began`` and ``ended``, in seconds on the boot clock. An ANSWER contains TIMES and either
+``text`` and ``status``, or ``error`` and ``unsent`` (true if the query certainly did not reach the
+node). ``before`` holds the times of the last unchanged responses, unless they were already
+reported.
 
-Connections and programs stay open. All ends when the input does, or when the controller has said
-nothing for `SILENCE` seconds.
+Connections and client programs are reused. The helper exits when its input ends, or when the
+controller has sent nothing for `SILENCE` seconds.
 """
 
 from __future__ import annotations
@@ -37,8 +38,8 @@ from typing import Any
 BOOT_CLOCK = 7  # Python 3.6 has no name for it
 SILENCE = 6
 SIGN_OF_LIFE = 0.1
-CTRL_C = 0.2  # seconds that a program has to end by itself
-COMPLAINT = 0.3  # seconds that a program has to answer after all when it complains
+CTRL_C = 0.2  # seconds for a program to exit after SIGINT
+COMPLAINT = 0.3  # seconds to wait for a response after output on stderr
 LATE = "no answer in time"
 MARK = "@raftfleet-mark@"
 
@@ -49,7 +50,7 @@ def now() -> float:
 
 
 def left(until: float) -> float:
-    """Return the seconds until then; raise when there are none."""
+    """Return the seconds left until a deadline. Raise `TimeoutError` if it has passed."""
     seconds = until - now()
     if seconds <= 0:
         raise TimeoutError
@@ -57,18 +58,18 @@ def left(until: float) -> float:
 
 
 class UnsentError(Exception):
-    """The node certainly got nothing of the question."""
+    """The query certainly did not reach the node."""
 
 
 class SilentError(Exception):
-    """The node may have got the question, but there is no answer."""
+    """The query may have reached the node, but there was no complete response."""
 
 
 # --- ways to ask: each takes one question at a time ------------------------------------------------
 
 
 class Wire:
-    """A TCP connection, and what has come over it."""
+    """A TCP connection with a receive buffer."""
 
     def __init__(self, question: Any, until: float) -> None:
         self.said = b""
@@ -83,19 +84,19 @@ class Wire:
             self.socket = under_tls(self.socket, **question["tls"])
 
     def send(self, text: str, until: float) -> None:
-        """Send everything."""
+        """Send all of the text before the deadline."""
         self.socket.settimeout(left(until))
         self.socket.sendall(text.encode())
 
     def hear(self, until: float) -> bool:
-        """Wait for more; return whether there was any before the node closed the connection."""
+        """Receive more data into the buffer. Return False if the node closed the connection."""
         self.socket.settimeout(left(until))
         piece = self.socket.recv(65536)
         self.said += piece
         return bool(piece)
 
     def take(self, size: int, until: float) -> bytes:
-        """Return as many bytes."""
+        """Read exactly ``size`` bytes."""
         while len(self.said) < size:
             if not self.hear(until):
                 raise SilentError("the connection was closed before the end of the answer")
@@ -103,7 +104,7 @@ class Wire:
         return taken
 
     def line(self, until: float) -> str:
-        """Return a line without its end."""
+        """Read a line and return it without its line ending."""
         while b"\n" not in self.said:
             if not self.hear(until):
                 raise SilentError("the connection was closed without an answer")
@@ -111,12 +112,12 @@ class Wire:
         return line.decode("latin-1").rstrip("\r")
 
     def stale(self) -> bool:
-        """Return whether the node has closed the connection, or said something unasked."""
+        """Return whether the node has closed the connection or sent unsolicited data."""
         return bool(self.said or select.select([self.socket], [], [], 0)[0])
 
 
 def connected(places: Any, until: float) -> socket.socket:
-    """Connect to the first of these places that answers; a silent one leaves time for the others."""
+    """Connect to the first address that accepts, sharing the remaining time among them."""
     first, *others = places
     try:
         return socket.create_connection(tuple(first), left(until) / len(places))
@@ -140,11 +141,12 @@ def under_tls(
     *,
     verify: bool,
 ) -> Any:
-    """Shake hands; ``ca`` and ``certificate``, with its key, are PEM texts or empty.
+    """Perform the TLS handshake. ``ca`` and ``certificate`` (with its key) are PEM texts or empty.
 
-    ``files`` are those of this host instead: `ca`, `certificate` and `key`, or a `kubeconfig` with all.
+    Alternatively, ``files`` names files on this host: `ca`, `certificate` and `key`, or
+    `kubeconfig`.
     """
-    import ssl  # noqa: PLC0415 - it takes long, and few need it
+    import ssl  # noqa: PLC0415 - slow to import and rarely needed
     import tempfile  # noqa: PLC0415
 
     if files and "kubeconfig" in files:
@@ -162,7 +164,7 @@ def under_tls(
     if files:
         context.load_cert_chain(files["certificate"], files["key"])
     if certificate:
-        with tempfile.TemporaryFile() as file:  # has no name that others could open
+        with tempfile.TemporaryFile() as file:  # unnamed, so other users cannot open it
             file.write(certificate.encode())
             file.flush()
             context.load_cert_chain(f"/proc/self/fd/{file.fileno()}")
@@ -170,7 +172,7 @@ def under_tls(
 
 
 def from_kubeconfig(config: str, name: str) -> str:
-    """Return a PEM text that the configuration of kubectl has, or names the file of."""
+    """Return a PEM text from a kubeconfig, whether it is inline or in a referenced file."""
     found = re.search(f'{name}(-data)?: *"?([^\\s"]+)', config)
     if not found:
         raise UnsentError(f"the kubeconfig has no {name}")
@@ -181,7 +183,7 @@ def from_kubeconfig(config: str, name: str) -> str:
 
 
 class Http:
-    """An HTTP connection. http.client would take a third of what asking may cost, for the headers."""
+    """An HTTP connection. `http.client` would use a third of the CPU budget just for headers."""
 
     def __init__(self, question: Any, until: float) -> None:
         self.wire = Wire(question, until)
@@ -189,7 +191,7 @@ class Http:
         self.reusable = True
 
     def ask(self, question: Any, until: float) -> Any:
-        """Return the body and the status."""
+        """Send a request and return the response's body and status."""
         wire, method = self.wire, question["method"]
         wire.send(request(question), until)
         status = 100
@@ -254,7 +256,7 @@ class Tcp:
                 raise
 
     def ask(self, question: Any, until: float) -> Any:
-        """Return what came until the end of the answer."""
+        """Send a query and return the text received up to the end of the response."""
         wire = self.wire
         wire.send(question["send"], until)
         end = question["until"]
@@ -275,7 +277,7 @@ class Tcp:
 
 
 class Program:
-    """A program that reads questions from its standard input."""
+    """A client program, such as `psql`, that reads queries from its standard input."""
 
     reusable = True
 
@@ -294,7 +296,8 @@ class Program:
         self.input, self.out, self.err = (pipe.fileno() for pipe in self.pipes)
         os.set_blocking(self.input, False)
         try:
-            # What cannot reach the node fails here, when it has got nothing that it could still send.
+            # A client that cannot reach the node fails here, before it has a query that it could
+            # send later.
             self.exchange(question["login"], question["mark"], until)
         except SilentError as error:
             self.close()
@@ -308,7 +311,7 @@ class Program:
         return self.exchange(question["send"], question["mark"], until), 0
 
     def exchange(self, text: str, mark: str, until: float) -> str:
-        """Send a text and then what prints the mark; return what was printed before the mark."""
+        """Send a text and a command that prints a marker. Return the output before the marker."""
         token = "raftfleet-" + os.urandom(6).hex()
         lines = ([text.rstrip("\n")] if text else []) + [mark.replace(MARK, token)]
         self.send(("\n".join(lines) + "\n").encode(), until)
@@ -319,7 +322,7 @@ class Program:
             for output in select.select(open_outputs, [], [], max(0.0, give_up - now()))[0]:
                 piece = os.read(output, 65536)
                 said[output] += piece
-                if not piece and output == self.err:  # it may end before the program does: 2>&1
+                if not piece and output == self.err:  # stderr closes early with 2>&1
                     open_outputs.remove(output)
                 elif not piece:
                     last = [text + unread(one)[0] for one, text in said.items()]
@@ -336,7 +339,7 @@ class Program:
         raise SilentError(f"{LATE}, only {text[-200:]!r}" if text else LATE)
 
     def send(self, data: bytes, until: float) -> None:
-        """Write to the program's input; one that has ended says why on its output."""
+        """Write to the program's input. If it has exited, the caller finds the reason in its output."""
         while data:
             if not select.select([], [self.input], [], max(0.0, until - now()))[1]:
                 raise SilentError(LATE)
@@ -346,14 +349,15 @@ class Program:
                 return
 
     def stale(self) -> bool:
-        """Return whether the program has ended; what it said unasked is dropped."""
+        """Return whether the program has exited, and discard any unsolicited output."""
         unread(self.err)
         return unread(self.out)[1]
 
     def close(self) -> None:
-        """End the program, at first as Ctrl-C does: then `psql` has its server give up, too.
+        """End the program, first with SIGINT so that `psql` cancels its query on the server.
 
-        A write that waits for replicas would keep its connection, and soon nobody could connect any more.
+        Otherwise, writes that wait for replicas would keep their connections until the server runs
+        out.
         """
         self.pipes[0].close()
         self.child.send_signal(signal.SIGINT)
@@ -367,7 +371,7 @@ class Program:
 
 
 def unread(output: int) -> tuple[bytes, bool]:
-    """Return what has been printed there and not read, and whether that was the end."""
+    """Return the pending output of a pipe without blocking, and whether the pipe was closed."""
     said = b""
     while select.select([output], [], [], 0)[0]:
         piece = os.read(output, 65536)
@@ -378,7 +382,7 @@ def unread(output: int) -> tuple[bytes, bool]:
 
 
 def printed(*said: bytes) -> str:
-    """Return what was printed, as text."""
+    """Join chunks of output and decode them."""
     return b"".join(said).decode("utf-8", "replace")
 
 
@@ -386,7 +390,7 @@ WAYS: Any = {"http": Http, "tcp": Tcp, "program": Program}
 
 
 class Node:
-    """The node's open connections and programs. Several threads ask at once, each over its own."""
+    """A thread-safe pool of connections and client programs for the node."""
 
     def __init__(self) -> None:
         self.lock = threading.Lock()
@@ -394,7 +398,7 @@ class Node:
         self.generation = 0
 
     def renew(self) -> None:
-        """Use no way again that is open now: a program may go on saying that its server is gone."""
+        """Discard all open connections. A client program may never reconnect after a restart."""
         with self.lock:
             idle, self.idle = self.idle, {}
             self.generation += 1
@@ -403,7 +407,7 @@ class Node:
                 way.close()
 
     def ask(self, question: Any, within: float) -> Any:
-        """Return an ANSWER."""
+        """Run a query and return an ANSWER (see the module docstring)."""
         began = now()
         until = began + within
         way, generation = None, self.generation
@@ -413,7 +417,7 @@ class Node:
             text, status = way.ask(question, until)
             ended = now()
             self.keep(question, way, generation)
-        except Exception as error:  # noqa: BLE001 - said to the controller
+        except Exception as error:  # noqa: BLE001 - reported to the controller
             ended = now()
             unsent = way is None
             if way is not None:
@@ -422,7 +426,7 @@ class Node:
         return {"began": began, "ended": ended, "text": text, "status": status}
 
     def take(self, question: Any) -> Any:
-        """Return an open way that nobody uses now."""
+        """Take a usable idle connection from the pool, or return None."""
         while True:
             with self.lock:
                 idle = self.idle.get((question["way"], *question["at"]))
@@ -434,7 +438,7 @@ class Node:
             way.close()
 
     def keep(self, question: Any, way: Any, generation: int) -> None:
-        """Leave a way open for the next question, unless it is from before `renew`."""
+        """Return a connection to the pool, or close it if it is not reusable or predates `renew`."""
         with self.lock:
             kept = way.reusable and generation == self.generation
             if kept:
@@ -444,8 +448,8 @@ class Node:
 
 
 def reason(error: Exception) -> str:
-    """Return why there was no answer."""
-    if isinstance(error, (socket.timeout, TimeoutError)):  # the same as of Python 3.10
+    """Return a short description of an error."""
+    if isinstance(error, (socket.timeout, TimeoutError)):  # the same class since Python 3.10
         return LATE
     if isinstance(error, ConnectionRefusedError):
         return "connection refused"
@@ -457,9 +461,9 @@ def reason(error: Exception) -> str:
 
 
 def main() -> None:
-    """Do what the controller says until it is gone."""
+    """Process the controller's messages until it disconnects."""
     if os.getpgrp() != os.getpid():
-        os.setpgid(0, 0)  # with all programs in a group of our own, `end` reaches nobody else
+        os.setpgid(0, 0)  # a separate process group limits what `end` kills
     for number in (signal.SIGALRM, signal.SIGTERM, signal.SIGHUP, signal.SIGINT):
         signal.signal(number, end)
     signal.alarm(SILENCE)
@@ -490,7 +494,7 @@ telling = threading.Lock()
 
 
 def tell(message: Any) -> None:
-    """Write one line."""
+    """Send a message to the controller as one line."""
     line = json.dumps(message).encode() + b"\n"
     with telling:
         while line:
@@ -498,12 +502,12 @@ def tell(message: Any) -> None:
 
 
 def answer(node: Node, order: Any) -> None:
-    """Ask once."""
+    """Run a query once and send the response."""
     tell({"ask": order["ask"], "answers": [node.ask(order["question"], order["within"])]})
 
 
 def watch(node: Node, order: Any) -> None:
-    """Ask the same questions for ever, and tell what changes."""
+    """Repeat queries forever, and report when the responses change."""
     told: Any = None
     untold: Any = []
     told_at = due = now()
@@ -522,7 +526,7 @@ def watch(node: Node, order: Any) -> None:
             told_at, untold = now(), []
         else:
             untold = times
-        # A slow node is asked less often, and so is one that a program has to be started for in vain.
+        # Poll less often if the node is slow, or if its client program keeps failing to start.
         failed = any(one.get("unsent") for one in answers)
         pause = min(1.0, 10 * took) if failed else min(0.25, 2 * took)
         due = max(due + order["every"], began + pause, now())

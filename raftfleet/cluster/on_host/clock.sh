@@ -1,5 +1,5 @@
-# Reads the host's clocks, as precisely as possible: boot clock, wall clock, boot clock. In: $methods.
-# The first time is less precise, but is read before an interpreter is started.
+# Reads the boot clock, the wall clock and the boot clock again, as precisely as possible.
+# Input: $methods. The line `up` is less precise, but is read before an interpreter is started.
 read -r up _ </proc/uptime
 echo "up $up"
 by_python() {

@@ -1,5 +1,5 @@
-# Prints every $period seconds how much processor time a node's process has used, its state, and for how many milliseconds its
-# threads have waited for a processor, until its output is closed.
+# Every $period seconds, prints the CPU time and state of a node's process and the milliseconds that its threads have
+# spent in the run queue. Exits when its output is closed.
 hertz=$(getconf CLK_TCK 2>/dev/null) || hertz=100
 echo "hertz $hertz"
 while :; do

@@ -1,5 +1,6 @@
-# Finds out where a node keeps its data: in the folder of the largest file that its processes have open to write, and that
-# is no log. Out: `folder`, nothing where they have none, or where we may not see which.
+# Finds a node's data directory: the directory of the largest file, other than a log, that its processes have open for
+# writing.
+# Output: `folder`, or nothing if there is no such file or the open files cannot be listed.
 count
 lives "$state/life-$counter" || exit 0
 most=-1 folder=
@@ -7,7 +8,7 @@ for process in "$life_pid" $(cat "/proc/$life_pid/task"/*/children 2>/dev/null);
   for open in "/proc/$process/fd"/*; do
     [ -f "$open" ] && { read -r _ && read -r _ flags; } <"/proc/$process/fdinfo/${open##*/}" || continue
     file=$(readlink "$open")
-    case $flags in *0) continue ;; esac # open to read
+    case $flags in *0) continue ;; esac # read-only
     case $file in /dev/* | /proc/* | /var/log/* | *.log | *' (deleted)') continue ;; esac
     size=$(stat -L -c %s "$open") || continue
     [ "$size" -le "$most" ] || most=$size folder=${file%/*}

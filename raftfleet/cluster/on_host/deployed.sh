@@ -1,4 +1,4 @@
-# Prints the files "$@": each line of the first after a 1, of the second after a 2, and so on.
+# Prints the files "$@", prefixing each line with the position of its file in the arguments.
 number=0
 for file; do
   number=$((number + 1))

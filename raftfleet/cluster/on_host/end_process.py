@@ -1,12 +1,16 @@
-"""Send a signal to a process and stamp its end: ``PID START SIGNAL GRACE [SEND HOLD WAITS]``.
+"""Signals a process and times its exit: ``PID START SIGNAL GRACE [SEND HOLD WAITS]``.
 
-Runs on a host with any Python from 3.7 on, by ``python3 -S -E -c``. START is field 22 of
-/proc/PID/stat, SIGNAL a number, GRACE seconds. Prints lines of a key and values; stamps are
-seconds on the boot clock, as pairs between which the truth lies. Exit status 3: this host cannot
-do it like that, and nothing was sent.
+It runs on a host as ``python3 -S -E -c`` with Python 3.7 or newer. START is field 22 of
+/proc/PID/stat, SIGNAL is a number and GRACE is in seconds. It prints `KEY VALUE...` lines. Times
+are
+lower and upper bounds in seconds on the boot clock.
 
-SEND is a shell line that ends the process in another way, HOLD one that follows it. WAITS: SEND returns
-only when the process has ended, so what counts is when it began. Exit status 4: SEND failed.
+SEND is a shell command that replaces the signal, and HOLD is a command to run after it. WAITS means
+that SEND blocks until the process has exited, so the start of SEND counts as the time of the
+signal.
+
+Exit status 3 means that this host does not support the method and nothing was sent. Exit status 4
+means that SEND failed.
 """
 
 from __future__ import annotations
@@ -17,17 +21,17 @@ import signal
 import sys
 import time
 
-SLACK = 0.001  # from the end of the process to its watcher being put on the run queue, and reading the clock
-BLIND = 0.01  # where the kernel does not say how long we waited for a processor
+SLACK = 0.001  # seconds for the wake-up after the exit and for reading the clock
+BLIND = 0.01  # assumed scheduling delay if the kernel does not report it
 
 
 def now() -> float:
-    """Seconds on the boot clock."""
+    """Return seconds on the boot clock."""
     return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 
 def running(pid: int, start: str) -> bool:
-    """Whether the process runs, and is the one meant: a zombie has ended."""
+    """Return whether the process with this start time is running. A zombie counts as exited."""
     try:
         with open(f"/proc/{pid}/stat", "rb") as file:  # noqa: PTH123 - pathlib costs 10 ms to import
             fields = file.read().rpartition(b")")[2].split()
@@ -37,7 +41,7 @@ def running(pid: int, start: str) -> bool:
 
 
 def queued() -> float:
-    """Seconds this process has waited for a processor so far (/proc/PID/schedstat)."""
+    """Return the seconds that this process has spent in the run queue, or -1 if unknown."""
     try:
         with open("/proc/self/schedstat") as file:  # noqa: PTH123
             return int(file.read().split()[1]) / 1e9
@@ -46,20 +50,23 @@ def queued() -> float:
 
 
 def ignored(pid: int) -> str:
-    """The mask of the signals the process ignores."""
+    """Return the mask of the signals that the process ignores."""
     with open(f"/proc/{pid}/status") as file:  # noqa: PTH123
         return next((line.split()[1] for line in file if line.startswith("SigIgn:")), "")
 
 
 def say(key: str, *values: object) -> None:
-    """Print a line at once: the connection may not last."""
+    """Print a line and flush it, because the connection may break."""
     shown = (f"{value:.6f}" if isinstance(value, float) else str(value) for value in values)
     sys.stdout.write(" ".join((key, *shown)) + "\n")
     sys.stdout.flush()
 
 
 def first_end(handles: list[int], seconds: float) -> tuple[int, tuple[float, float]] | None:
-    """Wait until one of these processes ends; it was at most as long ago as we then queued to run."""
+    """Wait until one of these pidfds exits. Return it and the bounds of its exit time.
+
+    The lower bound allows for the time that this process then spent in the run queue.
+    """
     poller = select.poll()
     for handle in handles:
         poller.register(handle, select.POLLIN)
@@ -73,13 +80,13 @@ def first_end(handles: list[int], seconds: float) -> tuple[int, tuple[float, flo
 
 
 def by_descriptor(handle: int, grace: float) -> tuple[float, float] | None:
-    """Wait for the kernel to tell us."""
+    """Wait for the exit using a pidfd, and return the bounds of its time."""
     ended = first_end([handle], grace)
     return ended[1] if ended else None
 
 
 def by_looking(pid: int, start: str, grace: float) -> tuple[float, float] | None:
-    """Look each millisecond, where kernel or Python know no descriptors of processes."""
+    """Poll for the exit every millisecond, if the kernel or Python does not support pidfds."""
     until = now() + grace
     alive = now()
     while running(pid, start):
@@ -91,7 +98,7 @@ def by_looking(pid: int, start: str, grace: float) -> tuple[float, float] | None
 
 
 def report_end(gone: tuple[float, float] | None, before: float) -> None:
-    """Say when the process ended; that was after we signalled it."""
+    """Print the exit time, which cannot be earlier than the signal."""
     if gone is None:
         say("alive", "yes")
     else:
@@ -117,7 +124,7 @@ def by_command(handle: int, line: str, grace: float, *, waits: bool) -> tuple[fl
 def main(
     pid: int, start: str, number: int, grace: float, send: str = "", hold: str = "", waits: str = ""
 ) -> None:
-    """Check that it is the right process, signal it, wait, and say what happened when."""
+    """Verify the process's identity, signal it, wait for its exit and print the times."""
     say("began", now())
     handle = None
     if hasattr(os, "pidfd_open") and hasattr(signal, "pidfd_send_signal"):
@@ -130,7 +137,7 @@ def main(
             handle = None
     if send and handle is None:
         sys.exit(3)
-    if not running(pid, start):  # asked after the descriptor was had: it cannot change hands now
+    if not running(pid, start):  # after pidfd_open, so PID reuse is harmless
         say("absent", "yes")
         return
     say("method", "pidfd" if handle is not None else "looking")

@@ -1,20 +1,20 @@
-# One step of a fault on this host. In: $act, $fault (its name) and $functions, those of its kind (faults/*.sh). What is
-# armed is undone by its own script, whoever asks.
+# Runs one step of a fault on this host. Input: $act (the step), $fault (the fault's ID) and $functions (from
+# faults/*.sh). An armed fault is always undone by the script that was stored when it was armed.
 eval "$functions"
 case $act in
-  inject | undo) exec 9>"$state/undoing" && flock 9 || exit 1 ;; # one at a time, the deadman included
+  inject | undo) exec 9>"$state/undoing" && flock 9 || exit 1 ;; # serialized, also with deadman.sh
 esac
 case $act in
   lacks) fault_lacks ;;
   arm) arm "$fault" && echo armed ;;
   inject)
-    # Not when the deadman has been here since: nothing would undo it.
+    # Skip the injection if deadman.sh has already disarmed the fault, because nothing would undo it.
     [ ! -f "$state/armed/$fault" ] || { fault_inject 9>&- && echo injected; }
     ;;
   holds) fault_holds && echo holds ;;
   undo)
     if [ ! -f "$state/armed/$fault" ]; then
-      echo before # the deadman has done it
+      echo before # deadman.sh has already undone it
     elif sh "$state/armed/$fault" 9>&-; then
       rm -f "$state/armed/$fault"
       echo undone

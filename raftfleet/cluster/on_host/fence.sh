@@ -1,6 +1,6 @@
-# Runs before every script that changes something: fails unless the caller holds the cluster lock on this host.
-# In: $fence, the token. The shared lock on descriptor 7 is kept until the script has ended, so that nobody can take
-# the cluster lock between this check and the end of the script.
+# Runs before every script that changes the host, and fails unless the caller holds the cluster lock here.
+# Input: $fence, the lock token. The shared flock on descriptor 7 is held until the script ends, so that no other
+# controller can acquire the cluster lock while the script runs.
 fenced() {
   echo "fenced: $1" >&2
   exit 97

@@ -1,9 +1,10 @@
-# Keeps the files "$@" of a node for a way back, in $home/before, or puts them back. Their paths are absolute, or begin at
-# $home. In: $step: keep, restore, end (the upgrade is over), or abandon, which the host does by itself when the run is dead:
-# a node that is down gets back what it ran before, and is started ($start_script and what that needs).
+# Backs up a node's files "$@" to $home/before during an upgrade, or restores them. Paths are absolute or relative to
+# $home.
+# Input: $step is keep, restore, end (the upgrade has finished) or abandon. The host runs abandon by itself if the run
+# dies. If the node is down, that step restores its files and starts it with $start_script.
 cd "$home" || exit 1
 
-# A file that was not there is removed.
+# Files that did not exist before the upgrade are removed.
 restore() {
   for file; do
     if [ -e "before/$file" ]; then
@@ -17,7 +18,7 @@ restore() {
 
 case $step in
   keep)
-    if [ ! -e before/unfinished ]; then # else it is what the node ran before an upgrade that never ended
+    if [ ! -e before/unfinished ]; then # otherwise keep the backup of an unfinished upgrade
       rm -rf -- before before.new && mkdir before.new || exit 1
       for file; do
         [ -e "$file" ] || continue

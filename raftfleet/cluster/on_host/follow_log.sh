@@ -1,5 +1,6 @@
-# Prints new lines of log files as they are written, and an empty one from time to time. In: $home, and shell patterns
-# below it as "$@"; none for what a node prints that others run, by its supervisor's print_output: lines may come twice.
+# Prints new log lines as they are written, and periodically an empty line.
+# Input: $home, and glob patterns relative to it as "$@". Without patterns it follows the external supervisor's
+# print_output, which can repeat lines.
 if [ $# = 0 ]; then
   since=$(date +%s)
   echo following
@@ -16,11 +17,11 @@ for pattern in "$@"; do
   shift
   set -- "$@" $pattern
 done
-# Where the kernel gives no notice of new lines, tail looks by itself: every second, if it takes no fractions.
+# Without inotify, tail polls. Some versions accept only whole seconds.
 every=0.02
 tail -s "$every" -n 0 /dev/null 2>/dev/null || every=1
 tails=
-for file in "$@"; do # from where it ends now, whenever tail begins to read
+for file in "$@"; do # from the current end, however late tail starts
   size=$(stat -c %s -- "$file" 2>/dev/null) || size=0
   tail -q -c "+$((size + 1))" -s "$every" -F -- "$file" 2>/dev/null &
   tails="$tails$! "
@@ -28,5 +29,5 @@ done
 echo following
 IFS=' '
 all_run() { for one in $tails; do [ -e "/proc/$one/exe" ] || return; done; }
-while sleep 1 && echo && all_run; do :; done # until the connection ends, or a disk on which they read
+while sleep 1 && echo && all_run; do :; done # until the connection closes or a tail exits
 kill $tails

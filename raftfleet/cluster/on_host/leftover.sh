@@ -1,5 +1,5 @@
-# Prints which run stopped this node and did not start it again, and which removed it from its cluster; and the faults that
-# are armed here, with the run that did. In: $home.
+# Prints the residue of runs on this node: which run stopped it without restarting it, which run removed it from the
+# cluster, and each armed fault with its run. Input: $home.
 # include unit.sh
 recorded_dependents | sed 's/^/dependent /'
 print_record undo "$state/undo"

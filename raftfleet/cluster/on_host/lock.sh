@@ -1,8 +1,10 @@
-# One step of the cluster lock on this host. In: $act (look, take, renew or release), $token; to take and to renew: $epoch,
-# $ttl; to take: $holder (lines of who it is), $over (the token of a holder known to be dead, or nothing); to renew: $acts.
+# Runs one step of the cluster lock on this host.
+# Input: $act (look, take, renew or release) and $token. take and renew also need $epoch and $ttl. take needs $holder
+# (lines that identify the controller) and $over (the token of a holder that is known to be dead, or empty). renew
+# needs $acts.
 #
-# Times are hundredths of a second on this host's boot clock. A record has two of them: until `holds` nobody else
-# may take the lock, until `acts` commands of its holder are accepted (see lock.py for why they differ).
+# Times are hundredths of a second on this host's boot clock. Until `holds`, no other controller can take the lock.
+# Until `acts`, the holder's commands are accepted. lock.py explains why they differ.
 command -v flock >/dev/null || { echo "there is no flock on this host (util-linux)" >&2; exit 1; }
 (umask 077 && mkdir -p "$lock") || exit 1
 exec 8>>"$lock/guard"
@@ -14,7 +16,7 @@ highest=0
 
 free() { [ "$its_boot" != "$boot" ] || [ "$its_holds" -le "$now" ] || [ "$its_token" = "${over:-none}" ]; }
 
-# write ACTS WHO: the record, and the highest epoch, which outlives it.
+# write ACTS HOLDER: writes the lock record. The highest epoch is stored separately and survives a release.
 write() {
   if [ "$epoch" -gt "$highest" ]; then
     highest=$epoch

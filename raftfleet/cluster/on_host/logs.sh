@@ -1,13 +1,14 @@
-# Where log files are and how long, whether their disk has less than 1 MB left, and the host's time zone. In: $home, and shell patterns below it as "$@".
+# Prints the paths and sizes of log files, whether their disk has less than 1 MB free, and the host's time zone.
+# Input: $home, and glob patterns relative to it as "$@".
 echo "zone $(env -u TZ date +%z)"
 cd -- "$home" 2>/dev/null || { echo "no_home $home"; exit 0; }
-# On a full disk lines are lost. Root may also use what is reserved for it, but not the last 16 MB, which ext4 gives to nobody.
+# Lines are lost on a full disk. Root can also use the reserved blocks, except for the last 16 MB on ext4.
 df -Pk . | {
   read -r _ && read -r _ size used available _ || exit
   [ "$(id -u)" != 0 ] || [ "$available" -ge 1024 ] || available=$((size - used - 16384))
   [ "$available" -ge 1024 ] || echo "full $home"
 }
-# Who may not look into a folder sees no file in it. `closed GROUP FOLDER` for the nearest one above $1 that is there.
+# closed_above PATH: prints `closed GROUP DIRECTORY` if the nearest existing parent directory is not accessible.
 closed_above() {
   above=$1
   while above=${above%/*} && [ -n "$above" ]; do
@@ -22,7 +23,7 @@ for pattern in "$@"; do
   for file in $pattern; do
     [ -e "$file" ] || continue
     matched=yes
-    # A file that was emptied and written again may have the old length, but another beginning.
+    # The checksum detects a file that was truncated and has grown back to its old size.
     if [ -f "$file" ] && [ -r "$file" ]; then
       echo "file $(stat -L -c '%i %s' -- "$file") $(head -c 256 -- "$file" | cksum | tr ' ' :) $file"
     elif [ -f "$file" ]; then
@@ -34,7 +35,7 @@ for pattern in "$@"; do
   closed=
   [ $matched = yes ] || case $pattern in /*) closed=$(closed_above "$pattern") ;; esac
   echo "${closed:-$matched $pattern}"
-  # A rotated file is in the same folder under another name.
+  # A rotated file is in the same directory under another name.
   case $pattern in */*) beside=${pattern%/*} ;; *) beside=. ;; esac
   stat -L -c 'beside %i %s - %n' -- $beside/* 2>/dev/null
 done

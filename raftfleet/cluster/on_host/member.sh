@@ -1,6 +1,7 @@
-# Keeps on a node's host what a change of its membership needs, below $home/config: like the change, it outlasts a reboot.
-# In: $home, $joins (the file that tells a node without data to join the cluster that is there), $to (learner: it will
-# join; absent: it will be removed; voter: it is back), $undo (lines that name the run that will put it back, or nothing).
+# Records a node's membership change in $home/config, so that the record survives a reboot.
+# Input: $home; $joins (the file that makes an empty node join the existing cluster); $to (learner: it will join,
+# absent: it will be removed, voter: it is a member again); $undo (lines that identify the run that will add it back,
+# or empty).
 removed=$home/config/removed
 case $to in
   learner) mkdir -p -- "$home/config" && : >"$home/$joins" || exit 1 ;;

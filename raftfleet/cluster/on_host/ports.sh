@@ -11,7 +11,7 @@ fi
 print_record exit "$state/exit-$counter"
 
 # Field 2 is the local address, 4 the state, 10 the inode; 0A is LISTEN, 07 an unconnected UDP socket.
-# A shell reads byte by byte, and a busy host has thousands of connections: grep leaves out most of them.
+# A shell reads byte by byte, and a busy host has thousands of connections, so grep filters them first.
 listening() {
   { grep " $2 " "/proc/$pid/net/$3" || [ $? = 1 ] || cat "/proc/$pid/net/$3"; } 2>/dev/null |
     while read -r _ local _ state _ _ _ _ _ inode _; do

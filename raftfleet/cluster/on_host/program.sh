@@ -1,5 +1,5 @@
-# Prints the program of a process. In: $pid, $start, $home.
-# The digest is cached with the file's inode, size and times, because reading a large program takes seconds.
+# Prints the path and digest of the binary that a process runs. Input: $pid, $start, $home.
+# The digest is cached by the file's inode, size and times, because hashing a large binary takes seconds.
 digest_of() {
   mark=$(stat -L -c '%d:%i:%s:%y:%z' -- "$1") || return 1
   { read -r sum && read -r known; } 2>/dev/null <"$state/digest"
@@ -21,8 +21,8 @@ script_of() {
   done 2>/dev/null
 }
 
-# The process may run several programs before the node's own. The right one is below the node's home, or has
-# not changed for a while.
+# The process may exec several wrappers first. The node's binary is the first that is below $home or that stays
+# unchanged for about 0.1 s.
 unchanged=0 before=
 while same_process "$pid" "$start"; do
   program=$(readlink "/proc/$pid/exe")

@@ -1,7 +1,9 @@
-# Asks sudo whether we may run commands as root, and runs none of them. "$@": the commands, shell lines.
-# Out: `blind` if we cannot read what the node prints, `pythonless` if there is no $python that it wants, and `root` if we are root; else our `login`, and for each command
-# `command.NUMBER` in words and `path.NUMBER` of its program. Where the inventory says ansible_become also
-# `allowed.NUMBER COMMAND` for each that sudo allows, and every `rule` that sudo has for us.
+# Checks whether sudo permits the shell commands "$@", without running them. Output:
+# `blind`: the node's output cannot be read.
+# `pythonless`: $python is set, and the host has no Python 3.6 or newer.
+# `root`: the login user is root. Nothing else follows.
+# `login`, and for each command `command.NUMBER` (its expanded words) and `path.NUMBER` (its binary).
+# With ansible_become: `allowed.NUMBER COMMAND` for each permitted command, and each sudoers `rule` of the user.
 can_read_output || echo "blind yes"
 if [ -n "$python" ]; then
   enough='import sys; sys.exit(sys.version_info < (3, 6))'

@@ -1,6 +1,8 @@
-# Prints which of the programs "$@" run on a host, and where: `process PID PROGRAM` and `cgroup PID LINE`; for those in a
-# unit also `main PID MAIN`, with the unit's main process, and for those in containers `container HOW ID NAME`, where HOW
-# is `login` or `sudo`, and `runner ID UNIT` if a unit runs the container; for those in static pods `pod PID MANIFEST`. It writes nothing.
+# Prints the processes on this host that run one of the binaries "$@", and their supervisors. It is read-only. Output:
+# `process PID BINARY` and `cgroup PID LINE` for each process.
+# `main PID MAIN` with the main process of its systemd unit.
+# `container HOW ID NAME` for containers (HOW is `login` or `sudo`), and `runner ID UNIT` if a unit runs one.
+# `pod PID MANIFEST` for static pods.
 echo "login $(id -un)"
 [ "$(id -u)" != 0 ] || echo "root yes"
 contained= started=
@@ -24,7 +26,7 @@ for folder in /proc/[0-9]*; do
     done <"$folder/cgroup"
   done
 done
-# podman makes folders in the home of a user who has no containers, so it is not asked as one without need.
+# Podman creates directories in the caller's home, so it is called only if a matching container exists.
 for way in podman sudo-podman docker sudo-docker; do
   case "$contained " in *" $way "*) ;; *) continue ;; esac
   how=login sudo=
@@ -40,12 +42,12 @@ for way in podman sudo-podman docker sudo-docker; do
   done
 done
 
-# print_manifests FOLDER...: run by root, as only root may look there.
+# print_manifests DIRECTORY...: runs as root, because only root can read these directories.
 print_manifests='
 for folder; do
   for file in "$folder"/*; do ! [ -f "$file" ] || echo "$file"; done
 done'
-# The folder of static pods is an option of the kubelet, or stands in its configuration.
+# The static pod directory is set by a kubelet option or in the kubelet's configuration file.
 folders=
 for kubelet in $(grep -lx kubelet /proc/[0-9]*/comm 2>/dev/null); do
   options=$(tr '\0' '\n' <"${kubelet%/comm}/cmdline" | sed 's/^--\([a-z-]*\)=/--\1\n/')

@@ -1,8 +1,9 @@
-# Prints how a node that others deployed is set up: its command line and environment, in base64, and the addresses of its
-# host. The functions are its supervisor's; where it runs the kernel knows best. "$@": files to print instead, relative to its working directory.
+# Prints the command line and environment (in base64) of an externally managed node, and its host's addresses. It
+# reads /proc if the node is running, and also the supervisor's settings.
+# With arguments, it prints the files "$@" instead, relative to the node's working directory.
 encoded() { base64 | tr -d '\n'; }
 
-# Nothing is written: the supervisor would record the process that it finds.
+# Stay read-only: override the functions with which the supervisor would record the process.
 life_pid=
 record_life() { life_pid=$1; }
 put() { cat >/dev/null; }

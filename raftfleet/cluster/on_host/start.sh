@@ -1,8 +1,8 @@
-# Starts the next process of a node, detached. In: $home, empty for a node that others deployed. For one of ours also
-# $console, $begin (the start script from the inventory), the functions of each supervisor in $supervisor_NAME (see
-# cluster/supervisors/), and the waiter on standard input.
-# "$@" are its data directories, with or without a file named $marker.
-# Out: `found`, `refused` or `begun`, what the data directories `held` before, and what the records say.
+# Starts a new, detached process of a node.
+# Input: $home, which is empty for an externally managed node. For a node that raftfleet deployed also: $console,
+# $begin (the start script rendered from the inventory), $supervisor_NAME (the functions of each supervisor, see
+# cluster/supervisors/), and waiter.sh on standard input. "$@" are the data directories, in which $marker is ignored.
+# Output: `found` (already running), `refused` or `begun`; `held` (whether there was data); and the process records.
 # include unit.sh
 (umask 077 && mkdir -p "$state") || exit 1
 [ -z "$home" ] || { cat >"$state/waiter.part" && mv -f "$state/waiter.part" "$state/waiter"; } || exit 1

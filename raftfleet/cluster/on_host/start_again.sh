@@ -1,6 +1,6 @@
-# Starts a node again that a run stopped for a while, unless somebody has, or the run also removed it from its cluster. In:
-# $stopped, the number of the process; $start_script (start.sh) and what that needs.
-# Status 1: it does not run yet, or has not ended yet.
+# Restarts a node that a run stopped temporarily, unless it was already restarted or was removed from the cluster.
+# Input: $stopped (the counter of the stopped process), $start_script (start.sh) and that script's input.
+# Exit status 1 means that the old process has not exited yet or the new one is not running yet.
 # include unit.sh
 count
 if [ "$counter" = "$stopped" ] && [ ! -f "$home/config/removed" ]; then

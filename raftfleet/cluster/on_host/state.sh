@@ -1,6 +1,6 @@
-# The beginning of every script: the folder of this node's records, and functions to identify a process.
-# In: $cluster, $node, $root (empty for the default). Only the user who started the nodes can read the records.
-# Nothing here starts another process, because the host may be busy.
+# The prelude of every host script: locates this node's records, and defines functions that identify a process.
+# Input: $cluster, $node and $root (empty for the default). Only the user who started the nodes can read the records.
+# The prelude itself starts no subprocess, because the host may be overloaded.
 if [ -n "$root" ]; then :
 elif [ -w /run ]; then root=/run/raftfleet
 elif [ -w /var/lib ]; then root=/var/lib/raftfleet
@@ -9,14 +9,14 @@ fi
 state=$root/clusters/$cluster/$node
 lock=$root/locks/$cluster
 
-# now: the host's boot clock in $now, in hundredths of a second, and which boot it is in $boot.
+# now: sets $now to the boot clock in hundredths of a second, and $boot to the boot ID.
 now() {
   read -r now _ </proc/uptime
   now=${now%.*}${now#*.}
   read -r boot </proc/sys/kernel/random/boot_id
 }
 
-# recorded: what the cluster lock's record on this host says, in $its_...
+# recorded: reads this host's lock record into the variables $its_*.
 recorded() {
   its_token= its_epoch=0 its_boot= its_holds=0 its_acts=0 its_ttl=0 its_run=
   [ -f "$lock/held" ] || return 0
@@ -42,7 +42,7 @@ same_process() {
   case $3 in Z | X) return 1 ;; esac
 }
 
-# within HUNDREDTHS COMMAND...: runs it every 10 ms until it succeeds, once at least; fails when that takes longer.
+# within HUNDREDTHS COMMAND...: runs the command every 10 ms until it succeeds, at least once. Fails on timeout.
 within() {
   now
   limit=$((now + $1))
@@ -54,7 +54,7 @@ within() {
   done
 }
 
-# ended: whether the end of process $counter is on record; it may take a moment, $exit_wait hundredths at most.
+# ended: tests whether the exit of process $counter is recorded. That can take up to $exit_wait hundredths.
 ended() {
   update_record
   [ -f "$state/exit-$counter" ]
@@ -73,7 +73,7 @@ on_host() { echo "$1"; }
 asked_at() { :; }
 print_supervision() { :; }
 
-# count: the number of the latest process in $counter, 0 when there was none.
+# count: sets $counter to the sequence number of the node's latest process, or 0 if there was none.
 count() {
   update_record
   counter=0
@@ -86,8 +86,8 @@ print_record() {
   while read -r key said; do echo "$1.$key $said"; done <"$2"
 }
 
-# lives LIFE: whether the process of a record runs; its number is in $life_pid then, its start in $life_start.
-# No process from before a reboot does.
+# lives RECORD: tests whether the recorded process is running, and sets $life_pid and $life_start. A record from
+# before a reboot never matches.
 lives() {
   life_pid=0 life_start= life_boot=
   [ -f "$1" ] || return 1
@@ -103,9 +103,11 @@ lives() {
   same_process "$life_pid" "$life_start"
 }
 
-# arm NAME: keeps $undo_script, by which the deadman ($deadman) or `raftfleet heal` undoes a fault; nothing if it is empty.
-# The deadman must outlive our login, whose processes some hosts end (KillUserProcesses=), so systemd runs it where it may.
-# Its reference to the node's unit also keeps systemd from forgetting how a unit ended that is not enabled.
+# arm NAME: stores $undo_script, with which the dead man's switch ($deadman) or `raftfleet heal` undoes a fault. It
+# does nothing if the script is empty.
+# The switch has to outlive the SSH session, whose processes some hosts kill (KillUserProcesses=), so it runs under
+# systemd if possible. Its reference to the node's unit also keeps systemd from discarding the exit status of a unit
+# that is not enabled.
 arm() {
   [ -n "$undo_script" ] || return 0
   (umask 077 && mkdir -p "$state/armed") || return 1

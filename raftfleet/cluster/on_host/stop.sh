@@ -1,6 +1,7 @@
-# Signals one process and stamps its end. In: $pid, $start, $counter, $signal (a number), $grace (seconds),
-# $python and $perl (programs with precise times), $methods (which methods to try, in this order), $undo (lines that
-# name the run that will start it again, empty if it stays down).
+# Signals one process and times its exit.
+# Input: $pid, $start, $counter, $signal (a number), $grace (seconds), $python and $perl (the sources of
+# end_process.*), $methods (the methods to try, in order) and $undo (lines that identify the run that will restart the
+# node, or empty if it stays down).
 # include unit.sh
 by_python() {
   for one in /usr/bin/python3 python3; do
@@ -19,7 +20,7 @@ by_perl() {
 
 stamp() { read -r up _ </proc/uptime; }
 
-# With shell commands only: times have steps of 10 ms.
+# The fallback without Python or Perl. Its times have a resolution of 10 ms.
 by_shell() {
   stamp; echo "began $up"
   same_process "$pid" "$start" || { echo "absent yes"; return; }
@@ -67,7 +68,7 @@ else
   rm -f "$state/undo" "$state/armed/stop"
 fi
 
-# The supervisor must not restart the node by itself: only we do, or nobody if it stays down.
+# Keep the supervisor from restarting the node automatically.
 hold_down || exit 1
 send= hold= waits=
 how_to_end "$signal"
@@ -87,7 +88,7 @@ if ! same_process "$pid" "$start"; then
   within "$exit_wait" ended
   print_record exit "$state/exit-$counter"
   [ -z "$send" ] || [ "$signal" = 9 ] || asked_at
-  # A command that still stops what has come back must not meet our start.
+  # Wait until the node stays down, so that a stop command in progress cannot race with a later start.
   patience=500
   [ "$signal" != 9 ] || patience=${grace%.*}00
   within "$patience" held_down || {

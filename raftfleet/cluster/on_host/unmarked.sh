@@ -1,4 +1,4 @@
-# Prints which of the directories "$@" exist without a file named $marker: they are not ours to empty.
+# Prints those directories in "$@" that exist without the file $marker. raftfleet must not empty them.
 for directory in "$@"; do
   [ ! -e "$directory" ] || [ -f "$directory/$marker" ] || echo "unmarked $directory"
 done

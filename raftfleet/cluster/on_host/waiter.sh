@@ -3,8 +3,8 @@
 #
 #   waiter run STATE COUNTER CONSOLE SCRIPT
 #
-# In the background a shell would make the node ignore SIGINT and SIGQUIT. SCRIPT replaces itself with the node.
-# `waiter be ...` runs in the node's process before that.
+# A shell would make a background job ignore SIGINT and SIGQUIT. SCRIPT execs the node. `waiter be ...` runs in the
+# same process just before that, and records its start.
 act=$1 state=$2 counter=$3 console=$4 script=$5
 
 if [ "$act" = be ]; then

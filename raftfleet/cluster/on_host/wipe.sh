@@ -1,5 +1,5 @@
-# Empties directories that contain our marker, and prints those that had content. In: $marker, $joins (a file that is
-# for the old data only), and the directories as "$@".
+# Empties the directories "$@" if all of them contain the file $marker, and prints those that had content.
+# It also removes $joins, a file that applies only to the old data.
 count
 if lives "$state/life-$counter"; then
   echo "refused it still runs (pid $life_pid)"

@@ -1,10 +1,10 @@
 """The supervisors that can run a node on its host.
 
-`raft_service_manager` selects one for nodes that raftfleet deploys. One of the variables of `FOREIGN`
-says what runs a node that others deployed.
+`raft_service_manager` selects the supervisor of a node that raftfleet deploys. For an externally
+managed node, one of the variables in `FOREIGN` names its unit, container, pod or commands.
 
-All other code finds a node's process by its record on the host. So a new supervisor only needs a
-class in `SUPERVISORS` and a shell script with its functions in the same folder.
+All other code finds a node's process through its record on the host. A new supervisor therefore
+needs only a class in `SUPERVISORS` and a shell script with its functions in this directory.
 """
 
 from __future__ import annotations
@@ -49,20 +49,26 @@ MANAGER: Final = "raft_service_manager"
 
 
 class Supervisor(Protocol):
-    """Runs one node on its host.
+    """The interface of a supervisor, which runs one node on its host.
 
-    ``functions`` is a shell script with the functions that `on_host/start.sh` calls: ``can_start``
-    (if not, it prints ``refused`` and the reason, and fails), ``start_process`` (detached),
-    ``turned_away`` (whether that start was rejected) and ``explain`` (prints ``refused`` and the
-    reason). They can use ``variables``.
+    ``functions`` is a shell script that can use ``variables``. It defines these for
+    `on_host/start.sh`:
 
-    Each process has the records `life-N` (pid, start time, boot) and `exit-N` (status, uptime).
-    With ``keeps_records`` the supervisor writes them itself. Otherwise its functions define
-    ``update_record``, which is called before the records are read.
+    * ``can_start`` fails and prints ``refused`` with a reason if the node cannot be started.
+    * ``start_process`` starts the node, detached.
+    * ``turned_away`` tests whether that start was rejected.
+    * ``explain`` prints ``refused`` with the reason for a failed start.
 
-    ``foreign``: others deployed the node. Its functions also define ``how_to_end`` (a signal's number;
-    sets ``send`` and ``hold``, shell lines that end the process and keep it down), ``held_down``
-    (whether it stays down).
+    Each process has the records `life-N` (PID, start time, boot ID) and `exit-N` (status, uptime).
+    With ``keeps_records``, the supervisor writes them itself. Otherwise it defines
+    ``update_record``,
+    which is called before the records are read.
+
+    ``foreign`` marks an externally managed node, whose supervisor also defines these:
+
+    * ``how_to_end SIGNAL`` sets the commands ``send`` (ends the process) and ``hold`` (keeps it
+    down).
+    * ``held_down`` tests whether the node will stay down.
     """
 
     functions: str
@@ -74,25 +80,26 @@ class Supervisor(Protocol):
 
 
 SUPERVISORS: dict[str, type[Supervisor]] = {"none": Waiter, "systemd": SystemdUnit}
-"""The supervisors by their name in `raft_service_manager`; none: raftfleet itself."""
+"""The supervisors by their value of `raft_service_manager`. "none" is raftfleet's own waiter."""
 
 FOREIGN: dict[str, type[ExternalSupervisor]] = {
     one.variable: one for one in (ExternalUnit, ExternalContainer, ExternalPod, ExternalCommands)
 }
-"""The supervisors of nodes that others deployed, by the inventory variable that names theirs."""
+"""The supervisors of externally managed nodes, by the inventory variable that selects them."""
 
 
 def is_foreign(variables: Mapping[str, object]) -> bool:
-    """Whether others deployed the node with these variables."""
+    """Return whether these variables describe an externally managed node."""
     return any(variables.get(name) for name in FOREIGN)
 
 
 def external_supervisor(
     system: System, node: Node, cluster: str, root: str = ""
 ) -> ExternalSupervisor | None:
-    """Return what runs a node that others deployed; None for one of ours.
+    """Return the supervisor of an externally managed node, or None if raftfleet deployed the node.
 
-    Raises `UsageError` when the inventory names several, other than a unit and its container.
+    Raises `UsageError` if the inventory sets several supervisors, except for a unit with a
+    container.
     """
     named = [name for name in FOREIGN if node.variables.get(name)]
     if named == [ExternalUnit.variable, ExternalContainer.variable]:

@@ -1,4 +1,4 @@
-"""What the supervisors of nodes that others deployed have in common."""
+"""The base class for the supervisors of externally managed nodes."""
 
 from __future__ import annotations
 
@@ -31,9 +31,9 @@ _BY_RIGHT = (
 
 
 class OutputLine(Record, frozen=True):
-    """A line that a node printed.
+    """A line of a node's output.
 
-    ``time`` (Unix time), ``level`` and ``target`` (the part of the program) are its supervisor's.
+    ``time`` (Unix time), ``level`` and ``target`` (the logging component) come from the supervisor.
     """
 
     time: float
@@ -43,26 +43,28 @@ class OutputLine(Record, frozen=True):
 
 
 def by_sudo(variables: Mapping[str, object]) -> bool:
-    """Whether what needs root is run by sudo."""
+    """Return whether commands that need root run through sudo (`ansible_become`)."""
     become = variables.get("ansible_become")
     return become is True or str(become).lower() in {"yes", "true", "1", "on"}
 
 
 class ExternalSupervisor:
-    """A node that others deployed: it is stopped and started by their means, and never changed.
+    """Stops and starts an externally managed node with its own tools, never changing its setup.
 
-    Our scripts run as the login user. Only what needs it is run by sudo (``ansible_become``), one
-    command at a time, so that sudoers can list these commands. ``variable`` is the inventory
-    variable that makes a node one of this kind.
+    Host scripts run as the login user. Only individual commands run through sudo
+    (``ansible_become``),
+    so that a sudoers file can list them. `cluster/privileges.py` checks that they are permitted.
 
-    ``root_commands`` are these commands: what each is for (``start``, ``stop``, ``kill``, ``pause``,
-    ``resume``) -> a shell line. The functions run them as ``$start_command`` and so on.
-    `fault_commands` are those of faults that are the same for all. `cluster/privileges.py` asks sudo about
-    both. ``only_root``: without ansible_become nobody else can run them either.
-
-    ``output_file`` is where the node's output goes, if that is a file. ``no_output`` is what to do
-    when the output cannot be read. Without ``keeps_output`` only such a file shows it. ``starts_within``
-    is how many seconds may pass until its process is there.
+    Attributes:
+        variable: The inventory variable that selects this supervisor.
+        root_commands: The shell commands for ``start``, ``stop``, ``kill``, ``pause`` and
+    ``resume``.
+            The shell functions run them as ``$start_command`` and so on.
+        only_root: Whether these commands always need root, even without ``ansible_become``.
+        output_file: The file that receives the node's output, if any.
+        keeps_output: Whether the supervisor captures the node's output.
+        no_output: The hint to show if the output cannot be read.
+        starts_within: The seconds that the node's process can take to appear after a start.
     """
 
     foreign = True
@@ -88,7 +90,7 @@ class ExternalSupervisor:
 
     @cached_property
     def fault_commands(self) -> Mapping[str, str]:
-        """The commands of faults; only a node whose setup is known has them."""
+        """The root commands that faults need, by purpose. Disk faults need a known data directory."""
         rights = {"network": "net_admin", "load": "sys_nice", "trace": "sys_ptrace"}
         if self._system.processes[1:]:
             rights["process"] = "kill"
@@ -103,9 +105,9 @@ class ExternalSupervisor:
         return found
 
     def planned(self, use: str) -> str:
-        """Return what a plan says of how the node is stopped, killed or started."""
+        """Return the text that `--plan` shows for stopping, killing or starting the node."""
         return self.root_commands.get(use, f"{use} {self}")
 
     def output_lines(self, printed: str) -> Iterator[OutputLine]:
-        """Read what ``print_output`` printed on the host."""
+        """Parse the output of the shell function ``print_output``."""
         raise NotImplementedError

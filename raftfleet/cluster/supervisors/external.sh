@@ -1,12 +1,12 @@
-# For every node that others deployed.
+# Functions that the supervisors of all externally managed nodes share.
 
-# as_root COMMAND...: runs it by sudo where the inventory says ansible_become and we are not root.
+# as_root COMMAND...: runs the command through sudo if ansible_become is set and the login user is not root.
 as_root() { $sudo "$@"; }
 sudo=
 [ -z "$by_sudo" ] || [ "$(id -u)" = 0 ] || sudo='sudo -n '
 
-# with_right RIGHT COMMAND...: runs it as ourselves, with one right of root's: net_admin (to change the host's network),
-# sys_nice (to go before other processes), or none.
+# with_right CAPABILITY COMMAND...: runs the command as the login user with one extra capability, such as net_admin or
+# sys_nice. The capability can be empty.
 with_right() {
   right=$1
   shift
@@ -15,7 +15,7 @@ with_right() {
 
 put() { (umask 077 && mkdir -p "$state") && cat >"$state/$1.part" && mv -f "$state/$1.part" "$state/$1"; }
 
-# latest: the number of the latest process in $number.
+# latest: sets $number to the sequence number of the node's latest process.
 latest() {
   number=0
   { read -r number <"$state/counter"; } 2>/dev/null
@@ -41,7 +41,7 @@ END
   rm -f -- "$state/life-$old" "$state/exit-$old"
 }
 
-# start_time PID: when it began, as the kernel says it; nothing if it has ended.
+# start_time PID: prints the process's start time from /proc. Fails if the process has exited.
 start_time() {
   { read -r stat <"/proc/$1/stat"; } 2>/dev/null || return 1
   set -- ${stat##*) }
@@ -49,20 +49,20 @@ start_time() {
   echo "${20}"
 }
 
-# Nobody but us starts what we stopped: see the functions of each kind.
+# External supervisors keep a node down in how_to_end instead.
 hold_down() { :; }
 can_start() { :; }
 
-# can_read_output: whether we may read what the node prints.
+# can_read_output: tests whether the login user can read the node's output.
 can_read_output() { :; }
 
-# known_names: `known NAME` for each that the inventory could have meant instead of one that does not exist.
+# known_names: prints `known NAME` for each existing unit, container or pod, to suggest the closest name.
 known_names() { :; }
 
-# behind PID: the process that a supervisor's own one only waits for, else PID.
+# behind PID: prints the PID of the node itself if this process is only a wrapper, otherwise PID.
 behind() { echo "$1"; }
 
-# read_file PATH: a configuration file of the node, as the node sees it.
+# read_file PATH: prints a configuration file. The path is resolved as the node would resolve it.
 read_file() {
   if [ -r "$1" ]; then cat -- "$1"; else as_root cat -- "$1"; fi
 }

@@ -1,7 +1,7 @@
-"""Runs a node by commands of its owner, with ``raft_commands: {start:, stop:, pid:}`` in the inventory.
+"""Controls a node with user-defined commands: ``raft_commands: {start:, stop:, pid:}``.
 
-Nobody is known to wait for the process, so how it ended is not: its exit has no status. Something may
-bring it back after a crash, so ``stop`` is run after that too.
+No known parent waits for the process, so its exit status is unknown. Some supervisor may restart
+it after a crash, so ``stop`` also runs after a kill.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ _PATH: Final = re.compile(r"/\S+")
 
 
 class ExternalCommands(ExternalSupervisor):
-    """The commands by which a node's owner starts, stops and finds it."""
+    """A supervisor that starts, stops and finds a node with commands from the inventory."""
 
     variable = "raft_commands"
     no_output = "name the file that it is written to: raft_output_file"

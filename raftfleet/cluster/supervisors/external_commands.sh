@@ -1,9 +1,9 @@
-# Commands of the node's owner: $start_command, $stop_command, $kill_command and $pid_command, each a shell line.
-# $stop_signal is what $stop_command sends.
-exit_wait=0 # nobody records how the process ends
+# Controls a node with the shell commands $start_command, $stop_command, $kill_command and $pid_command.
+# $stop_signal is the signal that $stop_command sends.
+exit_wait=0 # the exit is never recorded
 
-# find_main: the pid of the running process in $main, nothing if there is none, and its start in $main_start; what is wrong
-# with the answer in $odd.
+# find_main: sets $main to the PID of the running node (or empty) and $main_start to its start time. If the output of
+# $pid_command is invalid, $odd describes the problem.
 find_main() {
   main= odd=
   said=$(eval "as_root $pid_command" 2>/dev/null </dev/null)
@@ -37,7 +37,7 @@ can_start() {
 }
 can_stop() { can_start; }
 
-# Its output is not kept: the node may go on writing there for months.
+# The command's output is discarded, because the node could keep writing to it for months.
 start_process() {
   rm -f "$state/started"
   setsid -f sh -c "$sudo$start_command; echo \$? >'$state/started'" </dev/null >/dev/null 2>&1 7>&- 9>&-
@@ -71,7 +71,8 @@ how_to_end() {
   fi
 }
 
-# It is down once `stop` has ended and `pid` names nothing that runs. `stop` may have come before what brings it back.
+# The node is down once `stop` has finished and `pid` finds no running process. If the node was restarted after
+# `stop`, it is stopped again.
 held_down() {
   [ -f "$state/stopped" ] || return 1
   find_main

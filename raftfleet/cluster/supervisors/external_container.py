@@ -1,7 +1,7 @@
-"""Runs a node in a container that others made, with ``raft_container: NAME`` in the inventory.
+"""Controls a node in an externally managed container: ``raft_container: NAME``.
 
-Neither podman nor docker restarts a container that was stopped through them, whatever its restart
-policy says; so `podman kill` holds it down, and nothing has to be taken back.
+Neither Podman nor Docker restarts a container that was stopped through its CLI, regardless of the
+restart policy. `podman kill` therefore keeps the node down, and no setting has to be restored.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 __all__ = ["UNIT_OF_CONTAINER", "ExternalContainer", "program_inside"]
 
 _ENGINE: Final = "raft_container_engine"
-"""The inventory variable that says which program has the container; it is found out."""
+"""The inventory variable for the container engine. It is detected if it is not set."""
 
 UNIT_OF_CONTAINER: Final = Path(__file__).with_name("container_unit.sh").read_text(encoding="utf-8")
 """The shell function that finds the systemd unit which runs a container."""
@@ -57,7 +57,7 @@ def program_inside(
 
 
 class ExternalContainer(ExternalSupervisor):
-    """A node's container, as podman or docker on its host has it."""
+    """A supervisor for a node in a Podman or Docker container."""
 
     variable = "raft_container"
     functions = UNIT_OF_CONTAINER + Path(__file__).with_suffix(".sh").read_text(encoding="utf-8")
@@ -89,7 +89,7 @@ class ExternalContainer(ExternalSupervisor):
         self.variables = {**self.variables, **commands, **own}
 
     def output_lines(self, printed: str) -> Iterator[OutputLine]:
-        """Read the lines of both streams, which come one after the other, in the order of their times."""
+        """Parse timestamped log lines, merging stdout and stderr in time order."""
         found = []
         for line in printed.splitlines():
             stamp, _, text = line.partition(" ")

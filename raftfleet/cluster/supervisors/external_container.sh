@@ -1,6 +1,8 @@
-# A container that others made: $container. With ansible_become it is root's, else the login user's.
+# Controls the externally managed container $container. It belongs to root with ansible_become, otherwise to the login
+# user.
 
-# container_says: what podman or docker says about it; which of them has it is in $engine. Fails if neither does.
+# container_says: inspects the container, and sets $engine and the container's state variables. Fails if neither
+# Podman nor Docker has the container.
 container_says() {
   said=
   for one in ${engine:-podman docker}; do
@@ -36,15 +38,15 @@ made_by {{index .Config.Labels "PODMAN_SYSTEMD_UNIT"}}
 folder {{.Config.WorkingDir}}
 stop_signal {{.Config.StopSignal}}'
 
-# on_boot_clock TIME: a time of the wall clock in hundredths of a second on the boot clock, 2 too many at most.
-# podman puts the name of the time zone behind it, which date would not understand.
+# on_boot_clock TIME: converts a wall-clock time to hundredths of a second on the boot clock, at most 2 too high.
+# Podman appends the name of the time zone, which date cannot parse.
 on_boot_clock() {
   past=$(date -d "${1% *}" +%s%N 2>/dev/null) || return 1
   now
   echo $((now + 2 - ($(date +%s%N) - past) / 10000000))
 }
 
-# on_host PATH: where the host has a folder that the container sees as PATH; nothing if it is in no volume.
+# on_host PATH: prints the host path of a directory in the container, or nothing if it is not in a volume.
 on_host() {
   mounts='{{range .Mounts}}{{.Destination}} {{.Source}}{{println}}{{end}}'
   container_says && as_root "$engine" container inspect --format "$mounts" "$container" | while read -r inside outside; do
@@ -57,7 +59,7 @@ seconds() { printf '%d.%02d' $(($1 / 100)) $(($1 % 100)); }
 update_record() { record_container; }
 record_container() {
   latest
-  ! lives "$state/life-$number" || return 0 # asking podman takes longer
+  ! lives "$state/life-$number" || return 0 # faster than querying the engine
   life_pid=
   container_says || return 0
   if [ "$main" != 0 ] && its_start=$(start_time "$main"); then
@@ -69,7 +71,7 @@ record_container() {
   known=
   { read -r known <"$state/began"; } 2>/dev/null
   if [ "$known" != "$began" ]; then
-    # It ended before anybody looked.
+    # The container exited before its start was recorded.
     [ -n "$expected" ] || return 0
     record_life 0 "$(on_boot_clock "$began" || echo 0)"
     echo "$began" | put began
@@ -140,8 +142,8 @@ explain() {
   echo "hint $engine logs $container"
 }
 
-# how_to_end SIGNAL: sets $send, a shell line that ends the container, and $waits if that line waits for its end.
-# `podman kill` with another signal would not do: podman 4.3 then follows the restart policy.
+# how_to_end SIGNAL: sets $send to the command that ends the container, and $waits if it blocks until the exit.
+# `podman kill` with another signal is not suitable, because Podman 4.3 then applies the restart policy.
 how_to_end() {
   send=$kill_command
   [ "$1" = 9 ] || { send=$stop_command waits=yes; echo "sends ${stop_signal:-TERM}"; }
@@ -168,14 +170,14 @@ read_file() {
   as_root "$engine" cp "$container:$file" - | tar -xO
 }
 
-# planned_setup: everything known of the container, for what /proc does not show us.
+# planned_setup: prints the container's configuration, for the settings that cannot be read from /proc.
 planned_setup() { container_setup; }
 container_setup() {
   echo "engine $engine"
   echo "container $(as_root "$engine" container inspect "$container" | encoded)"
 }
 
-# print_output @TIME: what the node has printed since then, as `ForeignContainer.output_lines` reads it.
+# print_output @TIME: prints the node's output since then, in the format of `ExternalContainer.output_lines`.
 print_output() {
   container_says && as_root "$engine" logs --timestamps --since "${1#@}" "$container" 2>&1 | grep '^[0-9]*-'
 }

@@ -1,8 +1,9 @@
-"""Runs a node as a static pod of the kubelet, with ``raft_static_pod: MANIFEST`` in the inventory.
+"""Controls a node that runs as a Kubernetes static pod: ``raft_static_pod: MANIFEST``.
 
-The kubelet starts again whatever ends, for as long as the pod's manifest lies in its folder. So a node
-that is to stay down has its manifest taken aside, by a rename: it comes back as it was. That needs
-root, and so do the certificates of such nodes.
+The kubelet restarts a pod as long as its manifest is in the manifest directory. To keep a node
+down,
+the manifest is moved aside and later moved back unchanged. This requires root, as does reading the
+certificates of such nodes.
 """
 
 from __future__ import annotations
@@ -28,16 +29,16 @@ _HERE: Final = Path(__file__)
 _PATH: Final = re.compile(r"(/[\w@+:-][\w@+:.-]*){3,}", re.ASCII)
 _AS_ROOT: Final = r"/bin/sh -c \*"
 IN_MANIFEST: Final = _HERE.with_name("in_manifest.sh").read_text(encoding="utf-8")
-"""The shell function that tells whether a process is the one of a manifest."""
+"""The shell function that tests whether a process belongs to a manifest."""
 
 
 class ExternalPod(ExternalSupervisor):
-    """The static pod of a node, by the path of its manifest."""
+    """A supervisor for a static pod, identified by the path of its manifest."""
 
     variable = "raft_static_pod"
     only_root = True
     no_output = "log in as root, or let sudo allow everything"
-    starts_within = 60.0  # after crashes the kubelet waits before it starts a container again
+    starts_within = 60.0  # the kubelet backs off after crashes
     functions = IN_MANIFEST + _HERE.with_suffix(".sh").read_text(encoding="utf-8")
 
     def __init__(self, system: System, node: Node, cluster: str, root: str = "") -> None:
@@ -62,11 +63,11 @@ class ExternalPod(ExternalSupervisor):
         }
 
     def planned(self, use: str) -> str:
-        """Return which pod it is: root's shell does several things for each."""
+        """Return the action and the pod for `--plan`. The real command is a multi-step root script."""
         return f"{use} {self}"
 
     def output_lines(self, printed: str) -> Iterator[OutputLine]:
-        """Read the lines of a container's log: time, stream, F or P for a part of a line, and text."""
+        """Parse CRI log lines: timestamp, stream, tag (F for full, P for partial) and text."""
         found, begun = {}, ""
         for line in printed.splitlines():
             stamp, _, rest = line.partition(" ")

@@ -1,20 +1,20 @@
-# A static pod: the kubelet runs what $manifest describes for as long as that is in its folder. $aside is its place while the node
-# is down, $move_manifest what takes it there and back, $programs are the names that the node's process may have.
-exit_wait=0 # only the container runtime knows how the process ended
+# Controls a static pod, which the kubelet runs as long as $manifest exists. While the node is down, the script
+# $move_manifest keeps the manifest at $aside. $programs matches the possible names of the node's process.
+exit_wait=0 # only the container runtime has the exit status
 
-# by_root SCRIPT WORDS...: the script has the words as $0, $1 and so on.
+# by_root SCRIPT ARGUMENTS...: runs a script as root, with the arguments as $0, $1 and so on.
 by_root() { as_root /bin/sh -c "$@"; }
 
 manifest_text() { by_root 'cat -- "$0" 2>/dev/null || cat -- "$1"' "$manifest" "$aside" 2>/dev/null; }
 
-# kubelet: its pid in $kubelet, and its unit in $kubelet_unit, empty where no unit runs it.
+# find_kubelet: sets $kubelet to the kubelet's PID, and $kubelet_unit to its systemd unit (or empty).
 find_kubelet() {
   kubelet=$(grep -lx kubelet /proc/[0-9]*/comm 2>/dev/null | head -n 1)
   kubelet=${kubelet#/proc/} kubelet=${kubelet%/comm}
   kubelet_unit=$(sed -n 's|.*/\([^/]*\.service\)$|\1|p' "/proc/${kubelet:-none}/cgroup" 2>/dev/null | head -n 1)
 }
 
-# find_main: the pid of the node's process in $main, nothing while it does not run, and its start in $main_start.
+# find_main: sets $main to the PID of the running node (or empty) and $main_start to its start time.
 find_main() {
   main= text=
   for one in $(grep -lxE "$programs" /proc/[0-9]*/comm 2>/dev/null); do
@@ -34,7 +34,8 @@ update_record() {
   pod_of "$main" | put pod
 }
 
-# pod_of PID: the id of its pod and the name of its container, from the path of a file that every container has from the kubelet.
+# pod_of PID: prints the pod's UID and the container's name, taken from a file that the kubelet mounts in every
+# container.
 pod_of() {
   by_root 'cat "/proc/$0/mountinfo"' "$1" 2>/dev/null |
     sed -n 's|.*/pods/\([^/ ]*\)/containers/\([^/ ]*\)/.*|\1 \2|p' | head -n 1
@@ -82,7 +83,7 @@ explain() {
   fi
 }
 
-# The kubelet and all that it runs from manifests: the names of such pods have no dashes.
+# Kills the kubelet and all static pods. Unlike those of other pods, their UIDs contain no dashes.
 kill_all='
 pods=$(grep -l "/pods/[0-9a-f]\{32\}/containers/" /proc/[0-9]*/mountinfo 2>/dev/null | cut -d / -f 3)
 kill -KILL "$0" $pods
@@ -104,7 +105,7 @@ how_to_end() {
   fi
 }
 
-# held_down: the kubelet may have begun to start it again just before. It removes the log soon, so that is kept here.
+# held_down: the kubelet may have just begun a restart. It soon deletes the pod's log, so a copy is saved here.
 held_down() {
   ! find_main || return 1
   keep_output
@@ -118,7 +119,7 @@ print_supervision() { echo "manifest $(manifest_text | base64 | tr -d '\n')"; }
 
 planned_setup() {
   echo "manifest $(manifest_text | encoded)"
-  # With what kubectl talks to the API server on this host, and the address that it is told to use.
+  # Find the kubeconfig for the API server on this host, and the endpoint that it specifies.
   for config in /etc/kubernetes/admin.conf /etc/rancher/rke2/rke2.yaml; do
     server=$(by_root 'sed -n "s/^ *server: *//p" "$0"' "$config" 2>/dev/null | head -n 1)
     [ -z "$server" ] || { printf '%s\n' "kubernetes_config $config" "kubernetes_server $server"; break; }
@@ -128,7 +129,7 @@ planned_setup() {
   [ -z "$port" ] || echo "kubernetes_port $port"
 }
 
-# printed: what its containers have printed, as far as it is kept.
+# printed: prints the saved and the current logs of the node's container.
 printed() {
   cat "$state/printed" 2>/dev/null
   { read -r pod container <"$state/pod"; } 2>/dev/null || return 0
@@ -139,7 +140,7 @@ keep_output() { printed | tail -c 8388608 | put printed; }
 
 can_read_output() { ! find_main || by_root 'cat /var/log/pods/*_"$0"/"$1"/*.log | grep -q .' $(pod_of "$main") 2>/dev/null; }
 
-# print_output @TIME: what it has printed since then, as `ForeignPod.output_lines` reads it; lines may come twice.
+# print_output @TIME: prints the output since then, in the format of `ExternalPod.output_lines`. Lines can repeat.
 print_output() {
   printed | awk -v since="$(date -d "$1" +%Y-%m-%dT%H:%M:%S)" '$1 >= since'
 }

@@ -1,12 +1,11 @@
-"""Runs a node as a unit of systemd that others wrote, with ``raft_service: NAME`` in the inventory.
+"""Controls a node in an externally managed systemd unit: ``raft_service: NAME``.
 
-No file of the unit is changed, nor is systemd told to read its files again. A unit that systemd
-stopped because somebody asked for it is not restarted, whatever its ``Restart=`` says; so
-`systemctl stop` holds it down, and nothing has to be taken back. After a crash we ask for that stop
-while systemd still waits to restart the unit (``RestartSec=``).
+The unit's files are never changed, and systemd is never reloaded. systemd does not restart a unit
+after an explicit stop, regardless of ``Restart=``. `systemctl stop` therefore keeps the node down,
+and no setting has to be restored. After a kill, the stop is requested during ``RestartSec=``.
 
-A node may have processes that live on without each other. A crash and a pause are those of all of them,
-or with ``raft_process: PROGRAM`` in the inventory of the one that the unit starts.
+A node can consist of several independent processes. Kills and pauses affect all of them, unless
+``raft_process: PROGRAM`` restricts them to the unit's main process.
 """
 
 from __future__ import annotations
@@ -29,13 +28,13 @@ if TYPE_CHECKING:
 __all__ = ["ExternalUnit"]
 
 PROCESS: Final = "raft_process"
-"""The inventory variable that names the one process of a node that drills strike."""
+"""The inventory variable that restricts kills and pauses to one process of a node."""
 _LEVELS: Final = ("ERROR", "ERROR", "ERROR", "ERROR", "WARN", "INFO", "INFO", "DEBUG")
-"""journald's priorities, from 0."""
+"""Log levels, indexed by journald priority."""
 
 
 class ExternalUnit(ExternalSupervisor):
-    """A node's unit, as its host has it."""
+    """A supervisor for a node in an externally managed systemd unit."""
 
     variable = "raft_service"
     only_root = True
@@ -71,7 +70,7 @@ class ExternalUnit(ExternalSupervisor):
         }
 
     def output_lines(self, printed: str) -> Iterator[OutputLine]:
-        """Read journald's lines; a message that is no text is a list of bytes."""
+        """Parse journald's JSON output, in which a binary message is a list of bytes."""
         for line in printed.splitlines():
             with suppress(ValueError, KeyError, TypeError):
                 entry = json.loads(line)
@@ -86,7 +85,10 @@ class ExternalUnit(ExternalSupervisor):
 
 
 def _struck_alone(system: System, node: Node) -> bool:
-    """Whether only the unit's own process is to crash or pause; raise `UsageError` for any other."""
+    """Return whether faults target only the unit's main process, according to `raft_process`.
+
+    Raises `UsageError` if the variable names any other process.
+    """
     wanted = node.variables.get(PROCESS)
     if not wanted:
         return False

@@ -1,4 +1,4 @@
-# A unit of systemd that others wrote: $unit.
+# Controls the externally managed systemd unit $unit.
 unit_says() {
   main=0 began=0 main_ended=0 code=0 status=0 active= job= last=0
   while IFS='=' read -r key said; do
@@ -25,12 +25,12 @@ update_record() {
   fi
   latest
   [ "$last" != 0 ] && [ "$code" != 0 ] && [ ! -f "$state/exit-$number" ] || return 0
-  # It may have ended before anybody looked: then it has no record yet.
+  # A process that exited before its start was recorded has no record yet.
   if ! grep -qx "pid $last" "$state/life-$number" 2>/dev/null; then
     [ -z "$expected" ] && return
     record_life "$last" "$((began / 10000))"
   fi
-  # CLD_EXITED is 1, CLD_KILLED 2, CLD_DUMPED 3; a shell says 128 and the signal's number.
+  # CLD_EXITED is 1, CLD_KILLED 2 and CLD_DUMPED 3. Like a shell, record a signal as 128 plus its number.
   [ "$code" = 1 ] || status=$((128 + status))
   read -r uptime _ </proc/uptime
   {
@@ -54,7 +54,7 @@ known_names() {
 start_process() {
   expected=yes
   avoid_start_limit
-  if [ -n "$begins" ]; then # that command returns when the node is up
+  if [ -n "$begins" ]; then # the bootstrap command blocks until the node is up
     rm -f "$state/started"
     setsid -f sh -c "$sudo$begin_command 2>'$state/start.err'; : >'$state/started'" </dev/null >/dev/null 2>&1 7>&- 9>&-
     return 0
@@ -75,8 +75,8 @@ explain() {
   echo "hint systemctl status $unit"
 }
 
-# how_to_end SIGNAL: sets $send, a shell line that ends the process, and $hold, one that keeps systemd from restarting
-# the unit. A unit is stopped as it says itself, whichever signal that is.
+# how_to_end SIGNAL: sets $send to the command that ends the process, and $hold to the command that keeps systemd from
+# restarting the unit. A graceful stop always uses the unit's own KillSignal=.
 how_to_end() { stop_unit "$1"; }
 stop_unit() {
   stop="$sudo$stop_command 2>'$state/stop.err'"
@@ -96,7 +96,7 @@ held_down() {
   case $active in inactive | failed) [ "$main" = 0 ] && [ -z "$job" ] ;; *) false ;; esac
 }
 
-# planned_setup: what its next start will use, for a unit that is down or whose environment we must not read.
+# planned_setup: prints the unit's configured command and environment, in case they cannot be read from /proc.
 planned_setup() {
   echo "planned.command $(systemctl show --property=ExecStart --value -- "$unit" | encoded)"
   environment=$(systemctl show --property=Environment --value -- "$unit")
@@ -113,13 +113,13 @@ END
 
 can_read_output() { journalctl --unit="$unit" --lines=0 --quiet >/dev/null 2>&1; }
 
-# print_output @TIME: what the unit has printed since then, as `ForeignUnit.output_lines` reads it; with --unit there
-# would also be what systemd says about it.
+# print_output @TIME: prints the unit's output since then, in the format of `ExternalUnit.output_lines`. The option
+# --unit would also include systemd's own messages.
 print_output() {
   journalctl _SYSTEMD_UNIT="$unit" --since="$1" --output=json --output-fields=MESSAGE,PRIORITY,PACKAGE --quiet --no-pager 2>/dev/null
 }
 
-# asked_at: when systemd began to stop the unit; our command returns a while later.
+# asked_at: prints when systemd began to stop the unit, which is earlier than the return of systemctl.
 asked_at() {
   unit_stamp asked "$(systemctl show --property=ActiveExitTimestampMonotonic --value -- "$unit")" | grep '^asked'
 }

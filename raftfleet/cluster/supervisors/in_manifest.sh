@@ -1,4 +1,4 @@
-# in_manifest PID TEXT: whether a process has the command line of the pod that a manifest describes: each of its options is there.
+# in_manifest PID TEXT: tests whether every command-line argument of the process occurs in the manifest's text.
 in_manifest() {
   tr '\0' '\n' <"/proc/$1/cmdline" 2>/dev/null | {
     read -r _ && while IFS= read -r word; do

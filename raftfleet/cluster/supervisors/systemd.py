@@ -1,14 +1,13 @@
-"""Runs a node as a systemd unit, with ``raft_service_manager: systemd`` in the inventory.
+"""Runs a node that raftfleet deployed as a systemd unit: ``raft_service_manager: systemd``.
 
-The unit runs the node's command. Its hooks write the same records as our waiter: the process of
-each start, whoever started it, and how it ended. The time of the exit comes from systemd
-(``ExecMainExitTimestampMonotonic``, in microseconds), so it is known even when raftfleet does not
-run.
+The unit's hooks write the same records as raftfleet's waiter for every start and exit, whatever
+caused them. The exit time comes from systemd (``ExecMainExitTimestampMonotonic``, in microseconds),
+so it is recorded even while raftfleet is not running.
 
-While a node is stopped by a drill, a record on the host makes the unit reject systemd's own
-restarts (``Restart=`` in a drop-in), but not a start by hand. The unit is not enabled: after a boot
-nodes stay down until somebody starts them or enables the unit. The records begin again after a
-boot.
+While a drill keeps a node stopped, a record on the host makes the unit reject automatic restarts
+(``Restart=`` in a drop-in), but not a manual start. The unit is not enabled, so nodes stay down
+after
+a reboot unless an operator enables it. The records start afresh after a reboot.
 """
 
 from __future__ import annotations
@@ -89,7 +88,10 @@ class SystemdUnit:
 
     @staticmethod
     def keeper() -> str:
-        """Return the script that writes the records; it is stored next to the environment."""
+        """Return the hook script that writes the process records.
+
+        It is deployed with the node, so any change to its text, even a comment, counts as a change.
+        """
         here = Path(__file__)
         parts = (here.with_name(f"{name}.sh") for name in ("unit_stamp", "unit_hooks"))
         return "\n".join(part.read_text(encoding="utf-8") for part in parts)
@@ -102,7 +104,7 @@ class SystemdUnit:
         )
 
     def _hook(self, act: str, *more: str) -> str:
-        """Return a call of the script that writes the records; the node also runs without it."""
+        """Return the unit's command for a hook. The node still starts if the script is missing."""
         script = quote(str(self.keeper_path))
         words = " ".join(map(quote, (act, self._state, self.name, *more)))
         line = f"test ! -f {script} || exec sh {script} {words}"
@@ -110,11 +112,11 @@ class SystemdUnit:
 
 
 def _escaped(text: str) -> str:
-    """Return text for a setting in which systemd would replace specifiers."""
+    """Escape percent signs, which systemd would treat as specifiers."""
     return text.replace("%", "%%")
 
 
 def _quoted(text: str, *, dollars: bool = False) -> str:
-    """Return one word for systemd; in a command line a dollar sign would name a variable."""
+    """Quote text as one word for systemd. With ``dollars``, also prevent variable expansion."""
     text = _escaped(text.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n"))
     return '"' + (text.replace("$", "$$") if dollars else text) + '"'

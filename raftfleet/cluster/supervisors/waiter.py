@@ -1,4 +1,4 @@
-"""raftfleet's own waiter: a shell on the host that starts the node and waits for its end."""
+"""The default supervisor: a shell on the host that starts the node and records its exit."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ __all__ = ["Waiter"]
 
 
 class Waiter:
-    """Runs a node where no service manager does; see `on_host/waiter.sh`."""
+    """Runs a node without a service manager (see `on_host/waiter.sh`)."""
 
     functions = Path(__file__).with_suffix(".sh").read_text(encoding="utf-8")
     keeps_records = True
