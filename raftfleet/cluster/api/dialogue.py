@@ -47,8 +47,8 @@ _HOST_TIMEOUT_SHARE: Final = 0.8
 _REPORT_MARGIN: Final = 0.05  # seconds for the host to report its own timeout
 _NO_PYTHON_STATUS: Final = 96
 _PYTHON: Final = f"""
-for one in /usr/bin/python3 python3; do
-  command -v "$one" >/dev/null 2>&1 && exec "$one" -I -S -c 'import sys
+for python in /usr/bin/python3 python3; do
+  command -v "$python" >/dev/null 2>&1 && exec "$python" -I -S -c 'import sys
 sys.version_info < (3, 6) and sys.exit({_NO_PYTHON_STATUS})
 source = sys.stdin.buffer.read(int(sys.stdin.buffer.readline()))
 exec(compile(source, "ask_node.py", "exec"))' raftfleet

@@ -39,7 +39,7 @@ BOOT_CLOCK = 7  # Python 3.6 has no name for it
 SILENCE = 6
 SIGN_OF_LIFE = 0.1
 CTRL_C = 0.2  # seconds for a program to exit after SIGINT
-COMPLAINT = 0.3  # seconds to wait for a response after output on stderr
+STDERR_GRACE = 0.3  # seconds to wait for a response after output on stderr
 LATE = "no answer in time"
 MARK = "@raftfleet-mark@"
 
@@ -65,22 +65,22 @@ class SilentError(Exception):
     """The query may have reached the node, but there was no complete response."""
 
 
-# --- ways to ask: each takes one question at a time ------------------------------------------------
+# --- connection types: each handles one query at a time --------------------------------------------
 
 
 class Wire:
     """A TCP connection with a receive buffer."""
 
     def __init__(self, question: Any, until: float) -> None:
-        self.said = b""
+        self.buffer = b""
         self.socket = connected([question["at"], *question.get("or_at", ())], until)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if question["tls"]:
             greeting = question.get("greeting")
-            while greeting and not ends_with(greeting, self.said.decode("utf-8", "replace")):
-                if not self.hear(until):
+            while greeting and not ends_with(greeting, self.buffer.decode("utf-8", "replace")):
+                if not self.receive(until):
                     raise UnsentError("the connection was closed before TLS began")
-            self.said = b""
+            self.buffer = b""
             self.socket = under_tls(self.socket, **question["tls"])
 
     def send(self, text: str, until: float) -> None:
@@ -88,32 +88,32 @@ class Wire:
         self.socket.settimeout(left(until))
         self.socket.sendall(text.encode())
 
-    def hear(self, until: float) -> bool:
+    def receive(self, until: float) -> bool:
         """Receive more data into the buffer. Return False if the node closed the connection."""
         self.socket.settimeout(left(until))
         piece = self.socket.recv(65536)
-        self.said += piece
+        self.buffer += piece
         return bool(piece)
 
     def take(self, size: int, until: float) -> bytes:
         """Read exactly ``size`` bytes."""
-        while len(self.said) < size:
-            if not self.hear(until):
+        while len(self.buffer) < size:
+            if not self.receive(until):
                 raise SilentError("the connection was closed before the end of the answer")
-        taken, self.said = self.said[:size], self.said[size:]
+        taken, self.buffer = self.buffer[:size], self.buffer[size:]
         return taken
 
     def line(self, until: float) -> str:
         """Read a line and return it without its line ending."""
-        while b"\n" not in self.said:
-            if not self.hear(until):
+        while b"\n" not in self.buffer:
+            if not self.receive(until):
                 raise SilentError("the connection was closed without an answer")
-        line, _, self.said = self.said.partition(b"\n")
+        line, _, self.buffer = self.buffer.partition(b"\n")
         return line.decode("latin-1").rstrip("\r")
 
     def stale(self) -> bool:
         """Return whether the node has closed the connection or sent unsolicited data."""
-        return bool(self.said or select.select([self.socket], [], [], 0)[0])
+        return bool(self.buffer or select.select([self.socket], [], [], 0)[0])
 
 
 def connected(places: Any, until: float) -> socket.socket:
@@ -154,7 +154,7 @@ def under_tls(
             config = file.read()
         ca = from_kubeconfig(config, "certificate-authority")
         certificate = "\n".join(
-            from_kubeconfig(config, f"client-{one}") for one in ("certificate", "key")
+            from_kubeconfig(config, f"client-{part}") for part in ("certificate", "key")
         )
         files = None
     context = ssl.create_default_context(cafile=files["ca"] if files else None, cadata=ca or None)
@@ -173,12 +173,12 @@ def under_tls(
 
 def from_kubeconfig(config: str, name: str) -> str:
     """Return a PEM text from a kubeconfig, whether it is inline or in a referenced file."""
-    found = re.search(f'{name}(-data)?: *"?([^\\s"]+)', config)
-    if not found:
+    match = re.search(f'{name}(-data)?: *"?([^\\s"]+)', config)
+    if not match:
         raise UnsentError(f"the kubeconfig has no {name}")
-    if found.group(1):
-        return base64.b64decode(found.group(2)).decode()
-    with open(found.group(2)) as file:  # noqa: PTH123
+    if match.group(1):
+        return base64.b64decode(match.group(2)).decode()
+    with open(match.group(2)) as file:  # noqa: PTH123
         return file.read()
 
 
@@ -218,9 +218,9 @@ class Http:
             body = wire.take(int(headers["content-length"]), until)
         else:
             self.reusable = False
-            while wire.hear(until):
+            while wire.receive(until):
                 pass
-            body = wire.said
+            body = wire.buffer
         return body.decode("utf-8", "replace"), status
 
 
@@ -262,15 +262,15 @@ class Tcp:
         end = question["until"]
         while True:
             try:
-                goes_on = wire.hear(until)
+                goes_on = wire.receive(until)
             except OSError as error:
-                if not (wire.said and reason(error) == LATE):
+                if not (wire.buffer and reason(error) == LATE):
                     raise
-                text = wire.said.decode("utf-8", "replace")
+                text = wire.buffer.decode("utf-8", "replace")
                 raise SilentError(f"{LATE}, only {text[-200:]!r}") from None
-            text = wire.said.decode("utf-8", "replace")
+            text = wire.buffer.decode("utf-8", "replace")
             if ends_with(end, text) if end else not goes_on:
-                wire.said = b""
+                wire.buffer = b""
                 return text, 0
             if not goes_on:
                 raise SilentError(f"the connection was closed after {text[-200:]!r}")
@@ -315,25 +315,25 @@ class Program:
         token = "raftfleet-" + os.urandom(6).hex()
         lines = ([text.rstrip("\n")] if text else []) + [mark.replace(MARK, token)]
         self.send(("\n".join(lines) + "\n").encode(), until)
-        said = {self.out: b"", self.err: b""}
-        open_outputs = [*said]
+        outputs = {self.out: b"", self.err: b""}
+        open_outputs = [*outputs]
         give_up = until
         while now() < give_up:
             for output in select.select(open_outputs, [], [], max(0.0, give_up - now()))[0]:
                 piece = os.read(output, 65536)
-                said[output] += piece
+                outputs[output] += piece
                 if not piece and output == self.err:  # stderr closes early with 2>&1
                     open_outputs.remove(output)
                 elif not piece:
-                    last = [text + unread(one)[0] for one, text in said.items()]
+                    last = [text + unread(descriptor)[0] for descriptor, text in outputs.items()]
                     raise SilentError(printed(*last) or "the program ended")
                 elif output == self.err:
-                    give_up = min(until, now() + COMPLAINT)
-            at = said[self.out].find(token.encode())
-            if at >= 0 and said[self.out].find(b"\n", at) >= 0:
-                answer = said[self.out][: said[self.out].rfind(b"\n", 0, at) + 1]
-                return printed(answer, said[self.err] + unread(self.err)[0])
-        text = printed(*said.values())
+                    give_up = min(until, now() + STDERR_GRACE)
+            at = outputs[self.out].find(token.encode())
+            if at >= 0 and outputs[self.out].find(b"\n", at) >= 0:
+                answer = outputs[self.out][: outputs[self.out].rfind(b"\n", 0, at) + 1]
+                return printed(answer, outputs[self.err] + unread(self.err)[0])
+        text = printed(*outputs.values())
         if give_up < until:
             raise SilentError(text)
         raise SilentError(f"{LATE}, only {text[-200:]!r}" if text else LATE)
@@ -372,21 +372,21 @@ class Program:
 
 def unread(output: int) -> tuple[bytes, bool]:
     """Return the pending output of a pipe without blocking, and whether the pipe was closed."""
-    said = b""
+    data = b""
     while select.select([output], [], [], 0)[0]:
         piece = os.read(output, 65536)
         if not piece:
-            return said, True
-        said += piece
-    return said, False
+            return data, True
+        data += piece
+    return data, False
 
 
-def printed(*said: bytes) -> str:
+def printed(*chunks: bytes) -> str:
     """Join chunks of output and decode them."""
-    return b"".join(said).decode("utf-8", "replace")
+    return b"".join(chunks).decode("utf-8", "replace")
 
 
-WAYS: Any = {"http": Http, "tcp": Tcp, "program": Program}
+CONNECTION_TYPES: Any = {"http": Http, "tcp": Tcp, "program": Program}
 
 
 class Node:
@@ -402,26 +402,26 @@ class Node:
         with self.lock:
             idle, self.idle = self.idle, {}
             self.generation += 1
-        for ways in idle.values():
-            for way in ways:
-                way.close()
+        for connections in idle.values():
+            for connection in connections:
+                connection.close()
 
     def ask(self, question: Any, within: float) -> Any:
         """Run a query and return an ANSWER (see the module docstring)."""
         began = now()
         until = began + within
-        way, generation = None, self.generation
+        connection, generation = None, self.generation
         try:
-            way = self.take(question) or WAYS[question["way"]](question, until)
+            connection = self.take(question) or CONNECTION_TYPES[question["way"]](question, until)
             began = now()
-            text, status = way.ask(question, until)
+            text, status = connection.ask(question, until)
             ended = now()
-            self.keep(question, way, generation)
+            self.keep(question, connection, generation)
         except Exception as error:  # noqa: BLE001 - reported to the controller
             ended = now()
-            unsent = way is None
-            if way is not None:
-                way.close()
+            unsent = connection is None
+            if connection is not None:
+                connection.close()
             return {"began": began, "ended": ended, "error": reason(error), "unsent": unsent}
         return {"began": began, "ended": ended, "text": text, "status": status}
 
@@ -432,19 +432,19 @@ class Node:
                 idle = self.idle.get((question["way"], *question["at"]))
                 if not idle:
                     return None
-                way = idle.pop()
-            if not way.stale():
-                return way
-            way.close()
+                connection = idle.pop()
+            if not connection.stale():
+                return connection
+            connection.close()
 
-    def keep(self, question: Any, way: Any, generation: int) -> None:
+    def keep(self, question: Any, connection: Any, generation: int) -> None:
         """Return a connection to the pool, or close it if it is not reusable or predates `renew`."""
         with self.lock:
-            kept = way.reusable and generation == self.generation
+            kept = connection.reusable and generation == self.generation
             if kept:
-                self.idle.setdefault((question["way"], *question["at"]), []).append(way)
+                self.idle.setdefault((question["way"], *question["at"]), []).append(connection)
         if not kept:
-            way.close()
+            connection.close()
 
 
 def reason(error: Exception) -> str:
@@ -457,7 +457,7 @@ def reason(error: Exception) -> str:
     return " ".join(text.split()) or type(error).__name__
 
 
-# --- the controller ----------------------------------------------------------------------------------
+# --- protocol with the controller --------------------------------------------------------------------
 
 
 def main() -> None:
@@ -468,7 +468,7 @@ def main() -> None:
         signal.signal(number, end)
     signal.alarm(SILENCE)
     node = Node()
-    tell({"ready": sys.version.split()[0]})
+    send_message({"ready": sys.version.split()[0]})
     for line in sys.stdin.buffer:
         began = now()
         signal.alarm(SILENCE)
@@ -478,7 +478,7 @@ def main() -> None:
         if "renew" in order:
             node.renew()
         elif "ping" in order:
-            tell({"ping": order["ping"], "began": began, "ended": now()})
+            send_message({"ping": order["ping"], "began": began, "ended": now()})
         else:
             work = answer if "ask" in order else watch
             threading.Thread(target=work, args=(node, order), daemon=True).start()
@@ -490,44 +490,46 @@ def end(*_: object) -> None:
     os.killpg(0, signal.SIGKILL)
 
 
-telling = threading.Lock()
+output_lock = threading.Lock()
 
 
-def tell(message: Any) -> None:
+def send_message(message: Any) -> None:
     """Send a message to the controller as one line."""
     line = json.dumps(message).encode() + b"\n"
-    with telling:
+    with output_lock:
         while line:
             line = line[os.write(1, line) :]
 
 
 def answer(node: Node, order: Any) -> None:
     """Run a query once and send the response."""
-    tell({"ask": order["ask"], "answers": [node.ask(order["question"], order["within"])]})
+    send_message({"ask": order["ask"], "answers": [node.ask(order["question"], order["within"])]})
 
 
 def watch(node: Node, order: Any) -> None:
     """Repeat queries forever, and report when the responses change."""
-    told: Any = None
-    untold: Any = []
-    told_at = due = now()
+    reported: Any = None
+    unreported: Any = []
+    reported_at = due = now()
     while True:
         began = now()
         answers = [node.ask(question, order["within"]) for question in order["questions"]]
         took = now() - began
-        times = [{"began": one.pop("began"), "ended": one.pop("ended")} for one in answers]
-        if answers != told:
-            told = answers
-            shown = [dict(one, **at) for one, at in zip(answers, times)]  # noqa: B905 - Python 3.6
-            tell({"watch": order["watch"], "answers": shown, "before": untold})
-            told_at, untold = now(), []
-        elif now() - told_at >= SIGN_OF_LIFE:
-            tell({"watch": order["watch"], "again": times})
-            told_at, untold = now(), []
+        times = [
+            {"began": response.pop("began"), "ended": response.pop("ended")} for response in answers
+        ]
+        if answers != reported:
+            reported = answers
+            shown = [dict(response, **at) for response, at in zip(answers, times)]  # noqa: B905 - Python 3.6
+            send_message({"watch": order["watch"], "answers": shown, "before": unreported})
+            reported_at, unreported = now(), []
+        elif now() - reported_at >= SIGN_OF_LIFE:
+            send_message({"watch": order["watch"], "again": times})
+            reported_at, unreported = now(), []
         else:
-            untold = times
+            unreported = times
         # Poll less often if the node is slow, or if its client program keeps failing to start.
-        failed = any(one.get("unsent") for one in answers)
+        failed = any(response.get("unsent") for response in answers)
         pause = min(1.0, 10 * took) if failed else min(0.25, 2 * took)
         due = max(due + order["every"], began + pause, now())
         time.sleep(max(0.0, due - now()))

@@ -22,7 +22,7 @@ import sys
 import time
 
 SLACK = 0.001  # seconds for the wake-up after the exit and for reading the clock
-BLIND = 0.01  # assumed scheduling delay if the kernel does not report it
+UNKNOWN_DELAY = 0.01  # assumed scheduling delay if the kernel does not report it
 
 
 def now() -> float:
@@ -55,7 +55,7 @@ def ignored(pid: int) -> str:
         return next((line.split()[1] for line in file if line.startswith("SigIgn:")), "")
 
 
-def say(key: str, *values: object) -> None:
+def report(key: str, *values: object) -> None:
     """Print a line and flush it, because the connection may break."""
     shown = (f"{value:.6f}" if isinstance(value, float) else str(value) for value in values)
     sys.stdout.write(" ".join((key, *shown)) + "\n")
@@ -75,8 +75,11 @@ def first_end(handles: list[int], seconds: float) -> tuple[int, tuple[float, flo
     if not ready:
         return None
     end = now()
-    lag = queued() - before + SLACK if before >= 0 else BLIND
-    return next(one for one in handles if one in ready), (end - lag, end)
+    lag = queued() - before + SLACK if before >= 0 else UNKNOWN_DELAY
+    return next(handle_candidate for handle_candidate in handles if handle_candidate in ready), (
+        end - lag,
+        end,
+    )
 
 
 def by_descriptor(handle: int, grace: float) -> tuple[float, float] | None:
@@ -85,7 +88,7 @@ def by_descriptor(handle: int, grace: float) -> tuple[float, float] | None:
     return ended[1] if ended else None
 
 
-def by_looking(pid: int, start: str, grace: float) -> tuple[float, float] | None:
+def by_polling(pid: int, start: str, grace: float) -> tuple[float, float] | None:
     """Poll for the exit every millisecond, if the kernel or Python does not support pidfds."""
     until = now() + grace
     alive = now()
@@ -100,10 +103,10 @@ def by_looking(pid: int, start: str, grace: float) -> tuple[float, float] | None
 def report_end(gone: tuple[float, float] | None, before: float) -> None:
     """Print the exit time, which cannot be earlier than the signal."""
     if gone is None:
-        say("alive", "yes")
+        report("alive", "yes")
     else:
-        say("gone", max(gone[0], before), gone[1])
-    say("ended", now())
+        report("gone", max(gone[0], before), gone[1])
+    report("ended", now())
 
 
 def by_command(handle: int, line: str, grace: float, *, waits: bool) -> tuple[float, float] | None:
@@ -111,9 +114,9 @@ def by_command(handle: int, line: str, grace: float, *, waits: bool) -> tuple[fl
     before = now()
     child = os.spawnlp(os.P_NOWAIT, "sh", "sh", "-c", line)  # noqa: S606
     if waits:
-        say("asked", before, now())
+        report("asked", before, now())
     ended = first_end([handle, os.pidfd_open(child)], grace)
-    say("signalled", before, now())
+    report("signalled", before, now())
     if ended and ended[0] == handle:
         return ended[1]
     if ended and os.waitpid(child, 0)[1]:
@@ -125,23 +128,23 @@ def main(
     pid: int, start: str, number: int, grace: float, send: str = "", hold: str = "", waits: str = ""
 ) -> None:
     """Verify the process's identity, signal it, wait for its exit and print the times."""
-    say("began", now())
+    report("began", now())
     handle = None
     if hasattr(os, "pidfd_open") and hasattr(signal, "pidfd_send_signal"):
         try:
             handle = os.pidfd_open(pid)
         except ProcessLookupError:
-            say("absent", "yes")
+            report("absent", "yes")
             return
         except OSError:
             handle = None
     if send and handle is None:
         sys.exit(3)
     if not running(pid, start):  # after pidfd_open, so PID reuse is harmless
-        say("absent", "yes")
+        report("absent", "yes")
         return
-    say("method", "pidfd" if handle is not None else "looking")
-    say("sigign", ignored(pid))
+    report("method", "pidfd" if handle is not None else "looking")
+    report("sigign", ignored(pid))
     before = now()
     if send and handle is not None:
         line = f"{send} && {{ {hold or ':'}; }}"
@@ -153,11 +156,11 @@ def main(
         else:
             os.kill(pid, number)
     except ProcessLookupError:
-        say("absent", "yes")
+        report("absent", "yes")
         return
-    say("signalled", before, now())
+    report("signalled", before, now())
     left = grace - (now() - before)
-    gone = by_descriptor(handle, left) if handle is not None else by_looking(pid, start, left)
+    gone = by_descriptor(handle, left) if handle is not None else by_polling(pid, start, left)
     report_end(gone, before)
 
 

@@ -29,7 +29,7 @@ case $step in
     arm half-done-upgrade-1
     ;;
   restore)
-    [ -d before ] || { echo "refused nothing is kept of what it ran before" && exit 0; }
+    [ -d before ] || { echo "refused there is no backup of its previous files" && exit 0; }
     restore "$@"
     ;;
   abandon)

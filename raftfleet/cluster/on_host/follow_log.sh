@@ -28,6 +28,6 @@ for file in "$@"; do # from the current end, however late tail starts
 done
 echo following
 IFS=' '
-all_run() { for one in $tails; do [ -e "/proc/$one/exe" ] || return; done; }
+all_run() { for tail_pid in $tails; do [ -e "/proc/$tail_pid/exe" ] || return; done; }
 while sleep 1 && echo && all_run; do :; done # until the connection closes or a tail exits
 kill $tails

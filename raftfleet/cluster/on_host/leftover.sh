@@ -5,9 +5,9 @@ recorded_dependents | sed 's/^/dependent /'
 print_record undo "$state/undo"
 print_record removed "$home/config/removed"
 now
-for one in "$state"/armed/*; do
-  [ -f "$one" ] && [ "${one##*/}" != stop ] || continue
-  case $(sed -n 's/^# boot //p' "$one") in '' | "$boot") ;; *) continue ;; esac # a reboot has undone it
-  echo "fault ${one##*/}"
-  sed -n "s/^# by /armed.${one##*/}./p" "$one"
+for armed_file in "$state"/armed/*; do
+  [ -f "$armed_file" ] && [ "${armed_file##*/}" != stop ] || continue
+  case $(sed -n 's/^# boot //p' "$armed_file") in '' | "$boot") ;; *) continue ;; esac # a reboot has undone it
+  echo "fault ${armed_file##*/}"
+  sed -n "s/^# by /armed.${armed_file##*/}./p" "$armed_file"
 done

@@ -18,7 +18,7 @@ for line; do
   eval "set -- $line"
   echo "command.$number $*"
   echo "path.$number $(command -v "$1")"
-  [ -n "$asks" ] && said=$(sudo -n -l "$@" 2>/dev/null) && echo "allowed.$number $said"
+  [ -n "$asks" ] && permitted_as=$(sudo -n -l "$@" 2>/dev/null) && echo "allowed.$number $permitted_as"
   number=$((number + 1))
 done
 [ -z "$asks" ] || sudo -n -l 2>/dev/null | while read -r rule; do echo "rule $rule"; done

@@ -20,15 +20,15 @@ now() {
 recorded() {
   its_token= its_epoch=0 its_boot= its_holds=0 its_acts=0 its_ttl=0 its_run=
   [ -f "$lock/held" ] || return 0
-  while read -r key said; do
+  while read -r key field_value; do
     case $key in
-      token) its_token=$said ;;
-      epoch) its_epoch=$said ;;
-      boot) its_boot=$said ;;
-      holds) its_holds=$said ;;
-      acts) its_acts=$said ;;
-      ttl) its_ttl=$said ;;
-      run) its_run=$said ;;
+      token) its_token=$field_value ;;
+      epoch) its_epoch=$field_value ;;
+      boot) its_boot=$field_value ;;
+      holds) its_holds=$field_value ;;
+      acts) its_acts=$field_value ;;
+      ttl) its_ttl=$field_value ;;
+      run) its_run=$field_value ;;
     esac
   done <"$lock/held"
 }
@@ -83,7 +83,7 @@ count() {
 # print_record PREFIX FILE: prints a record, line by line.
 print_record() {
   [ -f "$2" ] || return 0
-  while read -r key said; do echo "$1.$key $said"; done <"$2"
+  while read -r key field_value; do echo "$1.$key $field_value"; done <"$2"
 }
 
 # lives RECORD: tests whether the recorded process is running, and sets $life_pid and $life_start. A record from
@@ -91,11 +91,11 @@ print_record() {
 lives() {
   life_pid=0 life_start= life_boot=
   [ -f "$1" ] || return 1
-  while read -r key said; do
+  while read -r key field_value; do
     case $key in
-      pid) life_pid=$said ;;
-      start) life_start=$said ;;
-      boot) life_boot=$said ;;
+      pid) life_pid=$field_value ;;
+      start) life_start=$field_value ;;
+      boot) life_boot=$field_value ;;
     esac
   done <"$1"
   read -r boot </proc/sys/kernel/random/boot_id
@@ -116,7 +116,7 @@ arm() {
   printf '%s\n' "# boot $boot" "$undo_script" >"$part" && mv -f "$part" "$state/armed/$1" || return 1
   printf '%s\n' "$deadman" >"$part" && mv -f "$part" "$state/deadman" || return 1
   if [ "$(id -u)" = 0 ] && [ -d /run/systemd/system ] && command -v systemd-run >/dev/null; then
-    systemd-run --quiet --collect --property=KillMode=process --description="raftfleet: undo what was done to $node if nobody else does" \
+    systemd-run --quiet --collect --property=KillMode=process --description="raftfleet: undo the faults on $node if the run dies" \
       ${unit:+--property=After="$unit"} sh "$state/deadman" && return
   fi
   setsid -f sh "$state/deadman" </dev/null >/dev/null 2>&1 7>&- 9>&-

@@ -4,9 +4,9 @@
 # node, or empty if it stays down).
 # include unit.sh
 by_python() {
-  for one in /usr/bin/python3 python3; do
-    command -v "$one" >/dev/null 2>&1 || continue
-    "$one" -S -E -c "$python" "$pid" "$start" "$signal" "$grace" "$send" "$hold" "$waits"
+  for python_binary in /usr/bin/python3 python3; do
+    command -v "$python_binary" >/dev/null 2>&1 || continue
+    "$python_binary" -S -E -c "$python" "$pid" "$start" "$signal" "$grace" "$send" "$hold" "$waits"
     case $? in 3) ;; 4) refused=yes; return ;; *) return ;; esac
   done
   return 1

@@ -83,7 +83,7 @@ SUPERVISORS: dict[str, type[Supervisor]] = {"none": Waiter, "systemd": SystemdUn
 """The supervisors by their value of `raft_service_manager`. "none" is raftfleet's own waiter."""
 
 FOREIGN: dict[str, type[ExternalSupervisor]] = {
-    one.variable: one for one in (ExternalUnit, ExternalContainer, ExternalPod, ExternalCommands)
+    kind.variable: kind for kind in (ExternalUnit, ExternalContainer, ExternalPod, ExternalCommands)
 }
 """The supervisors of externally managed nodes, by the inventory variable that selects them."""
 
@@ -107,7 +107,7 @@ def external_supervisor(
     if len(named) > 1:
         raise UsageError(
             f"{node.name}: {' and '.join(named)} are set, but only one of them can run the node",
-            hint="keep the one that its host starts it with",
+            hint="keep only the variable for the supervisor that starts the node",
         )
     return FOREIGN[named[0]](system, node, cluster, root) if named else None
 

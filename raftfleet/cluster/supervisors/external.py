@@ -23,7 +23,7 @@ _COMMON = "".join(
 )
 
 
-_BY_RIGHT = (
+_WITH_CAPABILITY = (
     "setpriv --reuid $(id -un) --regid $(id -gn) --init-groups "
     "--inh-caps +$right --ambient-caps +$right --"
 )
@@ -70,7 +70,7 @@ class ExternalSupervisor:
     foreign = True
     only_root = False
     root_commands: Mapping[str, str] = MappingProxyType({})
-    no_output = "docs/attach.md says which right is needed"
+    no_output = "docs/attach.md lists the required privileges"
     keeps_records = False
     keeps_output = True
     starts_within = 8.0
@@ -83,7 +83,7 @@ class ExternalSupervisor:
         self.functions = _COMMON + type(self).functions
         self.variables: Mapping[str, str] = {
             "by_sudo": "yes" if by_sudo(node.variables) else "",
-            "by_right": _BY_RIGHT,
+            "by_right": _WITH_CAPABILITY,
             "start_wait": str(round(self.starts_within * 100)),
         }
         self._system, self._node = system, node
@@ -91,18 +91,21 @@ class ExternalSupervisor:
     @cached_property
     def fault_commands(self) -> Mapping[str, str]:
         """The root commands that faults need, by purpose. Disk faults need a known data directory."""
-        rights = {"network": "net_admin", "load": "sys_nice", "trace": "sys_ptrace"}
+        capabilities = {"network": "net_admin", "load": "sys_nice", "trace": "sys_ptrace"}
         if self._system.processes[1:]:
-            rights["process"] = "kill"
-        found = {use: _BY_RIGHT.replace("$right", one) + r" \*" for use, one in rights.items()}
+            capabilities["process"] = "kill"
+        commands = {
+            use: _WITH_CAPABILITY.replace("$right", capability) + r" \*"
+            for use, capability in capabilities.items()
+        }
         if data := self._system.data_folder(self._node):
             file = f'"$(on_host {quote(data)})/raftfleet-full-disk"'
-            found |= {
+            commands |= {
                 "hold": f"tee -a {file}",
                 "fill": rf"fallocate {file} -l \*",  # sudo-rs accepts * only as the last word
                 "free": f"rm -f {file}",
             }
-        return found
+        return commands
 
     def planned(self, use: str) -> str:
         """Return the text that `--plan` shows for stopping, killing or starting the node."""

@@ -37,7 +37,7 @@ class ExternalCommands(ExternalSupervisor):
     """A supervisor that starts, stops and finds a node with commands from the inventory."""
 
     variable = "raft_commands"
-    no_output = "name the file that it is written to: raft_output_file"
+    no_output = "set raft_output_file to the file that receives the node's output"
     keeps_output = False
     functions = Path(__file__).with_suffix(".sh").read_text(encoding="utf-8")
 
@@ -74,18 +74,18 @@ def _read(node: str, variables: Mapping[str, object]) -> dict[str, str]:
     name = ExternalCommands.variable
     given = variables[name]
     if not isinstance(given, dict):
-        raise _wrong(f"{node}: {name} wants {_shape()}, not {given!r}", mark_of(given))
+        raise _wrong(f"{node}: {name} must be {_shape()}, not {given!r}", mark_of(given))
     for key in given:
         if key not in _KEYS:
             mark = given.key_mark(key) if isinstance(given, MarkedDict) else None
             close = nearest(str(key), _KEYS)
-            hint = f"did you mean {close}?" if close else f"it wants {_shape()}"
+            hint = f"did you mean {close}?" if close else f"expected {_shape()}"
             raise _wrong(f"{node}: {name} has no {key!r}", mark, hint)
     for key, what in _KEYS.items():
         if key not in given and key == _OPTIONAL:
             continue
         if not isinstance(given.get(key), str) or not given[key].strip():
-            raise _wrong(f"{node}: {name} lacks {key!r}", mark_of(given), f"{key} is {what}")
+            raise _wrong(f"{node}: {name} is missing {key!r}", mark_of(given), f"{key} is {what}")
     return {key: str(given[key]).strip() for key in _KEYS if key in given}
 
 

@@ -6,12 +6,12 @@ exit_wait=0 # the exit is never recorded
 # $pid_command is invalid, $odd describes the problem.
 find_main() {
   main= odd=
-  said=$(eval "as_root $pid_command" 2>/dev/null </dev/null)
+  pid_output=$(eval "as_root $pid_command" 2>/dev/null </dev/null)
   answer=$?
-  case $said in
+  case $pid_output in
     0 | '') ;;
-    *[!0-9]*) [ "$answer" != 0 ] || odd="printed $(echo "$said" | head -n 1)" ;;
-    *) main_start=$(start_time "$said") && main=$said ;;
+    *[!0-9]*) [ "$answer" != 0 ] || odd="printed $(echo "$pid_output" | head -n 1)" ;;
+    *) main_start=$(start_time "$pid_output") && main=$pid_output ;;
   esac
   [ "$answer" -lt 126 ] || odd="ended with status $answer"
 }

@@ -37,9 +37,9 @@ _INSIDE: Final = """\
 container=$1 user=$2 sudo=$3 engines=$4
 shift 4
 [ "$(id -u)" != 0 ] || sudo=
-for one in $engines; do
-  $sudo "$one" container inspect "$container" >/dev/null 2>&1 || continue
-  exec $sudo "$one" exec --interactive ${user:+--user "$user"} "$container" "$@"
+for engine in $engines; do
+  $sudo "$engine" container inspect "$container" >/dev/null 2>&1 || continue
+  exec $sudo "$engine" exec --interactive ${user:+--user "$user"} "$container" "$@"
 done
 echo "there is no running container $container" >&2
 exit 1
@@ -67,7 +67,7 @@ class ExternalContainer(ExternalSupervisor):
         self.name = str(node.variables[self.variable])
         if not _NAME.fullmatch(self.name):
             raise UsageError(
-                f"{node.name}: {self.variable} wants the name of a container, not {self.name!r}",
+                f"{node.name}: {self.variable} must be the name of a container, not {self.name!r}",
                 hint="`podman ps` or `docker ps` on its host shows the names",
             )
         engine = str(node.variables.get(_ENGINE) or "")
@@ -75,7 +75,7 @@ class ExternalContainer(ExternalSupervisor):
             close = nearest(engine, _ENGINES)
             raise UsageError(
                 f"{node.name}: {_ENGINE} is {' or '.join(_ENGINES)}, not {engine!r}",
-                hint=f"did you mean {close}?" if close else "leave it out: raftfleet finds it out",
+                hint=f"did you mean {close}?" if close else "omit it to detect the engine",
             )
         self.root_commands = {
             "start": f"{engine or _ENGINES[0]} start {self.name}",
@@ -85,19 +85,19 @@ class ExternalContainer(ExternalSupervisor):
             "resume": f"{engine or _ENGINES[0]} unpause {self.name}",
         }
         commands = {f"{use}_command": line for use, line in self.root_commands.items()}
-        own = {"container": self.name, "engine": engine}
-        self.variables = {**self.variables, **commands, **own}
+        identity = {"container": self.name, "engine": engine}
+        self.variables = {**self.variables, **commands, **identity}
 
     def output_lines(self, printed: str) -> Iterator[OutputLine]:
         """Parse timestamped log lines, merging stdout and stderr in time order."""
-        found = []
+        lines = []
         for line in printed.splitlines():
             stamp, _, text = line.partition(" ")
             with suppress(ValueError):
-                found.append(
+                lines.append(
                     OutputLine(datetime.fromisoformat(stamp).timestamp(), "INFO", "", text)
                 )
-        yield from sorted(found, key=lambda one: one.time)
+        yield from sorted(lines, key=lambda entry: entry.time)
 
     def __str__(self) -> str:
         return f"the container {self.name}"

@@ -4,14 +4,14 @@
 # container_says: inspects the container, and sets $engine and the container's state variables. Fails if neither
 # Podman nor Docker has the container.
 container_says() {
-  said=
-  for one in ${engine:-podman docker}; do
-    command -v "$one" >/dev/null || continue
-    said=$(as_root "$one" container inspect --format "$asked" "$container" 2>/dev/null) && [ -n "$said" ] && break
-    said=
+  inspected=
+  for engine_name in ${engine:-podman docker}; do
+    command -v "$engine_name" >/dev/null || continue
+    inspected=$(as_root "$engine_name" container inspect --format "$asked" "$container" 2>/dev/null) && [ -n "$inspected" ] && break
+    inspected=
   done
-  [ -n "$said" ] || return 1
-  engine=$one main=0 code=0 active= began= finished= removed= made_by= folder= stop_signal=
+  [ -n "$inspected" ] || return 1
+  engine=$engine_name main=0 code=0 active= began= finished= removed= made_by= folder= stop_signal=
   while read -r key value; do
     case $key in
       main) main=$value ;;
@@ -25,7 +25,7 @@ container_says() {
       stop_signal) stop_signal=$value ;;
     esac
   done <<END
-$said
+$inspected
 END
 }
 asked='main {{.State.Pid}}
@@ -90,20 +90,20 @@ record_container() {
 can_start() { container_exists; }
 container_exists() {
   container_says && return
-  if [ -n "$by_sudo" ]; then whose="of root's"; else whose="of $(id -un)'s"; fi
+  if [ -n "$by_sudo" ]; then whose="owned by root"; else whose="owned by $(id -un)"; fi
   echo "refused there is no container $container $whose on its host"
   answers=
-  for one in podman docker; do
-    command -v "$one" >/dev/null || continue
-    answers="$answers$one says: $(as_root "$one" container inspect "$container" 2>&1 >/dev/null | tail -n 1). "
+  for engine_name in podman docker; do
+    command -v "$engine_name" >/dev/null || continue
+    answers="$answers$engine_name says: $(as_root "$engine_name" container inspect "$container" 2>&1 >/dev/null | tail -n 1). "
   done
   echo "hint ${answers:-neither podman nor docker is installed there}"
   return 1
 }
 
 known_names() {
-  for one in podman docker; do
-    as_root "$one" ps --all --format 'known {{.Names}}' 2>/dev/null
+  for engine_name in podman docker; do
+    as_root "$engine_name" ps --all --format 'known {{.Names}}' 2>/dev/null
   done
 }
 
@@ -126,7 +126,7 @@ can_stop() {
   else
     echo "refused the container $container was made with --rm: it would be gone when it stops"
   fi
-  echo "hint say with raft_commands how it is started and stopped"
+  echo "hint set raft_commands to the commands that start and stop it"
   return 1
 }
 

@@ -37,7 +37,7 @@ class ExternalPod(ExternalSupervisor):
 
     variable = "raft_static_pod"
     only_root = True
-    no_output = "log in as root, or let sudo allow everything"
+    no_output = "log in as root, or allow all commands in sudoers"
     starts_within = 60.0  # the kubelet backs off after crashes
     functions = IN_MANIFEST + _HERE.with_suffix(".sh").read_text(encoding="utf-8")
 
@@ -46,7 +46,7 @@ class ExternalPod(ExternalSupervisor):
         self.manifest = str(node.variables[self.variable])
         if not _PATH.fullmatch(self.manifest):
             raise UsageError(
-                f"{node.name}: {self.variable} wants the path of a manifest, not {self.manifest!r}",
+                f"{node.name}: {self.variable} must be the path of a manifest, not {self.manifest!r}",
                 hint="for example /etc/kubernetes/manifests/NAME.yaml",
             )
         path = PurePosixPath(self.manifest)
@@ -68,19 +68,19 @@ class ExternalPod(ExternalSupervisor):
 
     def output_lines(self, printed: str) -> Iterator[OutputLine]:
         """Parse CRI log lines: timestamp, stream, tag (F for full, P for partial) and text."""
-        found, begun = {}, ""
+        lines, message = {}, ""
         for line in printed.splitlines():
             stamp, _, rest = line.partition(" ")
             _, _, rest = rest.partition(" ")
             tag, _, text = rest.partition(" ")
-            begun += text
+            message += text
             if tag.startswith("P"):
                 continue
             with suppress(ValueError):
                 time = datetime.fromisoformat(stamp).timestamp()
-                found[stamp, begun] = OutputLine(time, "INFO", "", begun)
-            begun = ""
-        yield from sorted(found.values(), key=lambda one: one.time)
+                lines[stamp, message] = OutputLine(time, "INFO", "", message)
+            message = ""
+        yield from sorted(lines.values(), key=lambda entry: entry.time)
 
     def __str__(self) -> str:
         return f"the static pod of {self.manifest}"

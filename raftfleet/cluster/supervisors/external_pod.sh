@@ -17,10 +17,10 @@ find_kubelet() {
 # find_main: sets $main to the PID of the running node (or empty) and $main_start to its start time.
 find_main() {
   main= text=
-  for one in $(grep -lxE "$programs" /proc/[0-9]*/comm 2>/dev/null); do
-    one=${one#/proc/} one=${one%/comm}
+  for candidate_pid in $(grep -lxE "$programs" /proc/[0-9]*/comm 2>/dev/null); do
+    candidate_pid=${candidate_pid#/proc/} candidate_pid=${candidate_pid%/comm}
     [ -n "$text" ] || text=$(manifest_text)
-    in_manifest "$one" "$text" && main_start=$(start_time "$one") && main=$one && return
+    in_manifest "$candidate_pid" "$text" && main_start=$(start_time "$candidate_pid") && main=$candidate_pid && return
   done
   return 1
 }
@@ -43,7 +43,7 @@ pod_of() {
 
 can_start() {
   [ -z "$(manifest_text)" ] || return 0
-  echo "refused there is no manifest $manifest on its host${sudo:+, or sudo does not let us read it}"
+  echo "refused there is no manifest $manifest on its host${sudo:+, or sudo does not permit reading it}"
   return 1
 }
 
@@ -53,7 +53,7 @@ can_stop() {
   can_start || return 1
   find_kubelet
   needed=$kubelet missing="no kubelet runs on its host"
-  [ -z "$with_all" ] || needed=$kubelet_unit missing="no unit of systemd runs the kubelet of its host"
+  [ -z "$with_all" ] || needed=$kubelet_unit missing="no systemd unit runs the kubelet of its host"
   [ -z "$needed" ] || return 0
   echo "refused $missing, so nothing would start it again"
   echo "hint systemctl status kubelet"
@@ -76,9 +76,9 @@ turned_away() { [ "$moved" != 0 ]; }
 
 explain() {
   if turned_away; then
-    echo "refused its manifest was not put back: $(tail -n 1 "$state/start.err")"
+    echo "refused its manifest could not be restored: $(tail -n 1 "$state/start.err")"
   else
-    echo "refused the kubelet has not started it since its manifest is back"
+    echo "refused the kubelet has not started it since its manifest was restored"
     echo "hint journalctl -u kubelet; after several crashes it waits up to five minutes"
   fi
 }

@@ -46,7 +46,7 @@ class ExternalUnit(ExternalSupervisor):
         name = str(node.variables[self.variable])
         self.name = name if "." in name else f"{name}.service"
         unit = quote(self.name)
-        alone = _struck_alone(system, node)
+        alone = _targets_main_process(system, node)
         killed = "main" if alone or not system.processes else "all"
         paused = "--kill-who main " if alone else ""
         self.root_commands = {
@@ -74,8 +74,12 @@ class ExternalUnit(ExternalSupervisor):
         for line in printed.splitlines():
             with suppress(ValueError, KeyError, TypeError):
                 entry = json.loads(line)
-                said = entry["MESSAGE"]
-                text = said if isinstance(said, str) else bytes(said).decode("utf-8", "replace")
+                message = entry["MESSAGE"]
+                text = (
+                    message
+                    if isinstance(message, str)
+                    else bytes(message).decode("utf-8", "replace")
+                )
                 level = _LEVELS[min(int(entry.get("PRIORITY", 6)), len(_LEVELS) - 1)]
                 time = int(entry["__REALTIME_TIMESTAMP"]) / 1e6
                 yield OutputLine(time, level, str(entry.get("PACKAGE", "")), text)
@@ -84,7 +88,7 @@ class ExternalUnit(ExternalSupervisor):
         return f"the unit {self.name}"
 
 
-def _struck_alone(system: System, node: Node) -> bool:
+def _targets_main_process(system: System, node: Node) -> bool:
     """Return whether faults target only the unit's main process, according to `raft_process`.
 
     Raises `UsageError` if the variable names any other process.
@@ -100,7 +104,9 @@ def _struck_alone(system: System, node: Node) -> bool:
         return True
     if wanted in system.processes:
         text = f"{node.name}: {wanted} does not stay down without {first}, which starts it again"
-        hint = f"the drill crash-process kills {wanted} alone; {PROCESS}: {first} strikes only that"
+        hint = (
+            f"the drill crash-process kills {wanted} alone; {PROCESS}: {first} targets only {first}"
+        )
         raise UsageError(text, hint=hint)
     close = nearest(str(wanted), system.processes)
     raise UsageError(

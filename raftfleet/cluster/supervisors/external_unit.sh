@@ -1,16 +1,16 @@
 # Controls the externally managed systemd unit $unit.
 unit_says() {
   main=0 began=0 main_ended=0 code=0 status=0 active= job= last=0
-  while IFS='=' read -r key said; do
+  while IFS='=' read -r key unit_text; do
     case $key in
-      MainPID) main=$said ;;
-      ExecMainPID) last=$said ;;
-      ExecMainStartTimestampMonotonic) began=$said ;;
-      ExecMainExitTimestampMonotonic) main_ended=$said ;;
-      ExecMainCode) code=$said ;;
-      ExecMainStatus) status=$said ;;
-      ActiveState) active=$said ;;
-      Job) job=$said ;;
+      MainPID) main=$unit_text ;;
+      ExecMainPID) last=$unit_text ;;
+      ExecMainStartTimestampMonotonic) began=$unit_text ;;
+      ExecMainExitTimestampMonotonic) main_ended=$unit_text ;;
+      ExecMainCode) code=$unit_text ;;
+      ExecMainStatus) status=$unit_text ;;
+      ActiveState) active=$unit_text ;;
+      Job) job=$unit_text ;;
     esac
   done <<END
 $(systemctl show --property=MainPID,ExecMainPID,ExecMainStartTimestampMonotonic,ExecMainExitTimestampMonotonic,ExecMainCode,ExecMainStatus,ActiveState,Job -- "$unit")
@@ -70,8 +70,8 @@ turned_away() {
 }
 
 explain() {
-  said=$(tr '\n' ' ' <"$state/start.err")
-  echo "refused systemd did not start $unit: ${said:-see its state}"
+  unit_text=$(tr '\n' ' ' <"$state/start.err")
+  echo "refused systemd did not start $unit: ${unit_text:-see its state}"
   echo "hint systemctl status $unit"
 }
 
@@ -102,9 +102,9 @@ planned_setup() {
   environment=$(systemctl show --property=Environment --value -- "$unit")
   while read -r file _; do
     [ -f "$file" ] || continue
-    said=$(read_file "$file" 2>/dev/null) || echo "unreadable $file"
+    unit_text=$(read_file "$file" 2>/dev/null) || echo "unreadable $file"
     environment="$environment
-$said"
+$unit_text"
   done <<END
 $(systemctl show --property=EnvironmentFiles --value -- "$unit")
 END

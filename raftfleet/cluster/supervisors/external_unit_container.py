@@ -22,9 +22,8 @@ __all__ = ["ExternalUnitContainer"]
 class ExternalUnitContainer(ExternalUnit):
     """A node's container and the unit that runs it."""
 
-    starts_within = (
-        120.0  # the client of the previous container may last until the stop timeout, 90 s
-    )
+    # The previous container's client can last until systemd's stop timeout of 90 s.
+    starts_within = 120.0
     functions = (
         ExternalContainer.functions
         + ExternalUnit.functions

@@ -1,9 +1,9 @@
 # systemd runs the node: $unit is its unit, $mark the line that marks it as raftfleet's.
 can_start() {
-  [ -d /run/systemd/system ] || { echo "refused its host is not run by systemd, as raft_service_manager says"; return 1; }
-  [ "$(id -u)" = 0 ] || { echo "refused only root starts units of systemd: ansible_become: true"; return 1; }
+  [ -d /run/systemd/system ] || { echo "refused raft_service_manager is systemd, but its host does not run systemd"; return 1; }
+  [ "$(id -u)" = 0 ] || { echo "refused starting a systemd unit requires root: set ansible_become: true"; return 1; }
   grep -qxF -e "$mark" "/etc/systemd/system/$unit" 2>/dev/null ||
-    { echo "refused there is no unit $unit of ours on its host: deploy it"; return 1; }
+    { echo "refused raftfleet has not deployed the unit $unit on its host: deploy the node first"; return 1; }
 }
 
 start_process() {
@@ -21,8 +21,8 @@ explain() {
   if [ -f "$state/exit-$counter" ]; then
     echo "refused $unit ended at once: $(tail -n 3 "$console" | tr '\n' ' ')"
   else
-    said=$(tr '\n' ' ' <"$state/start.err")
-    echo "refused systemd did not start $unit: ${said:-a condition of the unit is not met}"
+    start_error=$(tr '\n' ' ' <"$state/start.err")
+    echo "refused systemd did not start $unit: ${start_error:-a condition of the unit is not met}"
     echo "hint check its conditions and drop-ins: systemctl cat $unit"
   fi
 }

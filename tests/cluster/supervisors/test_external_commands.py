@@ -116,9 +116,9 @@ def test_a_stop_that_leaves_it_running_is_said(bench: Bench) -> None:
 @pytest.mark.parametrize(
     ("given", "message", "hint"),
     [
-        ("etcd", "wants {start: ..., stop: ..., pid: ...}, not 'etcd'", None),
+        ("etcd", "must be {start: ..., stop: ..., pid: ...}, not 'etcd'", None),
         ({"start": "a", "stopp": "b", "pid": "c"}, "has no 'stopp'", "did you mean stop?"),
-        ({"start": "a", "stop": "b"}, "lacks 'pid'", "pid is a command that prints its pid"),
+        ({"start": "a", "stop": "b"}, "is missing 'pid'", "pid is a command that prints its pid"),
     ],
 )
 def test_wrong_commands_are_refused(

@@ -119,7 +119,7 @@ def test_what_could_not_be_started_again_is_not_stopped(
 def test_an_unknown_name_gets_the_nearest_one(bench: Bench, pid: int) -> None:
     del pid
     shell, variables = bench.shell(), {"raft_container": "etcd1"}
-    with pytest.raises(UsageError, match="there is no container etcd1 of root's") as wrong:
+    with pytest.raises(UsageError, match="there is no container etcd1 owned by root") as wrong:
         find_setup(FakeSystem(), "bench", "n1", variables, shell.transport)
     assert wrong.value.hint == "did you mean etcd-1?"
 
@@ -157,5 +157,5 @@ def test_the_end_of_its_log_is_shown_where_it_printed_nothing(bench: Bench, pid:
 
 
 def test_a_name_that_no_container_can_have_is_refused(bench: Bench) -> None:
-    with pytest.raises(UsageError, match="raft_container wants the name of a container"):
+    with pytest.raises(UsageError, match="raft_container must be the name of a container"):
         node(bench, "etcd; reboot")

@@ -32,7 +32,7 @@ def test_a_manifest_goes_aside_out_of_the_folder_that_the_kubelet_reads(tmp_path
 
 @pytest.mark.parametrize("path", ["etcd", "/etcd.yaml", "/a/b/c'd", "/a/b/$(x)", "/a/../b/c"])
 def test_what_is_no_path_of_a_manifest_is_refused(tmp_path: Path, path: str) -> None:
-    with pytest.raises(UsageError, match="raft_static_pod wants the path of a manifest"):
+    with pytest.raises(UsageError, match="raft_static_pod must be the path of a manifest"):
         pod(tmp_path, path)
 
 
