@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from contextlib import nullcontext
+from contextlib import contextmanager, nullcontext
 from typing import TYPE_CHECKING, Final
 
 from raftfleet.errors import TaskError, UnreachableError, UsageError
@@ -23,7 +23,7 @@ from .upgrades import Upgrades
 from .waits import Waits, silent_nodes
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Sequence
+    from collections.abc import Callable, Collection, Iterator, Sequence
     from contextlib import AbstractContextManager
 
     from raftfleet.errors import RaftfleetError
@@ -36,25 +36,35 @@ if TYPE_CHECKING:
     from .cluster import Cluster
     from .selection import RaftView
 
+    StopStore = Callable[["Control", int | None, float], tuple[str, ...]]
+    WatchStore = Callable[["Control"], AbstractContextManager[None]]
+
 __all__ = ["Control"]
 
 _ASK_TIMEOUT: Final = 20.0
 
 
 class Control:
-    """Acts on a cluster for one run.
+    """The interface through which tasks, faults and drills act on a cluster during one run.
 
-    With ``guarded`` the quorum guard checks every fault first. With ``heals`` faults are undone at
-    the end, and the hosts keep a record of that. A drill sets both. ``given_up`` says why
-    tasks made the current drill inconclusive. ``stop_store`` stops so many members
-    of the store beside the cluster for so many seconds, see `store_members`. ``watch_store`` records who
-    leads it, see `store_watch`. ``limit`` are the nodes that tasks may change, None for
-    all; undoing faults is not limited. Once ``stop`` is set, ``waits`` raise `InterruptedRun`, but
-    faults are still undone. ``triggers`` let faults wait for what nodes do, ``writes`` are those of drills.
+    ``limit`` lists the nodes that tasks are allowed to change (None for all nodes). Undoing faults
+    ignores it. Once ``stop`` is set, waits raise `InterruptedRun`, but faults are still undone.
+
+    The callbacks connect the cluster to its DCS. ``stop_store`` and ``watch_store`` implement the
+    methods of the same names. For ``neighbour``, see `DependentNodes`.
+
+    The attribute ``given_up`` holds the reasons why tasks made the current drill inconclusive.
     """
 
     def __init__(
-        self, cluster: Cluster, stop: threading.Event, *, limit: tuple[str, ...] | None = None
+        self,
+        cluster: Cluster,
+        stop: threading.Event,
+        *,
+        limit: tuple[str, ...] | None = None,
+        neighbour: Callable[[], Control | None] = lambda: None,
+        stop_store: StopStore | None = None,
+        watch_store: WatchStore | None = None,
     ) -> None:
         self.cluster = cluster
         self.waits = Waits(cluster, stop)
@@ -62,12 +72,12 @@ class Control:
         self.members = Members(cluster, self.waits)
         self.upgrades = Upgrades(cluster, self.waits)
         self.host_faults = HostFaults(cluster)
-        self.dependent_nodes = cluster.dependent_nodes = DependentNodes(self)
+        self.dependent_nodes = cluster.dependent_nodes = DependentNodes(self, neighbour)
         self.triggers = Triggers(cluster, self.waits, self.look)
-        self.stop_store: Callable[[int | None, float], tuple[str, ...]] = self._no_store
-        self.watch_store: Callable[[], AbstractContextManager[None]] = nullcontext
-        self.guarded = False
-        self.heals = False
+        self._stop_store = stop_store
+        self._watch_store = watch_store
+        self._guarded = False
+        self._heals = False
         self.limit = limit
         self.given_up = ""
         self._stop = stop
@@ -78,9 +88,34 @@ class Control:
         """Seconds on the clock of the journal."""
         return self.cluster.clock.monotonic()
 
-    def _no_store(self, members: int | None, seconds: float) -> tuple[str, ...]:
-        del members, seconds
-        raise UsageError(f"the store beside {self.cluster.name} is not known")
+    @property
+    def guarded(self) -> bool:
+        """Whether the quorum guard checks each fault before it is injected."""
+        return self._guarded
+
+    @property
+    def heals(self) -> bool:
+        """Whether faults are undone at the end of the drill. If so, the hosts record each fault."""
+        return self._heals
+
+    @contextmanager
+    def drill_safety(self, *, guarded: bool, heals: bool) -> Iterator[None]:
+        """Set `guarded` and `heals` during the block. Both are false outside a drill."""
+        self._guarded, self._heals = guarded, heals
+        try:
+            yield
+        finally:
+            self._guarded = self._heals = False
+
+    def stop_store(self, members: int | None, seconds: float) -> tuple[str, ...]:
+        """Stop this many DCS members for ``seconds``, restart them and return their names."""
+        if self._stop_store is None:
+            raise UsageError(f"no DCS is configured for the cluster {self.cluster.name}")
+        return self._stop_store(self, members, seconds)
+
+    def watch_store(self) -> AbstractContextManager[None]:
+        """Return a context manager that records the leader changes of the DCS, if there is one."""
+        return self._watch_store(self) if self._watch_store else nullcontext()
 
     @property
     def nodes(self) -> tuple[Node, ...]:

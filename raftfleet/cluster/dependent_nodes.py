@@ -27,9 +27,10 @@ class _Control(Protocol):
     """The part of `Control` that is used here."""
 
     cluster: Cluster
-    guarded: bool
     dependent_nodes: DependentNodes
 
+    @property
+    def guarded(self) -> bool: ...
     @property
     def view(self) -> RaftView: ...
     def look_at_reachable(self) -> object: ...
@@ -61,8 +62,8 @@ class DependentNodes:
     that uses this one as its DCS. It returns None if the inventory has neither.
     """
 
-    def __init__(self, control: _Control) -> None:
-        self.neighbour: Callable[[], _Control | None] = lambda: None
+    def __init__(self, control: _Control, neighbour: Callable[[], _Control | None]) -> None:
+        self.neighbour = neighbour
         self._control = control
         self._signals: dict[str, str] = {}  # by node, for the nodes that are stopped
         self._stopped_first: dict[str, list[tuple[_Control, str]]] = {}

@@ -79,7 +79,6 @@ def _run_and_heal(
         raise
     finally:
         control.triggers.cancel()
-        control.guarded = control.heals = False
         problems = [aborted, _heal(declaration, control, before)]
         try:
             if not aborted:
@@ -102,10 +101,13 @@ def _write_and_run(
         error = control.writes.begin(declaration.rates, declaration.verification)
         if error:
             return f"the initial writes failed: {error}"
-    control.guarded = not declaration.allow_quorum_loss
-    control.heals = declaration.leaves != "down"
-    run_tasks()
-    control.triggers.cancel()
+    with control.drill_safety(
+        guarded=not declaration.allow_quorum_loss, heals=declaration.leaves != "down"
+    ):
+        try:
+            run_tasks()
+        finally:
+            control.triggers.cancel()  # a pending fault must not fire after the guard is off
     return control.given_up
 
 

@@ -12,7 +12,7 @@ import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
-from functools import cached_property, partial
+from functools import cached_property
 from importlib import metadata
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
@@ -58,7 +58,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from raftfleet.checks import Judgement
-    from raftfleet.cluster import Control, MissingPrivilege, RaftView
+    from raftfleet.cluster import Cluster, Control, MissingPrivilege, RaftView
     from raftfleet.cluster.watchdogs import Watchdog
     from raftfleet.drills.time_limits import TimeLimit
     from raftfleet.inventory import Host
@@ -435,29 +435,39 @@ class Session:
 
     @cached_property
     def _control(self) -> Control:
+        from raftfleet.cluster import Control  # noqa: PLC0415
         from raftfleet.cluster.coordinator_members import stop_store_members  # noqa: PLC0415 - only for a cluster
         from raftfleet.cluster.coordinator_watch import watching_store  # noqa: PLC0415
 
-        control = self._control_of(self.fleet, self.recorder)
-        control.dependent_nodes.neighbour = lambda: self._neighbour
-        control.stop_store = partial(stop_store_members, control, lambda: self._store)
-        if self.fleet.system.votes(self.fleet.nodes[0]).elsewhere:
-            control.watch_store = partial(watching_store, control, lambda: self._store)
-        return control
+        def dcs() -> Control:
+            return self._store
 
-    def _control_of(self, fleet: Fleet, recorder: Recorder, period: float = 0.0) -> Control:
-        """Connect to a fleet's nodes and return a `Control` that records its events in ``recorder``.
+        cluster = self._cluster_of(self.fleet, self.recorder)
+        uses_dcs = self.fleet.system.votes(self.fleet.nodes[0]).elsewhere
+        return Control(
+            cluster,
+            self.signals.stop,
+            limit=self.limited_nodes(),
+            neighbour=lambda: self._neighbour,
+            stop_store=lambda control, count, seconds: stop_store_members(
+                control, dcs, count, seconds
+            ),
+            watch_store=(lambda control: watching_store(control, dcs)) if uses_dcs else None,
+        )
 
-        ``period`` is the status poll interval in seconds, or 0 for the default.
+    def _cluster_of(self, fleet: Fleet, recorder: Recorder, period: float = 0.0) -> Cluster:
+        """Connect to a fleet's hosts and return its cluster, which writes events to ``recorder``.
+
+        ``period`` overrides the default polling interval, in seconds.
         """
-        from raftfleet.cluster import Cluster, Control, Holder  # noqa: PLC0415 - only for a cluster
+        from raftfleet.cluster import Cluster, Holder  # noqa: PLC0415 - only for a cluster
         from raftfleet.cluster.watch.observer import PERIOD  # noqa: PLC0415
 
         if not fleet.nodes:
             raise no_nodes(fleet.group, fleet.inventory.groups)
         hosts = [replace(fleet.hosts[node.name], variables=node.variables) for node in fleet.nodes]
         transports = self.connections.connect_all(hosts, self.silent_host_timeout(hosts))
-        cluster = Cluster(
+        return Cluster(
             fleet.group,
             fleet.system,
             fleet.nodes,
@@ -467,7 +477,6 @@ class Session:
             holder=Holder.ourselves(f"run {self.run_name}", self.clock.wall()),
             period=period or PERIOD,
         )
-        return Control(cluster, self.signals.stop, limit=self.limited_nodes())
 
     @cached_property
     def _store(self) -> Control:
@@ -495,11 +504,14 @@ class Session:
         return self._store if self._store_group in self.inventory.groups else None
 
     def _related_cluster(self, group: str) -> Control:
+        from raftfleet.cluster import Control  # noqa: PLC0415 - only for a cluster
+
         given = {**self.options.extra_vars, "raft_group": group}
         fleet = Fleet(replace(self.options, extra_vars=given), self._find_setups)
-        control = self._control_of(fleet, Recorder(None, self.clock), period=_STORE_PERIOD)
-        control.dependent_nodes.neighbour = lambda: self._control
-        return control
+        cluster = self._cluster_of(fleet, Recorder(None, self.clock), period=_STORE_PERIOD)
+        return Control(
+            cluster, self.signals.stop, limit=self.limited_nodes(), neighbour=lambda: self._control
+        )
 
     def _find_setups(self, fleet: Fleet, variables: Variables) -> Variables:
         """Discover the nodes' configuration on their hosts. Inventory variables take precedence."""

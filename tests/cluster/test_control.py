@@ -14,7 +14,7 @@ from raftfleet.journal.events import DrillStarted, NodeFound, StatusMissed, Stat
 from tests.cluster.test_waits import NAMES, Scene
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
     Wait = Callable[[Control], str | None]
 
@@ -31,6 +31,13 @@ class Looking:
 @pytest.fixture
 def looking() -> Looking:
     return Looking()
+
+
+@pytest.fixture
+def guarded(looking: Looking) -> Iterator[Looking]:
+    with looking.control.drill_safety(guarded=True, heals=False):
+        yield looking
+    assert not looking.control.guarded
 
 
 WAITS: dict[str, tuple[Wait, Callable[[Scene], None], str]] = {
@@ -73,9 +80,8 @@ def test_a_node_that_lags_for_good_is_no_agreement(looking: Looking, look: Wait)
     assert "n3 has applied 40 of 100" in (look(looking.control) or "")
 
 
-def test_the_quorum_guard_waits_for_a_node_that_catches_up(looking: Looking) -> None:
-    scene, control = looking.scene, looking.control
-    control.guarded = True
+def test_the_quorum_guard_waits_for_a_node_that_catches_up(guarded: Looking) -> None:
+    scene, control = guarded.scene, guarded.control
     scene.say("n1", 1, applied={"n1": 900, "n2": 900})
     with pytest.raises(TaskError, match="n3 is 890 entries behind"):
         control.check_quorum(["n2"])
@@ -84,9 +90,8 @@ def test_the_quorum_guard_waits_for_a_node_that_catches_up(looking: Looking) -> 
     assert scene.ended.met
 
 
-def test_the_quorum_guard_does_not_wait_for_a_node_that_is_down(looking: Looking) -> None:
-    scene, control = looking.scene, looking.control
-    control.guarded = True
+def test_the_quorum_guard_does_not_wait_for_a_node_that_is_down(guarded: Looking) -> None:
+    scene, control = guarded.scene, guarded.control
     scene.recorder.record(NodeFound(node="n3", incarnation=None))
     began = scene.clock.monotonic()
     with pytest.raises(TaskError, match="would cost the quorum"):
@@ -102,18 +107,16 @@ def say_also(scene: Scene, **more: object) -> None:
         )
 
 
-def test_the_quorum_guard_waits_until_a_replica_may_take_over(looking: Looking) -> None:
-    scene, control = looking.scene, looking.control
-    control.guarded = True
+def test_the_quorum_guard_waits_until_a_replica_may_take_over(guarded: Looking) -> None:
+    scene, control = guarded.scene, guarded.control
     say_also(scene, sees=())
     scene.after(1, lambda: say_also(scene, sees=("n2",)))
     control.check_quorum(["n1"])
     assert scene.ended.met
 
 
-def test_the_quorum_guard_does_not_wait_for_replicas_that_never_may(looking: Looking) -> None:
-    scene, control = looking.scene, looking.control
-    control.guarded = True
+def test_the_quorum_guard_does_not_wait_for_replicas_that_never_may(guarded: Looking) -> None:
+    scene, control = guarded.scene, guarded.control
     say_also(scene, cannot_lead="tagged")
     began = scene.clock.monotonic()
     with pytest.raises(TaskError, match="n1 would not be replaced"):

@@ -71,6 +71,14 @@ class Scene:
         )
 
     @contextmanager
+    def drill_safety(self, *, guarded: bool, heals: bool) -> Iterator[None]:
+        self.guarded, self.heals = guarded, heals
+        try:
+            yield
+        finally:
+            self.guarded = self.heals = False
+
+    @contextmanager
     def observing(self) -> Iterator[None]:
         self.did.append("observe")
         yield

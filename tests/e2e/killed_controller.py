@@ -103,11 +103,13 @@ class Scene:
 def main(inventory: str, *words: str) -> None:
     scene = Scene(len(words))
     scene.hold()
-    with Session(RunOptions(name="killed", inventories=[Path(inventory)])) as session:
+    with (
+        Session(RunOptions(name="killed", inventories=[Path(inventory)])) as session,
+        session.control().drill_safety(guarded=False, heals=True),
+    ):
         control = session.control()
         control.look()
         control.acquire_lock()
-        control.heals = True
         for word in words:
             kind, step, node, peer = word.split(":")
             fault = FAULTS[kind](node, peer)
