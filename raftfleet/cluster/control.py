@@ -1,4 +1,4 @@
-"""What tasks and drills can do with a cluster, with the quorum guard and a common stop signal."""
+"""`Control` exposes cluster operations to tasks and drills, behind the lock and the quorum guard."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ class Control:
 
     @property
     def now(self) -> float:
-        """Seconds on the clock of the journal."""
+        """The current time in seconds on the journal's monotonic clock."""
         return self.cluster.clock.monotonic()
 
     @property
@@ -136,13 +136,13 @@ class Control:
 
     @property
     def view(self) -> RaftView:
-        """The latest known state, for templates and selectors; it sends no requests."""
+        """The latest known cluster state, for templates and selectors. It sends no requests."""
         return view_of(self.cluster)
 
     def view_for_templates(self) -> RaftView:
-        """Return the latest known state; in a drill, wait until every running node was heard lately.
+        """Return the cluster state. In a drill, first wait for a recent status of each running node.
 
-        Otherwise a busy machine may know no leader for a moment, and every node would be a follower.
+        Otherwise, an overloaded controller could briefly report no leader and only followers.
         """
         if self.recorder.cluster_state.drill is not None and silent_nodes(
             self.recorder.cluster_state
@@ -152,20 +152,20 @@ class Control:
 
     @property
     def stopped(self) -> tuple[str, ...]:
-        """The nodes that this run stopped and nobody started, in the inventory's order."""
+        """The nodes that this run stopped and that were not restarted, in inventory order."""
         stopped = self.recorder.cluster_state.stopped_by_us
         return tuple(name for name in self.cluster.names if name in stopped)
 
     @property
     def removed(self) -> tuple[str, ...]:
-        """The nodes that this run removed from the cluster and that are no voters again."""
+        """The nodes that this run removed and that have not become voters again."""
         removed = self.recorder.cluster_state.removed
         return tuple(name for name in self.cluster.names if name in removed)
 
     def look(self) -> RaftView:
-        """Ask every host what runs there and every node for its view; return the result.
+        """Check all node processes, wait for the nodes' statuses, and return the cluster state.
 
-        Raises `UnreachableError` naming every host that did not answer.
+        Raises `UnreachableError` with every host that did not respond.
         """
         failed = self.cluster.find()
         if failed:
@@ -177,16 +177,17 @@ class Control:
         return self.view
 
     def look_at_reachable(self) -> dict[str, RaftfleetError]:
-        """Like `look`, but continue without hosts that do not answer; return their errors."""
+        """Like `look`, but skip unreachable hosts and return their errors."""
         failed = self.cluster.find()
         self.waits.first_statuses(without=failed)
         return failed
 
     def await_steady(self, foresee: Callable[[RaftView], None] | None = None) -> str | None:
-        """Wait until the running nodes agree; return why they do not, None when they do.
+        """Wait until the running nodes agree. Return None on success, otherwise the reason.
 
-        ``foresee`` may raise an error for what cannot be done with these nodes: at once where some are
-        down.
+        ``foresee`` receives the cluster state and raises an error if the drill cannot run on it. It
+        is
+        called after the wait, and also before the wait if some nodes are down.
         """
         view = self.look()
         if not view.up:
@@ -200,7 +201,7 @@ class Control:
 
     @property
     def reaction(self) -> float:
-        """The longest, in seconds, that the system's timing can take to react to a fault."""
+        """The maximum seconds that the system can take to react to a fault, given its timeouts."""
         return reaction_of(self.cluster.settings.timing)
 
     def transport(self, name: str) -> Transport:
@@ -208,13 +209,13 @@ class Control:
         return self.cluster.process(name).shell.transport
 
     def accesses(self) -> dict[str, tuple[NodeAccess, Transport]]:
-        """Return the way to each node's API, and to its host."""
+        """Return each node's API client and the connection to its host."""
         return {
             name: (self.cluster.access(name), self.transport(name)) for name in self.cluster.names
         }
 
     def node(self, name: str) -> Node:
-        """Return a node by name; `UsageError` for an unknown name."""
+        """Return a node by name. Raise `UsageError` if the name is unknown."""
         for node in self.nodes:
             if node.name == name:
                 return node
@@ -224,9 +225,9 @@ class Control:
         )
 
     def belonging_to_others(self, user: str) -> dict[str, str]:
-        """Return the nodes that belong to other users, with those users.
+        """Return the nodes whose commands do not run as ``user``, each with its actual user.
 
-        Where the inventory does not name the user, the host is asked.
+        The host is queried unless the inventory sets `become` to ``user``.
         """
         found = {}
         for node in self.nodes:
@@ -243,10 +244,11 @@ class Control:
     # --- acting ------------------------------------------------------------------------------
 
     def acquire_lock(self) -> None:
-        """Take the cluster lock, unless we have it; required before any change.
+        """Acquire the cluster lock, which every change requires, unless it is already held.
 
-        It is kept until the run ends. Raises `LockHeldError` with the name of its holder, and
-        `InterruptedRun` when the run is to end.
+        The lock is kept until the run ends. Raises `LockHeldError` if another controller holds it,
+        and
+        `InterruptedRun` if the run was interrupted.
         """
         self.waits.raise_if_interrupted()
         if self.cluster.lock is not None:
@@ -254,19 +256,19 @@ class Control:
                 self.cluster.lock.acquire(stop=self._stop)
 
     def release(self) -> None:
-        """Release the cluster lock, if we have it."""
+        """Release the cluster lock if it is held."""
         if self.cluster.lock is not None:
             self.cluster.lock.release()
 
     def start(self, names: Sequence[str], *, timeout: float | None = None) -> tuple[str, ...]:
-        """Start nodes one at a time, as they were deployed; return those started."""
+        """Start nodes one at a time with their deployed settings, and return the nodes started."""
         self.acquire_lock()
         in_drill = self.recorder.cluster_state.drill is not None
-        if not in_drill:  # a drill has compared them before its start
+        if not in_drill:  # a drill compares settings when it begins
             self.cluster.settings.compare()
         started = self.cluster.start(names, timeout=timeout, stop=self._stop)
         if self.cluster.settings.timing_unsaid and not in_drill:
-            self.cluster.settings.compare_running()  # now there are nodes that may tell it
+            self.cluster.settings.compare_running()  # running nodes may report the timing
         return started
 
     def wipe(self, names: Sequence[str]) -> bool:
@@ -275,7 +277,7 @@ class Control:
         return any(self.cluster.wipe(names).values())
 
     def keep_down(self, names: Collection[str]) -> bool:
-        """Keep nodes down that a dead run was going to start again; return whether there were any."""
+        """Cancel the pending restart of nodes that a dead run stopped. Return whether there were any."""
         chosen = [name for name in names if self.limit is None or name in self.limit]
         left = self.cluster.leftovers()[0] if chosen else ()
         stopped = [one.node for one in left if one.node in chosen and one.is_stop]
@@ -288,7 +290,8 @@ class Control:
     def check_quorum(self, nodes: Sequence[str]) -> None:
         """Raise `TaskError` if a guarded drill would lose its quorum or leader without these nodes.
 
-        Where enough others are there and only elect or catch up, it waits for them first.
+        If enough other nodes are running but still electing or catching up, it waits for them
+        first.
         """
         self.waits.raise_if_interrupted()
         if self.guarded:
@@ -308,7 +311,7 @@ class Control:
         check_fault_allowed(self.recorder.cluster_state, nodes)
 
     def check_failover(self) -> None:
-        """Raise `TaskError` if the cluster says that nobody would take over from a leader now."""
+        """Raise `TaskError` if the cluster reports that no node could replace the leader now."""
         if reason := no_failover(self.recorder.cluster_state):
             raise TaskError(
                 f"{self.cluster.display_name} would not fail over: {reason}",
@@ -316,12 +319,12 @@ class Control:
             )
 
     def change_member(self, name: str, to: MemberState, timeout: float | None) -> None:
-        """Make a node a learner or a voter, or remove it; `TaskError` when that does not succeed."""
+        """Make a node a learner or a voter, or remove it. Raise `TaskError` on failure."""
         self.acquire_lock()
         self.cluster.change_member(name, to, timeout=timeout, stop=self._stop, heals=self.heals)
 
     def give_up(self, reason: str) -> bool:
-        """Make the current drill inconclusive, for one reason more; return whether there is a drill."""
+        """Add a reason why the current drill is inconclusive. Return whether a drill is running."""
         if reason not in self.given_up:
             self.given_up = "; ".join(filter(None, (self.given_up, reason)))
         return self.recorder.cluster_state.drill is not None
