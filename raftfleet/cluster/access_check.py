@@ -12,7 +12,7 @@ from raftfleet.errors import AuthenticationError, RaftfleetError, UnreachableErr
 from raftfleet.systems.protocol import AccessError
 
 from .api.settings import api_settings_of
-from .api.tls_detection import speaks_tls
+from .api.tls_detection import uses_tls
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -76,7 +76,7 @@ def _tls_mismatch(
             return None
         text = f"{node.name}: port {port.number} does not use TLS, but api_scheme is https"
         return AuthenticationError(text, hint="set api_scheme: http in the inventory")
-    if "refused" in reason or not speaks_tls(node, port, transport):
+    if "refused" in reason or not uses_tls(node, port, transport):
         return None
     return AuthenticationError(
         f"{node.name}: port {port.number} uses TLS, but api_scheme is not https",

@@ -17,7 +17,7 @@ from .api.dialogue import EVERY
 from .api.settings import access_to
 from .concurrently import on_each
 from .fence import Fence
-from .first_start import beginner, none_runs
+from .first_start import bootstrap_node, none_runs
 from .heal import leftovers
 from .host_clocks import HostClocks
 from .host_shell import HostShell
@@ -414,8 +414,8 @@ class Cluster:
     def _start_all(
         self, processes: Sequence[NodeProcess], timeout: float, stop: threading.Event | None
     ) -> tuple[str, ...]:
-        """Start a fully stopped cluster: its bootstrap node first if it has one, else all at once."""
-        first = beginner(self.system, self._accesses, [process.name for process in processes])
+        """Start a fully stopped cluster: its bootstrap node first if it has one, else all together."""
+        first = bootstrap_node(self.system, self._accesses, [process.name for process in processes])
         if not first:
             started = tuple(process.name for process in processes if self._starter.launch(process))
             self._starter.wait(timeout, stop)

@@ -132,7 +132,7 @@ class Control:
         """The recorder of this run's journal."""
         return self.cluster.recorder
 
-    # --- looking -----------------------------------------------------------------------------
+    # --- observation -------------------------------------------------------------------------
 
     @property
     def view(self) -> RaftView:
@@ -220,7 +220,7 @@ class Control:
             if node.name == name:
                 return node
         raise UsageError(
-            f"{name} is no node of the cluster {self.cluster.name}",
+            f"{name} is not a node of the cluster {self.cluster.name}",
             hint=f"nodes: {', '.join(self.cluster.names)}",
         )
 
@@ -229,19 +229,19 @@ class Control:
 
         The host is queried unless the inventory sets `become` to ``user``.
         """
-        found = {}
+        owners = {}
         for node in self.nodes:
             become = user_to_become(node.variables)
             if become == user:
                 continue
-            said = self.transport(node.name).run(
+            result = self.transport(node.name).run(
                 Command("id -un", become=become), timeout=_ASK_TIMEOUT
             )
-            if said.ok and said.out.strip() != user:
-                found[node.name] = said.out.strip()
-        return found
+            if result.ok and result.out.strip() != user:
+                owners[node.name] = result.out.strip()
+        return owners
 
-    # --- acting ------------------------------------------------------------------------------
+    # --- changes -----------------------------------------------------------------------------
 
     def acquire_lock(self) -> None:
         """Acquire the cluster lock, which every change requires, unless it is already held.
@@ -280,7 +280,7 @@ class Control:
         """Cancel the pending restart of nodes that a dead run stopped. Return whether there were any."""
         chosen = [name for name in names if self.limit is None or name in self.limit]
         left = self.cluster.leftovers()[0] if chosen else ()
-        stopped = [one.node for one in left if one.node in chosen and one.is_stop]
+        stopped = [residue.node for residue in left if residue.node in chosen and residue.is_stop]
         if stopped:
             self.acquire_lock()
         for name in stopped:
@@ -315,7 +315,7 @@ class Control:
         if reason := no_failover(self.recorder.cluster_state):
             raise TaskError(
                 f"{self.cluster.display_name} would not fail over: {reason}",
-                hint="mend that first: a leader that is struck now would not be replaced",
+                hint="fix that first: if the leader failed now, it would not be replaced",
             )
 
     def change_member(self, name: str, to: MemberState, timeout: float | None) -> None:

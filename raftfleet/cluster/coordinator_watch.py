@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from .control import Control
 
-__all__ = ["leader_of_store", "watching_store"]
+__all__ = ["dcs_leader", "watching_store"]
 
 _EVERY: Final = 0.1
 
@@ -52,16 +52,14 @@ def _follow(control: Control, store: Control, ended: threading.Event) -> None:
     leader, since = None, control.now
     while not ended.wait(_EVERY):
         now = control.now
-        current = leader_of_store(store.recorder.cluster_state, store.cluster.names, now)
+        current = dcs_leader(store.recorder.cluster_state, store.cluster.names, now)
         if current is not None:
             if current != leader:
                 control.recorder.record(StoreLed(since=since, leader=current))
             leader, since = current, now
 
 
-def leader_of_store(
-    cluster_state: ClusterState, members: tuple[str, ...], now: float
-) -> str | None:
+def dcs_leader(cluster_state: ClusterState, members: tuple[str, ...], now: float) -> str | None:
     """Return the leader that a majority of DCS members report, or "" if there certainly is none.
 
     Returns None if the result depends on members that did not respond.

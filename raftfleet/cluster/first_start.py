@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from raftfleet.journal import ClusterState
     from raftfleet.systems.protocol import Access, System
 
-__all__ = ["beginner", "none_runs"]
+__all__ = ["bootstrap_node", "none_runs"]
 
 _TIMEOUT: Final = 10.0
 
@@ -24,7 +24,7 @@ def none_runs(cluster_state: ClusterState, names: Sequence[str]) -> bool:
     return all(cluster_state.node(name).process is ProcessState.DOWN for name in names)
 
 
-def beginner(system: System, accesses: Mapping[str, Access], wanted: Sequence[str]) -> str:
+def bootstrap_node(system: System, accesses: Mapping[str, Access], wanted: Sequence[str]) -> str:
     """Return the node with the latest data that can bootstrap the cluster, or "" if there is none.
 
     Raises `NodeError` if that node is not in ``wanted``. It also raises if a node cannot be

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
     LogLine: TypeAlias = tuple[float, str, str, str]
 
-__all__ = ["NodeLogs", "closed_to_us"]
+__all__ = ["NodeLogs", "parse_unreadable_log"]
 
 _TIMEOUT = 10.0
 _FETCH = 300.0
@@ -94,7 +94,7 @@ class _Listing(Record, frozen=True):
         yield from ((pattern, "no such file on the host") for pattern in self.unmatched)
         yield from ((path, "not a readable file") for path in self.unreadable)
         for line in self.closed:
-            path, why, hint = closed_to_us(line)
+            path, why, hint = parse_unreadable_log(line)
             yield path, f"{why}: {hint}"
 
 
@@ -460,7 +460,7 @@ class NodeLogs:
                 )
 
 
-def closed_to_us(line: str) -> tuple[str, str, str]:
+def parse_unreadable_log(line: str) -> tuple[str, str, str]:
     """Parse a host's report of an unreadable log into its path, the reason and a hint."""
     group, _, path = line.partition(" ")
     if group == "root":

@@ -44,7 +44,7 @@ class Members:
 
     def may_wipe(self, name: str) -> bool:
         """Return whether raftfleet created the node's data directories and so may empty them."""
-        return not self._cluster.process(name).not_ours()
+        return not self._cluster.process(name).has_unmarked_data()
 
     def has_old_data(self, name: str) -> bool:
         """Whether a node that this run removed still has the data of its former membership."""

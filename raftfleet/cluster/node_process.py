@@ -226,7 +226,7 @@ class NodeProcess:
                 )
                 self._recorder.record(killed)
                 self._recorder.record(exited)
-            self.started_by_others()
+            self.record_external_start()
 
     # --- start -----------------------------------------------------------------------------
 
@@ -249,7 +249,7 @@ class NodeProcess:
             self._started(process, meet(at, Interval(intent.t, reply.received)), empty=empty)
             return True
 
-    def started_by_others(self) -> None:
+    def record_external_start(self) -> None:
         """Record the start of a process that a playbook task or the host's boot started."""
         with self._lock:
             process = self._look()
@@ -446,7 +446,7 @@ class NodeProcess:
         """Remove the host's record that the node has to be restarted."""
         self.shell.change("keep_down.sh", timeout=_TIMEOUT)
 
-    def not_ours(self) -> bool:
+    def has_unmarked_data(self) -> bool:
         """Return whether a data directory exists without raftfleet's marker, which blocks `wipe`."""
         deploy = needed(self._system.deploy, "deploy", self._system)
         paths = [str(path) for path in deploy.data_paths(self.shell.node)]

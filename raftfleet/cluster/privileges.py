@@ -16,7 +16,7 @@ from raftfleet.systems.protocol import OUTPUT
 
 from .api.dialogue import INSTALL_PYTHON, NO_PYTHON
 from .host_shell import HostShell, plain
-from .logs import closed_to_us
+from .logs import parse_unreadable_log
 from .supervision import read_supervision
 from .supervisors import ExternalUnit, external_supervisor
 
@@ -165,7 +165,7 @@ def _closed_logs(system: System, node: Node, shell: HostShell) -> Iterator[Missi
     files = [file for file in system.logs.files(node) if file != OUTPUT] if system.logs else []
     reply = shell.ask("logs.sh", *files, timeout=_TIMEOUT, home=str(node.home)) if files else None
     for line in dict.fromkeys(reply.all("closed")) if reply else ():
-        path, why, hint = closed_to_us(plain(line))
+        path, why, hint = parse_unreadable_log(plain(line))
         text = f"its log {path} cannot be read, as {why}: the drill could not judge it"
         yield MissingPrivilege(node.name, "read", text, hint)
 

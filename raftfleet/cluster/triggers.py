@@ -83,7 +83,7 @@ class Trigger:
 
     def _describe_progress(self, cluster_state: ClusterState) -> str:
         holds = self._condition.came_to(cluster_state)
-        return f"{' and '.join(holds) or 'nobody'} was {self._awaits.condition}"
+        return f"{' and '.join(holds) or 'no node'} was {self._awaits.condition}"
 
     def struck(self, nodes: Collection[str], reason: str = "") -> None:
         """Record the nodes into which the fault was injected, or the reason why it was not."""

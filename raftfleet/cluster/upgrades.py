@@ -148,7 +148,7 @@ class Upgrades:
         Raises `NodeError` on timeout, and `TaskError` if that version would make a rollback
         impossible.
         """
-        self._cluster.process(name).started_by_others()
+        self._cluster.process(name).record_external_start()
         self._cluster.start([name])
         if missing := self._waits.converged(None, [name]) or self._waits.agreement():
             raise NodeError(f"{name} is up, but has not converged: {missing}")

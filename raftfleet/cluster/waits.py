@@ -45,7 +45,7 @@ class Failover(Record, frozen=True):
     waiting: Mapping[str, str]
 
     @property
-    def lacks(self) -> str | None:
+    def pending_reason(self) -> str | None:
         """A description of the Raft groups that have not failed over yet, or None."""
         return "; ".join(self.waiting.values()) or None
 
@@ -136,7 +136,7 @@ class Waits:
         """
         led = self._cluster.led.get(victim, {})
         self.until(
-            lambda cluster_state: failover(cluster_state, victim, led).lacks,
+            lambda cluster_state: failover(cluster_state, victim, led).pending_reason,
             f"failover of {', '.join(sorted(led)) or 'nothing'}, which {victim} led",
             timeout,
         )

@@ -11,9 +11,9 @@ if TYPE_CHECKING:
 
     from raftfleet.journal.events import WriteEnded
 
-__all__ = ["UNDER_WAY", "Creates", "Keys", "Registers", "WrittenKeys"]
+__all__ = ["MAX_IN_FLIGHT", "Creates", "Keys", "Registers", "WrittenKeys"]
 
-UNDER_WAY = 16
+MAX_IN_FLIGHT = 16
 """Maximum concurrent writes through one node.
 
 A write that is lost during an election can take five seconds to fail. It must not block later
@@ -91,7 +91,7 @@ class Creates:
         return [
             f"{begins}{number:05}"
             for begins, latest in last.items()
-            for number in range(1, latest + UNDER_WAY + 1)
+            for number in range(1, latest + MAX_IN_FLIGHT + 1)
         ]
 
     def __init__(self, prefix: str) -> None:

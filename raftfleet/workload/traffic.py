@@ -22,7 +22,7 @@ from raftfleet.systems.protocol import needed
 from .client import WriteClient, write_timeout
 from .clients import Clients
 from .entry_budget import EntryBudget, Pace
-from .keys import UNDER_WAY, Creates, Registers, WrittenKeys
+from .keys import MAX_IN_FLIGHT, Creates, Registers, WrittenKeys
 from .read_back import ReadBack
 from .reader import Reader
 from .verification import Verification
@@ -172,7 +172,7 @@ class Traffic:
             self._recorder,
             self._clock,
             prefix=prefix,
-            most=UNDER_WAY,
+            most=MAX_IN_FLIGHT,
             timeout=write_timeout(kind),
             on_ended=self._ended,
         )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftfleet.cluster.coordinator_watch import leader_of_store
+from raftfleet.cluster.coordinator_watch import dcs_leader
 from raftfleet.journal.values import Role
 from raftfleet.testing.journal import Story
 
@@ -12,7 +12,7 @@ MEMBERS = ("e1", "e2", "e3")
 
 
 def leader(store: Story) -> str | None:
-    return leader_of_store(store.recorder.cluster_state, MEMBERS, store.now)
+    return dcs_leader(store.recorder.cluster_state, MEMBERS, store.now)
 
 
 @pytest.fixture

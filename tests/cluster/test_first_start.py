@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftfleet.cluster.first_start import beginner
+from raftfleet.cluster.first_start import bootstrap_node
 from raftfleet.errors import NodeError
 from raftfleet.systems import AccessError
 from tests.systems.described.examples import STORE, described, node, saying
@@ -20,7 +20,7 @@ NAMES = ("n1", "n2", "n3")
 
 def first(*said: str | Exception, wanted: tuple[str, ...] = NAMES) -> str:
     at = {name: saying(node(name), one) for name, one in zip(NAMES, said, strict=True)}
-    return beginner(described(STORE + BEGINS), at, wanted)
+    return bootstrap_node(described(STORE + BEGINS), at, wanted)
 
 
 def test_the_one_whose_data_have_come_furthest_begins() -> None:

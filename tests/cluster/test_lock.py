@@ -188,7 +188,7 @@ def test_a_host_looks_for_itself_whatever_a_controller_believes(hosts: Hosts) ->
         == ["fenced: the cluster lock on this host is held by another run (run one)"] * 3
     )
     one.lock.release()
-    assert two.changes() == ["fenced: the cluster lock on this host is not held by anybody"] * 3
+    assert two.changes() == ["fenced: the cluster lock on this host is not held by any run"] * 3
 
 
 def test_a_minority_of_hosts_may_be_away_and_joins_when_it_is_back(hosts: Hosts) -> None:

@@ -484,6 +484,6 @@ def test_a_log_that_the_login_may_not_read_is_not_called_missing(open_folder: Pa
 
 
 def test_what_helps_is_the_group_that_may_read_it() -> None:
-    path, why, hint = logs.closed_to_us("adm /var/log/my logs")
+    path, why, hint = logs.parse_unreadable_log("adm /var/log/my logs")
     assert (path, why) == ("/var/log/my logs", "only its group adm may read it")
     assert hint.startswith("usermod -aG adm ")

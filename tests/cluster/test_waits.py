@@ -261,8 +261,8 @@ def test_survivors_that_name_the_dead_leader_have_not_moved() -> None:
     assert not state.moved
     assert not state.back
     assert set(state.waiting) == {"main", "other"}
-    assert state.lacks is not None
-    assert "n2 reports n1 as leader (term 1" in state.lacks
+    assert state.pending_reason is not None
+    assert "n2 reports n1 as leader (term 1" in state.pending_reason
 
 
 def test_groups_move_one_by_one() -> None:
@@ -270,14 +270,14 @@ def test_groups_move_one_by_one() -> None:
     state = failover(cluster_state, "n1", LED)
     assert state.moved == {"main": Leader("n2", 2)}
     assert set(state.waiting) == {"other"}
-    assert "other has no leader after term 1" in str(state.lacks)
+    assert "other has no leader after term 1" in str(state.pending_reason)
 
 
 def test_all_groups_moved_is_all() -> None:
     cluster_state = told(*(seen(n, 3.0, main=("n2", 2), other=("n3", 5)) for n in ("n2", "n3")))
     state = failover(cluster_state, "n1", LED)
     assert state.moved == {"main": Leader("n2", 2), "other": Leader("n3", 5)}
-    assert state.lacks is None
+    assert state.pending_reason is None
 
 
 def test_a_claim_that_no_majority_shares_is_not_enough() -> None:
@@ -293,7 +293,7 @@ def test_a_leader_back_in_its_old_term_ends_the_wait_without_a_move() -> None:
     state = failover(told(*back), "n1", LED)
     assert state.back == ("main", "other")
     assert not state.moved
-    assert state.lacks is None
+    assert state.pending_reason is None
 
 
 def test_a_victim_that_is_elected_anew_has_moved() -> None:
@@ -307,4 +307,4 @@ def test_a_victim_that_is_elected_anew_has_moved() -> None:
 
 
 def test_a_victim_that_led_nothing_leaves_nothing_to_wait_for() -> None:
-    assert failover(told(), "n3", {}).lacks is None
+    assert failover(told(), "n3", {}).pending_reason is None

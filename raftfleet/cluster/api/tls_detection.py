@@ -16,12 +16,12 @@ if TYPE_CHECKING:
     from raftfleet.systems.protocol import Node
     from raftfleet.transport.protocol import Transport
 
-__all__ = ["speaks_tls"]
+__all__ = ["uses_tls"]
 
 _TIMEOUT: Final = 2.0
 
 
-def speaks_tls(node: Node, port: Port, transport: Transport) -> bool:
+def uses_tls(node: Node, port: Port, transport: Transport) -> bool:
     """Return whether a TLS handshake succeeds on a port that the inventory declares as plaintext."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False

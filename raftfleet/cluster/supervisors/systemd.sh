@@ -19,7 +19,7 @@ turned_away() {
 
 explain() {
   if [ -f "$state/exit-$counter" ]; then
-    echo "refused $unit ended at once: $(tail -n 3 "$console" | tr '\n' ' ')"
+    echo "refused $unit exited immediately: $(tail -n 3 "$console" | tr '\n' ' ')"
   else
     start_error=$(tr '\n' ' ' <"$state/start.err")
     echo "refused systemd did not start $unit: ${start_error:-a condition of the unit is not met}"
