@@ -1,4 +1,4 @@
-"""Nodes for the tests of this folder: real processes, on this machine or another, ended for sure."""
+"""Test nodes as real local or remote processes, with guaranteed clean-up."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A bench on this machine, and three sandbox hosts behind SSH."""
+"""Fixtures: local test nodes, and three sandbox hosts that are reached over SSH."""
 
 from __future__ import annotations
 

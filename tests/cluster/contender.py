@@ -1,11 +1,10 @@
-"""A controller in a process of its own, told what to do line by line; for the tests of the lock.
+"""A controller process for the lock tests, driven by commands on standard input.
 
     contender.py SANDBOX RUN LIFE INSIDE [BUG]
 
-``race`` tries for the lock and, when it is in, shows it: INSIDE is made by whoever is in and must
-not be there. ``hold`` takes the lock and changes every host again and again until one refuses.
-BUG plants a bug that the tests must see: ``unfenced`` (hosts do not look), ``minority`` (one host
-is enough for the lock).
+``race`` tries to acquire the lock and then creates INSIDE, which must not exist yet. ``hold`` acquires
+the lock and keeps changing every host until one rejects it. BUG plants a bug that the tests must
+catch: ``unfenced`` (hosts do not check the token) or ``minority`` (one host suffices for the lock).
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""What nodes refuse is said before anything is done, in one sentence, with what helps."""
+"""Tests that denied access is reported, with a hint, before a drill changes anything."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Changes are applied through API servers with a certificate that only their hosts have."""
+"""Tests the Kubernetes API workload, whose client certificate stays on the hosts."""
 
 from __future__ import annotations
 

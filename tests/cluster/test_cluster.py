@@ -1,4 +1,4 @@
-"""The cluster as drills use it: on this machine, and on real SSH hosts with clocks of their own."""
+"""Tests `Cluster` locally and on SSH hosts that have their own clocks."""
 
 from __future__ import annotations
 

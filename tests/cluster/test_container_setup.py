@@ -1,4 +1,4 @@
-"""What `container inspect` says becomes the variables of a node."""
+"""Tests deriving a node's variables from the output of `container inspect`."""
 
 from __future__ import annotations
 

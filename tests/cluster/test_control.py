@@ -1,4 +1,4 @@
-"""What the controls wait for is either met, or it says what was lacking."""
+"""Tests the waits and the quorum guard of `Control`."""
 
 from __future__ import annotations
 

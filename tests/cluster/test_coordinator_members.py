@@ -1,4 +1,4 @@
-"""The store beside a cluster loses its quorum for a while, and the journal says so."""
+"""Tests stopping DCS members, and that a loss of the DCS quorum is recorded."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Who leads a store, as far as its members say: those that are not heard may name anybody."""
+"""Tests determining the DCS leader from its members' statuses, including missing ones."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a node ran before an upgrade is kept on its host, and put back as it was."""
+"""Tests the backup and restoration of a node's files during an upgrade."""
 
 from __future__ import annotations
 

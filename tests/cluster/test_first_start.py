@@ -1,4 +1,4 @@
-"""Of a cluster of which no node runs, the one with the latest data starts first."""
+"""Tests that the node with the latest data bootstraps a fully stopped cluster."""
 
 from __future__ import annotations
 

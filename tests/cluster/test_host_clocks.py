@@ -1,4 +1,4 @@
-"""A stamp taken on a host is placed on our clock, and the truth lies in the interval."""
+"""Tests that a converted host timestamp is an interval that contains the true time."""
 
 from __future__ import annotations
 

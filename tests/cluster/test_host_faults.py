@@ -1,4 +1,4 @@
-"""A fault is armed on all hosts before any is broken, and undone on all when one fails."""
+"""Tests that faults are armed on all hosts first, and undone everywhere if one host fails."""
 
 from __future__ import annotations
 

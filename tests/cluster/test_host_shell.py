@@ -1,4 +1,4 @@
-"""Scripts reach the host as they are, and whatever becomes of them has its own error."""
+"""Tests running host scripts, and the error for each way in which they can fail."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The cluster lock on three hosts that are folders of this machine: real scripts, real locks."""
+"""Tests the cluster lock with the real scripts, using three local directories as hosts."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The cluster lock between real processes, on real hosts behind SSH."""
+"""Tests the cluster lock with competing controller processes and SSH hosts."""
 
 from __future__ import annotations
 

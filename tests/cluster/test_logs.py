@@ -1,4 +1,4 @@
-"""What was logged is fetched from where it ended before, and what cannot be had is named."""
+"""Tests incremental log collection, and that unreadable logs are recorded as missing."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Members come and go through the leader, and what was removed is put back from any state."""
+"""Tests membership changes, and adding a removed node back from any intermediate state."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A system whose adapter has only the core is drilled, and the verdict names what could not be judged."""
+"""Tests a drill with a minimal adapter, whose verdict lists the checks that could not run."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A node's life is written down: intent before, result after, and nothing removed that is not ours."""
+"""Tests that starts, stops and wipes are recorded, and that unmarked data is never wiped."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Inventory variables say who a node is and where it is reached."""
+"""Tests deriving a node's identity and address from inventory variables."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a manifest says becomes the setup of a node."""
+"""Tests deriving a node's setup from a static pod manifest."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A node's ports are looked up in the kernel of its host, with whoever really holds them."""
+"""Tests checking a node's listening ports, and identifying other processes that occupy them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What sudo does not allow is known before a node is stopped that could not be started again."""
+"""Tests that missing sudo privileges are detected before a node is stopped."""
 
 from __future__ import annotations
 

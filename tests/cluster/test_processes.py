@@ -1,4 +1,4 @@
-"""A process is named by its record, its pid and its start time, and by nothing else."""
+"""Tests that a process is identified only by its recorded PID and start time."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The quorum guard against every small cluster there is, counted by hand."""
+"""Tests the quorum guard exhaustively on small clusters against an independent count."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Who runs a node is read from the control group of its process."""
+"""Tests detecting a node's supervisor from the cgroup of its process."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`node:` names nodes, or picks them from the observed picture."""
+"""Tests resolving `node:` names and selectors against the cluster state."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Nodes are started one at a time, and one that does not come up says why on one screen."""
+"""Tests that nodes start one at a time, and the error for a node that does not come up."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A node is started as it was deployed, and what the inventory says by now is told and not done."""
+"""Tests that nodes start with their deployed settings and that differences are reported."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A stop is measured on the host, and the truth lies in what is said of it."""
+"""Tests that the intervals measured for a stop contain the true signal and exit times."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A fault's wait ends with the node that is meant, or says what did not come."""
+"""Tests that a trigger returns the selected node or explains why it timed out."""
 
 from __future__ import annotations
 

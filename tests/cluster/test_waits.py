@@ -1,4 +1,4 @@
-"""Waits end when the condition holds, at their deadline, at once when stopped, and say what was missing."""
+"""Tests that waits end on their condition, deadline or interruption, and report what was unmet."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A write follows refusals to the leader, and stops as soon as something may have been written."""
+"""Tests that a write follows redirects, but is never retried after an unknown outcome."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Clients that share a key, a lock and a lease, on toys that answer from memory."""
+"""Tests the shared key, lock and lease workloads against in-memory fake nodes."""
 
 from __future__ import annotations
 

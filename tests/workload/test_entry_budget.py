@@ -1,4 +1,4 @@
-"""The entry budget counts what a node that is away has missed."""
+"""Tests counting the log entries that an unavailable node has missed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Keys tell writes apart, and a write whose fate is open is never overtaken."""
+"""Tests that writes have unique values and that a register is retired after an unknown outcome."""
 
 from __future__ import annotations
 

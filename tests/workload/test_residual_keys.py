@@ -1,4 +1,4 @@
-"""What a dead run wrote is known from its journal, sought in the stores, and removed."""
+"""Tests finding an interrupted run's keys from its journal and deleting them."""
 
 from __future__ import annotations
 

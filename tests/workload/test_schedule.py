@@ -1,4 +1,4 @@
-"""Slots are due whether or not anybody answers, and what could not be sent is told."""
+"""Tests that writes are scheduled independently of responses and that skips are reported."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Traffic with real threads on toys that answer from memory: told, read back and removed."""
+"""Tests writing, read-back and clean-up with real threads and in-memory fake nodes."""
 
 from __future__ import annotations
 

@@ -7,10 +7,11 @@ Nodes are polled 50 times per second, and `httptools` parses responses about 20 
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
 import httptools
 
+from raftfleet.record import Record
 from raftfleet.systems.protocol import Answer
 from raftfleet.transport.deadline_socket import left
 
@@ -45,7 +46,7 @@ def request(host: str, method: str, path: str, headers: Mapping[str, str], body:
     return "\r\n".join([f"{method} {path} HTTP/1.1", *lines, "", ""]).encode() + body
 
 
-class Exchanged(NamedTuple):
+class Exchanged(Record, frozen=True):
     """An HTTP response and whether its connection is reusable (``is_kept``).
 
     ``whole`` holds the raw bytes if the response arrived in a single read.

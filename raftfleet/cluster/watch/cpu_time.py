@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import logging
 import threading
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal.events import NodeBusy
 from raftfleet.journal.values import Incarnation
+from raftfleet.record import Record
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -113,7 +114,7 @@ class CpuTimeSampler:
         )
 
 
-class _Sample(NamedTuple):
+class _Sample(Record, frozen=True):
     incarnation: Incarnation
     t: float
     ticks: int

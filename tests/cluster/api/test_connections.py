@@ -1,4 +1,4 @@
-"""One deadline for each request, whatever the peer does; nothing is ever sent twice."""
+"""Tests that each API request has one deadline and is never sent twice."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A process on the host asks the node: at once, all the time, and only as long as we listen."""
+"""Tests the helper process that queries a node from its host, and that it ends with the run."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Through a host's sshd and under TLS: what gets through, and what is refused by name."""
+"""Tests API connections through SSH tunnels and TLS, and their error messages."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A kind of supervisor that keeps no records itself is known everywhere by its class and its script."""
+"""Tests that a new supervisor needs only a class and a shell script."""
 
 from __future__ import annotations
 

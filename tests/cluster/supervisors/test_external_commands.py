@@ -1,4 +1,4 @@
-"""A node that its owner's own commands run."""
+"""Tests nodes that are controlled with `raft_commands`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A node in a container of others, with a stand-in for podman; `tests/e2e/test_containers.py` has the real one."""
+"""Tests `raft_container` with a fake Podman. `tests/e2e/test_containers.py` uses the real one."""
 
 from __future__ import annotations
 

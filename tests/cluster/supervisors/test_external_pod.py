@@ -1,4 +1,4 @@
-"""A node in a static pod; `tests/e2e/test_kubernetes.py` runs some."""
+"""Tests the static pod supervisor. `tests/e2e/test_kubernetes.py` runs real pods."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What stands in the unit of a node, read as systemd reads it."""
+"""Tests the rendered systemd unit of a node, parsed the way systemd parses it."""
 
 from __future__ import annotations
 

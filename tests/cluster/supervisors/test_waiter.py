@@ -1,4 +1,4 @@
-"""A node is started with nothing ignored and nothing inherited, and its end is written down."""
+"""Tests that the waiter starts a node with clean signals and descriptors and records its exit."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a log says that a node begins or ends is recorded as it is written, once."""
+"""Tests that activities in a followed log are recorded promptly and only once."""
 
 from __future__ import annotations
 

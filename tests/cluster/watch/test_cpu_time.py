@@ -1,4 +1,4 @@
-"""Processor time is the process's own, told by its host, and begins anew with each life."""
+"""Tests sampling a node's CPU time, which restarts from zero with each process."""
 
 from __future__ import annotations
 

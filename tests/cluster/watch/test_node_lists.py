@@ -1,4 +1,4 @@
-"""Node lists are written when they change, and a row of misses once."""
+"""Tests that node lists are recorded on change, and consecutive failures only once."""
 
 from __future__ import annotations
 

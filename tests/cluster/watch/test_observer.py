@@ -1,4 +1,4 @@
-"""Threads that watch: the truth lies in what they record, and none of them holds up another."""
+"""Tests that observer threads record correct intervals and do not block each other."""
 
 from __future__ import annotations
 

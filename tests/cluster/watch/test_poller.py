@@ -1,4 +1,4 @@
-"""What a poll saw lies in the interval it is given, and polls keep to their schedule."""
+"""Tests the poller's schedule and the time intervals that it records."""
 
 from __future__ import annotations
 
