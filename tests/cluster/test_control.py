@@ -54,7 +54,7 @@ WAITS: dict[str, tuple[Wait, Callable[[Scene], None], str]] = {
     "leaders": (
         lambda one: one.waits.leaders(5),
         lambda scene: scene.say(None, 2),
-        "nobody leads main",
+        "no leader for main",
     ),
 }
 

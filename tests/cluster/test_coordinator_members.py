@@ -88,6 +88,6 @@ def test_members_are_started_whatever_happens() -> None:
 @pytest.mark.parametrize("count", [0, 4])
 def test_only_members_that_there_are_can_be_stopped(count: int) -> None:
     scene = Scene()
-    with pytest.raises(TaskError, match=f"{count} of 3 members"):
+    with pytest.raises(TaskError, match=f"cannot stop {count} members"):
         stop(scene, count, 60)
     assert scene.did == []
