@@ -96,7 +96,7 @@ def test_a_task_that_needs_a_missing_part_is_skipped_and_the_drill_says_so(
 
 def test_a_node_that_nothing_could_start_again_is_not_stopped(control: Control) -> None:
     def stop() -> None:
-        with pytest.raises(TaskError, match="core-only has no part deploy"):
+        with pytest.raises(TaskError, match=r"core-only has no part `?deploy"):
             inject(control, Stop("n3", "KILL", 5.0))
 
     drill(control, stop)
@@ -105,5 +105,5 @@ def test_a_node_that_nothing_could_start_again_is_not_stopped(control: Control) 
 
 def test_a_start_that_cannot_be_done_fails_by_the_parts_name(control: Control) -> None:
     inject(control, Stop("n3", "KILL", 5.0))
-    with pytest.raises(TaskError, match="core-only has no part deploy"):
+    with pytest.raises(TaskError, match=r"core-only has no part `?deploy"):
         control.start(["n3"])

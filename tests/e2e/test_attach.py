@@ -273,9 +273,7 @@ def test_a_setup_that_is_hidden_is_asked_for_by_name(attached: Fleet) -> None:
     try:
         output = attached.run(*plan)
         assert output.code == 5, output.text
-        assert (
-            "n2: /etc/default/etcd says how the node is set up, and cannot be read" in output.text
-        )
+        assert "n2: cannot read the node's configuration file /etc/default/etcd" in output.text
         allow(
             attached,
             f"{documented_rights()}ops ALL=(root) NOPASSWD: /usr/bin/cat -- /etc/default/etcd\n",
