@@ -64,7 +64,7 @@ class Leftover(Record, frozen=True):
 
 def leftovers(shell: HostShell) -> list[Leftover]:
     """Return the residue on a node's host. Raise `RaftfleetError` if the host does not respond."""
-    reply = shell.ask("leftover.sh", timeout=_TIMEOUT, home=str(shell.node.home))
+    reply = shell.ask("residue.sh", timeout=_TIMEOUT, home=str(shell.node.home))
     node = shell.node.name
     faults = [
         Leftover(node, _holder(reply, f"armed.{fault}"), fault=fault)
