@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from raftfleet.drills.time_limits import limit
-from raftfleet.report.verdict_summary import DrillAnswers, VerdictSummary, summarize_verdict
+from raftfleet.report.verdict_summary import DrillSummary, VerdictSummary, summarize_verdict
 from raftfleet.session import RunOptions, Session
 
 if TYPE_CHECKING:
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 __all__ = ["Drilled", "drill"]
 
 
-class Drilled(DrillAnswers, frozen=True):
+class Drilled(DrillSummary, frozen=True):
     """The results of a drill, and its run directory (``folder``).
 
     `str()` returns the verdict screen of `raftfleet drill`, for use as the message of an `assert`.
@@ -72,5 +72,5 @@ def drill(
     assert result.judgement is not None  # noqa: S101 - a kept run is judged
     assert result.folder is not None  # noqa: S101 - it is kept
     glance = summarize_verdict(result.judgement, result.journal)
-    answers = {field: getattr(glance.whole, field) for field in DrillAnswers.__struct_fields__}
+    answers = {field: getattr(glance.whole, field) for field in DrillSummary.__struct_fields__}
     return Drilled(**answers, folder=result.folder, glance=glance)

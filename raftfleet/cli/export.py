@@ -71,10 +71,13 @@ def command(
             textfile_dir=textfile_dir, push_gateway=push_gateway, grafana_url=grafana_url
         )
         exports = Exports(options, PROJECT)
-        figures = exports.count(judgement, journal)
+        metric_values = exports.count(judgement, journal)
         cluster = cluster_of(journal)
         click.echo(f"counted: {exports.state(cluster).path}")
-        for push in (*exports.pushes(figures, cluster), *exports.annotations(judgement, journal)):
+        for push in (
+            *exports.pushes(metric_values, cluster),
+            *exports.annotations(judgement, journal),
+        ):
             click.echo(push())
     return 0
 

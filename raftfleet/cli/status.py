@@ -21,14 +21,14 @@ def command(shared: SharedOptions) -> int:
 
     The exit code is 0 if all nodes are up and agree, 2 if not, and 4 if a host is unreachable.
     """
-    from raftfleet.report import show_picture
+    from raftfleet.report import show_cluster_state
     from raftfleet.session import Session
     from raftfleet.session.status import look_at_cluster
 
     with Session(shared.for_session("status", keep=False, read_only=True)) as session:
         status = look_at_cluster(session)
         if status.cluster_state is not None:
-            show_picture(status.cluster_state)
+            show_cluster_state(status.cluster_state)
         for error in status.errors:
             click.echo(f"error: {error}", err=True)
         for note in status.notes:

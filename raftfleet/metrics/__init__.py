@@ -1,18 +1,18 @@
 """Prometheus metrics, computed from a run's judgement and journal.
 
 `names` defines all metrics. Journals, live cluster state and state files each provide their
-values as `Figures`. A `Collector` converts those to Prometheus metric families. It is not
+values as `MetricValues`. A `Collector` converts those to Prometheus metric families. It is not
 imported here, because prometheus_client is slow to import.
 """
 
 from __future__ import annotations
 
-from .figures import Figures, Histogram, Sample
 from .live import Live
 from .names import BUCKETS, LABELS, LONG_BUCKETS, METRICS, TABLE, Kind, Metric
-from .run_samples import run_figures
+from .run_samples import run_metrics
 from .state import MetricsState, state_path
-from .textfile import write_figures
+from .textfile import write_textfile
+from .values import Histogram, MetricValues, Sample
 
 __all__ = [
     "BUCKETS",
@@ -20,14 +20,14 @@ __all__ = [
     "LONG_BUCKETS",
     "METRICS",
     "TABLE",
-    "Figures",
     "Histogram",
     "Kind",
     "Live",
     "Metric",
+    "MetricValues",
     "MetricsState",
     "Sample",
-    "run_figures",
+    "run_metrics",
     "state_path",
-    "write_figures",
+    "write_textfile",
 ]

@@ -16,11 +16,11 @@ from typing import TYPE_CHECKING
 
 from raftfleet.journal import ClusterState, advance, write_file
 
-from .figures import Figures, Histogram
 from .live import DrillProgress, live_samples
 from .names import METRICS, Kind
 from .run_samples import samples
 from .spool import Spool
+from .values import Histogram, MetricValues
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from raftfleet.checks import Judgement
     from raftfleet.journal import Journal
 
-    from .figures import Labels
+    from .values import Labels
 
 __all__ = ["write_openmetrics"]
 
@@ -124,24 +124,24 @@ def _results(spool: Spool, judgement: Judgement, journal: Journal, seconds: rang
         if fresh and kind in {Kind.COUNTER, Kind.HISTOGRAM}:
             zero = Histogram() if kind is Kind.HISTOGRAM else 0.0
             spool.add(sample.metric, sample.labels, zero, seconds[0])
-    figures, position = Figures(), 0
+    metric_values, position = MetricValues(), 0
     for second in seconds[1:]:
         begin = position
         while position < len(reported) and (
             second == seconds[-1] or 0 < reported[position].at <= second
         ):
             position += 1
-        new = Figures.of(reported[begin:position], judgement.run)
-        figures.add(new)
+        new = MetricValues.of(reported[begin:position], judgement.run)
+        metric_values.add(new)
         whole = (second - seconds[0]) % _REPEATED == 0 or second == seconds[-1]
-        _snapshot(spool, figures, figures if whole else new, second)
+        _snapshot(spool, metric_values, metric_values if whole else new, second)
 
 
-def _snapshot(spool: Spool, figures: Figures, shown: Figures, second: int) -> None:
+def _snapshot(spool: Spool, metric_values: MetricValues, shown: MetricValues, second: int) -> None:
     """Add the current values of the series that ``shown`` contains."""
     for name, values in shown.values.items():
         for labels in values:
-            spool.add(name, labels, figures.values[name][labels], second)
+            spool.add(name, labels, metric_values.values[name][labels], second)
     for name, histograms in shown.histograms.items():
         for labels in histograms:
-            spool.add(name, labels, copy.deepcopy(figures.histograms[name][labels]), second)
+            spool.add(name, labels, copy.deepcopy(metric_values.histograms[name][labels]), second)

@@ -15,20 +15,20 @@ from prometheus_client.core import (
 from prometheus_client.samples import Exemplar as Example
 from prometheus_client.utils import floatToGoString
 
-from .figures import Figures, Histogram
 from .names import METRICS, Kind
+from .values import Histogram, MetricValues
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
     from prometheus_client import Metric as Family
 
-    from .figures import Labels
     from .names import Metric
+    from .values import Labels
 
 __all__ = ["Collector", "Point", "Source", "make_family", "make_registry"]
 
-Source: TypeAlias = "Callable[[], Figures]"
+Source: TypeAlias = "Callable[[], MetricValues]"
 """A function that returns the current metric values of a state file, a live run or a journal."""
 
 Point: TypeAlias = "tuple[Labels, float | Histogram, float | None]"
@@ -47,15 +47,18 @@ class Collector:
 
     def collect(self) -> Iterator[Family]:
         """Yield each metric family that has a value, in the order of `METRICS`."""
-        figures = Figures()
+        metric_values = MetricValues()
         for source in self._sources:
-            figures.add(source())
+            metric_values.add(source())
         for name, metric in METRICS.items():
             points: list[Point] = [
-                *((labels, value, None) for labels, value in figures.values.get(name, {}).items()),
+                *(
+                    (labels, value, None)
+                    for labels, value in metric_values.values.get(name, {}).items()
+                ),
                 *(
                     (labels, data, None)
-                    for labels, data in figures.histograms.get(name, {}).items()
+                    for labels, data in metric_values.histograms.get(name, {}).items()
                 ),
             ]
             if points:

@@ -16,7 +16,7 @@ from raftfleet.journal.events import (
     WriteSkipped,
 )
 
-from .figures import Sample
+from .values import Sample
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from raftfleet.journal import Journal, Span
     from raftfleet.journal.values import Interval
 
-    from .figures import Labels
+    from .values import Labels
 
 __all__ = ["COUNTED", "LEVELS", "WRITES", "drill_samples"]
 

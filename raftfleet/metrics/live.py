@@ -9,8 +9,8 @@ from raftfleet.journal.cluster_state import ProcessState
 from raftfleet.journal.events import CoverageSampled, DrillEnded, DrillStarted
 from raftfleet.journal.values import Role
 
-from .figures import Figures, Sample
 from .run_samples import cluster_name, cluster_samples
+from .values import MetricValues, Sample
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -61,7 +61,7 @@ def _is_broken(cluster_state: ClusterState) -> bool:
 
 
 class Live:
-    """The live metrics of a run in progress. Its `figures` method is a source for a `Collector`."""
+    """The live metrics of a run in progress. `metric_values` is a source for a `Collector`."""
 
     def __init__(self, recorder: Recorder, clock: Clock) -> None:
         self._recorder = recorder
@@ -72,10 +72,10 @@ class Live:
     def _on_event(self, event: Event) -> None:
         self._progress.take(event, self._recorder.cluster_state)
 
-    def figures(self) -> Figures:
+    def metric_values(self) -> MetricValues:
         """Return the metric values for the current cluster state."""
         cluster_state = self._recorder.cluster_state
-        return Figures.of(live_samples(cluster_state, self._progress, self._clock.monotonic()))
+        return MetricValues.of(live_samples(cluster_state, self._progress, self._clock.monotonic()))
 
 
 def live_samples(

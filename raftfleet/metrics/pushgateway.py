@@ -14,7 +14,7 @@ from raftfleet.errors import UsageError
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from .figures import Figures
+    from .values import MetricValues
 
 __all__ = ["Pushgateway"]
 
@@ -47,13 +47,13 @@ class Pushgateway:
         self._password = unquote(parts.password or "")
         self._timeout = timeout
 
-    def push(self, figures: Figures, cluster: str) -> str:
+    def push(self, metric_values: MetricValues, cluster: str) -> str:
         """Replace a cluster's metrics group and return a status text. Raise `UsageError` on failure."""
         from prometheus_client import push_to_gateway  # noqa: PLC0415 - slow
 
         from .collector import make_registry  # noqa: PLC0415
 
-        return self._send(push_to_gateway, cluster, registry=make_registry(lambda: figures))
+        return self._send(push_to_gateway, cluster, registry=make_registry(lambda: metric_values))
 
     def delete(self, cluster: str) -> str:
         """Delete a cluster's metrics group and return a status text. Raise `UsageError` on failure."""

@@ -22,8 +22,8 @@ from raftfleet.journal.events import (
 )
 
 from .drill_samples import drill_samples
-from .figures import Figures, Sample
 from .names import METRICS
+from .values import MetricValues, Sample
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from raftfleet.checks import Judgement
     from raftfleet.journal import Journal
 
-__all__ = ["cluster_name", "cluster_of", "cluster_samples", "run_figures", "samples"]
+__all__ = ["cluster_name", "cluster_of", "cluster_samples", "run_metrics", "samples"]
 
 
 def cluster_name(described: ClusterDescribed | None) -> str:
@@ -53,9 +53,9 @@ def cluster_samples(described: ClusterDescribed) -> Iterator[Sample]:
     yield Sample("raftfleet_cluster_simulated", (cluster,), bool(described.simulated))
 
 
-def run_figures(judgement: Judgement, journal: Journal) -> Figures:
+def run_metrics(judgement: Judgement, journal: Journal) -> MetricValues:
     """Return a run's metric values, with the run's name as the exemplar of each observation."""
-    return Figures.of(samples(judgement, journal), judgement.run)
+    return MetricValues.of(samples(judgement, journal), judgement.run)
 
 
 def samples(judgement: Judgement, journal: Journal) -> Iterator[Sample]:

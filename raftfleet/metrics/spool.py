@@ -13,8 +13,8 @@ from msgspec import field
 
 from raftfleet.record import Record
 
-from .figures import Histogram
 from .names import METRICS
+from .values import Histogram
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from prometheus_client import Metric as Family
 
-    from .figures import Labels
+    from .values import Labels
 
 __all__ = ["Spool"]
 

@@ -15,10 +15,10 @@ from raftfleet.journal import write_file
 from raftfleet.journal.events import ClusterDescribed
 
 from .cluster_files import file_name, file_of_cluster
-from .figures import Figures, Sample
 from .names import METRICS, Kind
-from .run_samples import cluster_name, cluster_of, run_figures
+from .run_samples import cluster_name, cluster_of, run_metrics
 from .state_file import StateFile, encode, load, stored_cluster
+from .values import MetricValues, Sample
 from .zero_counters import zeros
 
 if TYPE_CHECKING:
@@ -29,8 +29,8 @@ if TYPE_CHECKING:
     from raftfleet.clock import Clock
     from raftfleet.journal import Journal
 
-    from .figures import Labels
     from .names import Metric
+    from .values import Labels
 
 __all__ = ["MetricsState", "add_run", "state_path"]
 
@@ -63,16 +63,16 @@ class MetricsState:
         self._clock = clock or SystemClock()
         self._seen: tuple[tuple[int, int, int], StateFile] | None = None
 
-    def figures(self) -> Figures:
+    def metric_values(self) -> MetricValues:
         """Return the accumulated metrics. The file is read again only if it has changed.
 
         Raises `UsageError` if the file is damaged or is not a metrics state file.
         """
-        figures = self._read().figures()
-        figures.add(Figures.of([Sample("raftfleet_build", (__version__,), 1)]))
-        return figures
+        metric_values = self._read().metric_values()
+        metric_values.add(MetricValues.of([Sample("raftfleet_build", (__version__,), 1)]))
+        return metric_values
 
-    def begin(self, described: ClusterDescribed, drill: str) -> Figures | None:
+    def begin(self, described: ClusterDescribed, drill: str) -> MetricValues | None:
         """Initialize a drill's missing counters to 0. Return all metrics, or None if none changed.
 
         Raises the same errors as `absorb`.
@@ -81,15 +81,15 @@ class MetricsState:
         with self._locked():
             kept = self._read()
             self._check(kept, cluster, nodes)
-            before = kept.figures()
+            before = kept.metric_values()
             after = zeros(cluster, described.groups, [drill])
             after.add(before)
             if after == before:
                 return None
             self._write(after, cluster, nodes, kept.runs)
-            return self.figures()
+            return self.metric_values()
 
-    def absorb(self, judgement: Judgement, journal: Journal) -> Figures:
+    def absorb(self, judgement: Judgement, journal: Journal) -> MetricValues:
         """Add a run's metrics, unless the run was already counted, and return all metrics.
 
         Raises `UsageError` if the file is damaged, belongs to another cluster or stays locked, and
@@ -105,7 +105,7 @@ class MetricsState:
             if judgement.run not in kept.runs and not _is_older_than_remembered(
                 judgement.run, kept.runs
             ):
-                run = run_figures(judgement, journal)
+                run = run_metrics(judgement, journal)
                 run.values.pop("raftfleet_build", None)
                 run.add(
                     zeros(
@@ -113,13 +113,17 @@ class MetricsState:
                     )
                 )
                 runs = tuple(sorted({*kept.runs, judgement.run})[-REMEMBERED:])
-                self._write(add_run(kept.figures(), run, nodes), cluster, nodes, runs)
-            return self.figures()
+                self._write(add_run(kept.metric_values(), run, nodes), cluster, nodes, runs)
+            return self.metric_values()
 
     def _write(
-        self, figures: Figures, cluster: str, nodes: tuple[str, ...], runs: tuple[str, ...]
+        self,
+        metric_values: MetricValues,
+        cluster: str,
+        nodes: tuple[str, ...],
+        runs: tuple[str, ...],
     ) -> None:
-        content = encode(figures, cluster=cluster, nodes=nodes, runs=runs)
+        content = encode(metric_values, cluster=cluster, nodes=nodes, runs=runs)
         write_file(self.path, content, mode=0o644, durable=True)
 
     def _read(self) -> StateFile:
@@ -198,7 +202,7 @@ _STAMPS = (
 """The metrics that determine which of two runs of a cluster or drill is newer."""
 
 
-def add_run(before: Figures, run: Figures, nodes: Iterable[str]) -> Figures:
+def add_run(before: MetricValues, run: MetricValues, nodes: Iterable[str]) -> MetricValues:
     """Merge a run into the accumulated metrics: add its counters and replace the gauges.
 
     A run that is exported after a newer run adds to counters and histograms, but replaces no
@@ -211,7 +215,7 @@ def add_run(before: Figures, run: Figures, nodes: Iterable[str]) -> Figures:
         for series_scope in scopes
         if _stamp(run, series_scope) >= _stamp(before, series_scope)
     }
-    after = Figures()
+    after = MetricValues()
     after.add(before)
     for name, series in after.values.items():
         metric = METRICS[name]
@@ -219,8 +223,8 @@ def add_run(before: Figures, run: Figures, nodes: Iterable[str]) -> Figures:
             old = metric.expires and scope(metric, labels) in newer
             if old or not _present(metric, labels, nodes):
                 del series[labels]
-    after.add(Figures({name: _values_to_add(name, run, before, newer) for name in run.values}))
-    after.add(Figures(histograms=run.histograms))
+    after.add(MetricValues({name: _values_to_add(name, run, before, newer) for name in run.values}))
+    after.add(MetricValues(histograms=run.histograms))
     return after
 
 
@@ -230,7 +234,7 @@ def scope(metric: Metric, labels: Labels) -> Labels:
 
 
 def _values_to_add(
-    name: str, run: Figures, before: Figures, newer: set[Labels]
+    name: str, run: MetricValues, before: MetricValues, newer: set[Labels]
 ) -> dict[Labels, float]:
     """Return a run's values to merge for one metric: all counter values, but only newer gauges."""
     metric, series = METRICS[name], run.values[name]
@@ -242,8 +246,8 @@ def _values_to_add(
     return {labels: value for labels, value in series.items() if scope(metric, labels) in newer}
 
 
-def _stamp(figures: Figures, series_scope: Labels) -> float:
-    return max(figures.value(name, *series_scope) or 0.0 for name in _STAMPS)
+def _stamp(metric_values: MetricValues, series_scope: Labels) -> float:
+    return max(metric_values.value(name, *series_scope) or 0.0 for name in _STAMPS)
 
 
 def _present(metric: Metric, labels: Labels, nodes: Iterable[str]) -> bool:

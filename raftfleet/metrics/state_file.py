@@ -14,8 +14,8 @@ import msgspec
 from raftfleet.errors import SourceError, UsageError
 from raftfleet.inventory.yaml_loader import read_text
 
-from .figures import Exemplar, Figures, Histogram
 from .names import METRICS, Kind
+from .values import Exemplar, Histogram, MetricValues
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -58,18 +58,18 @@ class StateFile(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
     values: tuple[Value, ...] = ()
     histograms: tuple[Buckets, ...] = ()
 
-    def figures(self) -> Figures:
+    def metric_values(self) -> MetricValues:
         """Return the stored values, without metrics that this version does not define."""
-        figures = Figures()
+        metric_values = MetricValues()
         for row in self.values:
             if row.metric in METRICS:
-                figures.values.setdefault(row.metric, {})[row.labels] = row.value
+                metric_values.values.setdefault(row.metric, {})[row.labels] = row.value
         for buckets in self.histograms:
             if buckets.metric in METRICS:
-                figures.histograms.setdefault(buckets.metric, {})[buckets.labels] = _histogram(
-                    buckets
+                metric_values.histograms.setdefault(buckets.metric, {})[buckets.labels] = (
+                    _histogram(buckets)
                 )
-        return figures
+        return metric_values
 
 
 class _Head(msgspec.Struct):
@@ -81,15 +81,15 @@ class _Head(msgspec.Struct):
 
 
 def encode(
-    figures: Figures, *, cluster: str, nodes: tuple[str, ...], runs: tuple[str, ...]
+    metric_values: MetricValues, *, cluster: str, nodes: tuple[str, ...], runs: tuple[str, ...]
 ) -> bytes:
     """Return the content of a state file."""
     kept = StateFile(
         cluster=cluster,
         nodes=nodes,
         runs=runs,
-        values=tuple(_values(figures)),
-        histograms=tuple(_buckets(figures)),
+        values=tuple(_values(metric_values)),
+        histograms=tuple(_buckets(metric_values)),
     )
     return msgspec.json.format(msgspec.json.encode(kept), indent=1) + b"\n"
 
@@ -165,14 +165,14 @@ def _check_buckets(row: Buckets, metric: Metric) -> None:
         raise ValueError(f"{row.metric} has a negative count or an invalid sum")
 
 
-def _values(figures: Figures) -> Iterator[Value]:
-    for name, series in sorted(figures.values.items()):
+def _values(metric_values: MetricValues) -> Iterator[Value]:
+    for name, series in sorted(metric_values.values.items()):
         for labels, value in sorted(series.items()):
             yield Value(name, labels, value)
 
 
-def _buckets(figures: Figures) -> Iterator[Buckets]:
-    for name, series in sorted(figures.histograms.items()):
+def _buckets(metric_values: MetricValues) -> Iterator[Buckets]:
+    for name, series in sorted(metric_values.histograms.items()):
         for labels, histogram in sorted(series.items()):
             counts = {_name(bound): count for bound, count in sorted(histogram.counts.items())}
             exemplars = {

@@ -9,33 +9,33 @@ from raftfleet.errors import UsageError
 from raftfleet.journal import write_file
 
 from .cluster_files import file_name, file_of_cluster
-from .figures import Figures
+from .values import MetricValues
 
-__all__ = ["write_figures", "write_shared"]
+__all__ = ["write_shared", "write_textfile"]
 
 _COUNTED_IN = "# counted in "
 _HELP = re.compile(r"^# HELP (\S+) .*", re.MULTILINE)
 _CLUSTER = re.compile(r'[{,]cluster="((?:[^"\\]|\\.)*)"')
 
 
-def write_figures(figures: Figures, path: Path) -> Path:
+def write_textfile(metric_values: MetricValues, path: Path) -> Path:
     """Atomically write metrics in the Prometheus text format. Raise `JournalError` on failure.
 
     The file is world-readable, because node_exporter runs as another user.
     """
-    return write_file(path, _exposition(figures).encode(), mode=0o644)
+    return write_file(path, _exposition(metric_values).encode(), mode=0o644)
 
 
-def _exposition(figures: Figures) -> str:
+def _exposition(metric_values: MetricValues) -> str:
     from prometheus_client import generate_latest  # noqa: PLC0415 - slow
 
     from .collector import make_registry  # noqa: PLC0415
 
-    return generate_latest(make_registry(lambda: figures)).decode()
+    return generate_latest(make_registry(lambda: metric_values)).decode()
 
 
 def write_shared(
-    figures: Figures, directory: Path, cluster: str, counted_in: Path | None = None
+    metric_values: MetricValues, directory: Path, cluster: str, counted_in: Path | None = None
 ) -> Path:
     """Write a cluster's metrics into node_exporter's textfile directory.
 
@@ -44,7 +44,9 @@ def write_shared(
     the metrics come from. Raises `UsageError` if the textfile was written from another state
     file, which means that two clusters have the same name.
     """
-    values = {name: series for name, series in figures.values.items() if name != "raftfleet_build"}
+    values = {
+        name: series for name, series in metric_values.values.items() if name != "raftfleet_build"
+    }
     path = file_of_cluster(directory / f"raftfleet-{file_name(cluster)}.prom", cluster, _cluster_in)
     state = "" if counted_in is None else str(counted_in.resolve())
     before = _text(path).partition("\n")[0]
@@ -56,7 +58,9 @@ def write_shared(
             f" if the other cluster no longer exists, remove {path}",
         )
     head = f"{_COUNTED_IN}{state}\n" if state else ""
-    text = _with_help_of_other_files(_exposition(Figures(values, figures.histograms)), path)
+    text = _with_help_of_other_files(
+        _exposition(MetricValues(values, metric_values.histograms)), path
+    )
     return write_file(path, (head + text).encode(), mode=0o644)
 
 

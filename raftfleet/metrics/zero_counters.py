@@ -16,12 +16,12 @@ from raftfleet.journal.cluster_state import ISOLATING
 from raftfleet.journal.log_rules import LogVerdict
 
 from .drill_samples import COUNTED, LEVELS, WRITES
-from .figures import Figures, Sample
+from .values import MetricValues, Sample
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from .figures import Labels
+    from .values import Labels
 
 __all__ = ["zeros"]
 
@@ -31,12 +31,12 @@ _POLLS = ("polls", "missed_polls")
 _STATUSES = ("ok", "changed", "failed", "skipped", "unreachable", "ignored", "rescued")
 
 
-def zeros(cluster: str, groups: Iterable[str], drills: Iterable[str]) -> Figures:
+def zeros(cluster: str, groups: Iterable[str], drills: Iterable[str]) -> MetricValues:
     """Return all counters for a cluster and the given Raft groups and drills, with the value 0."""
     groups = tuple(groups)
-    counters = Figures.of(_of_runs(cluster))
+    counters = MetricValues.of(_of_runs(cluster))
     for drill in drills:
-        counters.add(Figures.of(_of_drill((cluster, drill), groups)))
+        counters.add(MetricValues.of(_of_drill((cluster, drill), groups)))
     return counters
 
 

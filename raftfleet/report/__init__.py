@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from .cluster_status import show_picture
+from .cluster_status import show_cluster_state
 from .console import LiveConsole
 from .jsonl import JsonLines
 from .quiet_console import QuietConsole
@@ -23,9 +23,9 @@ __all__ = [
     "Terminal",
     "junit_xml",
     "show_closing",
+    "show_cluster_state",
     "show_end",
     "show_judgement",
-    "show_picture",
 ]
 
 

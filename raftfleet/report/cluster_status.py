@@ -15,13 +15,13 @@ if TYPE_CHECKING:
 
     from raftfleet.journal import ClusterState
 
-__all__ = ["show_picture"]
+__all__ = ["show_cluster_state"]
 
 _HEAD = ("node", "process", "group", "role", "leader", "term", "applied", "log", "voters")
 _COLOURS = {ProcessState.ALIVE: "green", ProcessState.DOWN: "red", ProcessState.UNKNOWN: "yellow"}
 
 
-def show_picture(cluster_state: ClusterState, terminal: Terminal | None = None) -> None:
+def show_cluster_state(cluster_state: ClusterState, terminal: Terminal | None = None) -> None:
     """Print each node's process state and Raft status, and whether the nodes agree."""
     out = terminal or Terminal()
     rows = [row for name in sorted(cluster_state.nodes) for row in _rows(cluster_state, name)]

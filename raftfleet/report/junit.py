@@ -23,8 +23,8 @@ from raftfleet.record import Record
 
 from .results import outcome, result_lines
 from .text import one_line, plain
-from .verdict_lines import verdict_in_words
-from .verdict_summary import answers
+from .verdict_lines import format_verdict
+from .verdict_summary import summarize_drill
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -239,7 +239,7 @@ def _task_case(
 def _drill_case(drill: DrillJudgement, started: ev.DrillStarted) -> _Case:
     name, seconds = f"verdict: {drill.drill}", drill.end - drill.start
     if drill.verdict not in _BAD:
-        words = verdict_in_words(answers(drill, started))
+        words = format_verdict(summarize_drill(drill, started))
         text = "" if words == str(drill.verdict).upper() else words
         return _Case(name, "raftfleet.drill", seconds, text=text)
     return _judged_case(name, seconds, drill.verdict, drill.findings)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from raftfleet.checks import Verdict
 
 from .text import one_line
-from .verdict_lines import answers_in_words, headline, row_in_words
+from .verdict_lines import headline, result_rows, table_cells
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -36,9 +36,9 @@ def _lines(summary: VerdictSummary) -> Iterator[str]:
     yield f"### {_text(headline(summary))}"
     yield ""
     if len(summary.drills) > 1:
-        rows = [row_in_words(drill) for drill in summary.drills]
+        rows = [table_cells(drill) for drill in summary.drills]
         yield from _table([*rows[0]], [[*row.values()] for row in rows])
-    answers = answers_in_words(summary)
+    answers = result_rows(summary)
     marked = [(_MARKS[answer.verdict], answer) for answer in answers]
     yield from _table(
         ["", ""], [[answer.about, answer.text] for answer in answers], [m for m, _ in marked]

@@ -11,7 +11,7 @@ from raftfleet.journal.events import RunStarted
 from .summary_footer import show_closing
 from .terminal import Terminal
 from .text import aligned, duration_range, one_line, seconds
-from .verdict_lines import verdict_in_words
+from .verdict_lines import format_verdict
 from .verdict_summary import summarize_verdict
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from raftfleet.journal import Journal
     from raftfleet.journal.values import Interval
 
-    from .verdict_summary import DrillAnswers
+    from .verdict_summary import DrillSummary
 
 __all__ = ["show_judgement"]
 
@@ -64,16 +64,16 @@ def show_judgement(
     if judgement.findings:
         _show_findings(out, judgement.findings)
     if judgement.drills:
-        out.line(f"verdict: {verdict_in_words(summary.whole)}", _COLOURS[judgement.verdict])
+        out.line(f"verdict: {format_verdict(summary.whole)}", _COLOURS[judgement.verdict])
         if argv := next((event.argv for event in journal.of(RunStarted)), ()):
             out.line(f"command: {one_line(shlex.join(['raftfleet', *argv[1:]]))}")
     show_closing(out, journal, folder)
 
 
-def _show_drill(out: Terminal, drill: DrillJudgement, answers: DrillAnswers) -> None:
+def _show_drill(out: Terminal, drill: DrillJudgement, answers: DrillSummary) -> None:
     out.line()
     head = f"DRILL [{one_line(drill.drill)}] {drill.end - drill.start:.1f} s: "
-    out.line(f"{head}{verdict_in_words(answers)}", _COLOURS[drill.verdict])
+    out.line(f"{head}{format_verdict(answers)}", _COLOURS[drill.verdict])
     never_began = [finding for finding in drill.findings if _NEVER_BEGAN in finding.message]
     if never_began:  # all other missing evidence is a consequence of this
         _show_findings(out, never_began)

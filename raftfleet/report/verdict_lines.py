@@ -17,9 +17,9 @@ if TYPE_CHECKING:
 
     from raftfleet.checks import AppliedChanges, Exit, Upgrades
 
-    from .verdict_summary import DrillAnswers, Limit, VerdictSummary
+    from .verdict_summary import DrillSummary, Limit, VerdictSummary
 
-__all__ = ["Answer", "answers_in_words", "headline", "row_in_words", "verdict_in_words"]
+__all__ = ["ResultRow", "format_verdict", "headline", "result_rows", "table_cells"]
 
 _ROUNDING = 0.05
 _EXITS = {
@@ -40,15 +40,15 @@ _CODES = {
 }
 
 
-class Answer(NamedTuple):
-    """One line of the verdict: its label, its text, and the verdict that determines its colour."""
+class ResultRow(NamedTuple):
+    """One row of the verdict: its label, its text, and the verdict that determines its colour."""
 
     about: str
     text: str
     verdict: Verdict = Verdict.PASS
 
 
-def verdict_in_words(drill: DrillAnswers) -> str:
+def format_verdict(drill: DrillSummary) -> str:
     """Return the verdict in upper case, followed by any lost writes if the drill did not fail."""
     text, lost = str(drill.verdict).upper(), max(drill.lost.values(), default=0)
     if drill.verdict is Verdict.FAIL or not lost + drill.lost_as_configured:
@@ -67,43 +67,43 @@ def headline(summary: VerdictSummary) -> str:
         parts = [f"{counts[verdict]} {verdict}" for verdict in Verdict if counts[verdict]]
         what = f"{len(drills)} drills ({', '.join(parts)})"
     on = f" on {one_line(summary.cluster)}" if summary.cluster else ""
-    text = f"verdict: {verdict_in_words(whole)}  {what}{on}, {whole.seconds:.0f} s"
+    text = f"verdict: {format_verdict(whole)}  {what}{on}, {whole.seconds:.0f} s"
     if summary.exit_code in _CODES:
         text += f"; {_CODES[ExitCode(summary.exit_code)]}"
     return text
 
 
-def answers_in_words(summary: VerdictSummary) -> list[Answer]:
+def result_rows(summary: VerdictSummary) -> list[ResultRow]:
     """Return the lines that follow `verdict:`, such as `failover`, `outage` and `lost`."""
     whole = summary.whole
     answers = [
         *_upgrade(whole.upgrades),
         *_failover(summary),
-        Answer("outage", *_outage(whole)),
+        ResultRow("outage", *_outage(whole)),
         *_kubectl(whole.applied_changes),
-        Answer("lost", *_lost(whole)),
+        ResultRow("lost", *_lost(whole)),
         *_hashes(summary),
-        Answer("exits", *_exits(whole)),
+        ResultRow("exits", *_exits(whole)),
     ]
     return [*_simulated(summary), *(map(_unconfirmed, answers) if whole.damaged else answers)]
 
 
-def _unconfirmed(answer: Answer) -> Answer:
-    return Answer(
+def _unconfirmed(answer: ResultRow) -> ResultRow:
+    return ResultRow(
         answer.about, f"unconfirmed (damaged journal): {answer.text}", Verdict.INCONCLUSIVE
     )
 
 
-def _simulated(summary: VerdictSummary) -> Iterator[Answer]:
+def _simulated(summary: VerdictSummary) -> Iterator[ResultRow]:
     if summary.simulated:
         count = f"{len(summary.simulated)} of {len(summary.nodes)}"
-        yield Answer(
+        yield ResultRow(
             "simulated",
             f"{count} nodes ran a simulator, so these results do not apply to the real product",
         )
 
 
-def _upgrade(upgrades: Upgrades) -> Iterator[Answer]:
+def _upgrade(upgrades: Upgrades) -> Iterator[ResultRow]:
     """Yield the `upgrade` line: nodes upgraded, longest outage, and time with mixed versions."""
     steps = upgrades.steps
     if not steps:
@@ -122,19 +122,19 @@ def _upgrade(upgrades: Upgrades) -> Iterator[Answer]:
     if upgrades.mixed:
         together = " and ".join(map(one_line, upgrades.mixed))
         text += f"; mixed versions ({together}) ran for {upgrades.seconds:.1f} s"
-    yield Answer("upgrade", text, Verdict.FAIL if failed else Verdict.PASS)
+    yield ResultRow("upgrade", text, Verdict.FAIL if failed else Verdict.PASS)
 
 
-def _failover(summary: VerdictSummary) -> Iterator[Answer]:
+def _failover(summary: VerdictSummary) -> Iterator[ResultRow]:
     whole, slowest = summary.whole, summary.whole.slowest
     if hidden := _hidden_failover(whole):
         text = f"not known: {hidden}"
         if slowest:
             text += f"; the slowest observed took {seconds(slowest.elected)}"
-        yield Answer("failover", text, Verdict.INCONCLUSIVE)
+        yield ResultRow("failover", text, Verdict.INCONCLUSIVE)
         return
     if slowest is None:
-        yield Answer("failover", f"none: {_why_none(whole)}")
+        yield ResultRow("failover", f"none: {_why_none(whole)}")
         return
     text = seconds(slowest.elected)
     if len(whole.failovers) > 1:
@@ -145,11 +145,11 @@ def _failover(summary: VerdictSummary) -> Iterator[Answer]:
         text += (
             f", drill: {next(drill.drill for drill in summary.drills if drill.slowest is slowest)}"
         )
-    yield Answer("failover", f"{text})")
-    yield Answer("expected", *_expected(whole))
+    yield ResultRow("failover", f"{text})")
+    yield ResultRow("expected", *_expected(whole))
 
 
-def _hidden_failover(drill: DrillAnswers) -> str:
+def _hidden_failover(drill: DrillSummary) -> str:
     """Return why a failover may have gone unobserved; empty if none can have."""
     for failover in drill.not_replaced:
         if failover.unobserved:
@@ -159,7 +159,7 @@ def _hidden_failover(drill: DrillAnswers) -> str:
     return ""
 
 
-def _why_none(whole: DrillAnswers) -> str:
+def _why_none(whole: DrillSummary) -> str:
     if not whole.not_replaced:
         return "no leader had to be replaced"
     failover = whole.not_replaced[0]
@@ -170,7 +170,7 @@ def _why_none(whole: DrillAnswers) -> str:
     return f"{failover.victim} came back before another node was elected"
 
 
-def _expected(whole: DrillAnswers) -> tuple[str, Verdict]:
+def _expected(whole: DrillSummary) -> tuple[str, Verdict]:
     """Compare the slowest failover with the expected range and with the user's limit."""
     slowest = whole.slowest
     assert slowest is not None  # noqa: S101 - checked by the caller
@@ -215,7 +215,7 @@ def _with_limit(text: str, verdict: Verdict, limit: Limit | None) -> tuple[str, 
     return text, Verdict.worst([verdict, limit.verdict])
 
 
-def _outage(drill: DrillAnswers) -> tuple[str, Verdict]:
+def _outage(drill: DrillSummary) -> tuple[str, Verdict]:
     if not drill.acknowledged and drill.outage is None:
         return "not known: no write was acknowledged", Verdict.INCONCLUSIVE
     bounds, verdict = drill.outage_bounds, Verdict.PASS
@@ -243,7 +243,7 @@ def _outage(drill: DrillAnswers) -> tuple[str, Verdict]:
     return text, verdict
 
 
-def _kubectl(servers: Sequence[AppliedChanges]) -> Iterator[Answer]:
+def _kubectl(servers: Sequence[AppliedChanges]) -> Iterator[ResultRow]:
     """Yield the `kubectl` line: how long `kubectl apply` failed through each API server address."""
     if not servers:
         return
@@ -256,10 +256,10 @@ def _kubectl(servers: Sequence[AppliedChanges]) -> Iterator[Answer]:
     slowest = max((server.slowest for server in servers if server.slowest is not None), default=0.0)
     text += f"; the slowest took {slowest:.1f} s" if slowest >= 1 else ""
     verdict = Verdict.PASS if all(server.recovered for server in servers) else Verdict.INCONCLUSIVE
-    yield Answer("kubectl", text, verdict)
+    yield ResultRow("kubectl", text, verdict)
 
 
-def _lost(drill: DrillAnswers) -> tuple[str, Verdict]:
+def _lost(drill: DrillSummary) -> tuple[str, Verdict]:
     lost = [
         f"{node} is missing {'at least ' if node in drill.unread else ''}{count}"
         for node, count in drill.lost.items()
@@ -293,12 +293,12 @@ def _lost(drill: DrillAnswers) -> tuple[str, Verdict]:
     return f"none {of}", Verdict.PASS
 
 
-def _hashes(summary: VerdictSummary) -> Iterator[Answer]:
+def _hashes(summary: VerdictSummary) -> Iterator[ResultRow]:
     if summary.digests_skipped:
-        yield Answer("hashes", f"not compared: {summary.digests_skipped}")
+        yield ResultRow("hashes", f"not compared: {summary.digests_skipped}")
 
 
-def _exits(drill: DrillAnswers) -> tuple[str, Verdict]:
+def _exits(drill: DrillSummary) -> tuple[str, Verdict]:
     if not drill.exits and drill.lost_contact:
         return (
             f"none observed, but {', '.join(drill.lost_contact)} stopped responding",
@@ -330,7 +330,7 @@ def _clean(exits: Sequence[Exit]) -> str:
     return f"{len(exits)} clean exits{f', the slowest in {time}' if time else ''}"
 
 
-def _lost_cell(drill: DrillAnswers) -> str:
+def _lost_cell(drill: DrillSummary) -> str:
     if any(drill.lost.values()):
         return str(max(drill.lost.values()))
     if drill.lost_as_configured:
@@ -340,7 +340,7 @@ def _lost_cell(drill: DrillAnswers) -> str:
     return "unknown" if drill.unread or not drill.lost else "none"
 
 
-def row_in_words(drill: DrillAnswers) -> dict[str, str]:
+def table_cells(drill: DrillSummary) -> dict[str, str]:
     """Return a drill's cells in the table that summarizes several drills, by column name."""
     expected = outage = failover = exits = "-"
     if drill.slowest and drill.slowest.elected:

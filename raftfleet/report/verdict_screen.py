@@ -15,7 +15,7 @@ from raftfleet.checks import Severity, Verdict
 from .summary import show_judgement
 from .terminal import Terminal
 from .text import aligned, cells, one_line, shortened, wrapped
-from .verdict_lines import Answer, answers_in_words, headline, row_in_words
+from .verdict_lines import ResultRow, headline, result_rows, table_cells
 from .verdict_summary import summarize_verdict
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from raftfleet.checks import Finding, Judgement
     from raftfleet.journal import Journal
 
-    from .verdict_summary import DrillAnswers, VerdictSummary
+    from .verdict_summary import DrillSummary, VerdictSummary
 
 __all__ = ["show_end", "show_verdict_screen"]
 
@@ -68,8 +68,8 @@ def _show_refusal(out: Terminal, summary: VerdictSummary, reason: Finding) -> No
     """Print the verdict of a run in which no drill started, and the reason. Nothing was measured."""
     out.line()
     out.line(shortened(headline(summary), _WIDTH), f"bold {_COLOURS[summary.whole.verdict]}")
-    lines = _lines(Answer("reason", reason.message), most=_HEIGHT - 4)
-    lines += _lines(Answer("next", reason.hint)) if reason.hint else []
+    lines = _lines(ResultRow("reason", reason.message), most=_HEIGHT - 4)
+    lines += _lines(ResultRow("next", reason.hint)) if reason.hint else []
     for about, text, _ in lines:
         out.parts((f"{about:<{_LABEL}}", "dim"), (text, ""))
 
@@ -77,14 +77,14 @@ def _show_refusal(out: Terminal, summary: VerdictSummary, reason: Finding) -> No
 def show_verdict_screen(out: Terminal, summary: VerdictSummary, folder: Path | None) -> None:
     """Print the verdict, the measurements and the most important findings of a run with drills."""
     several = len(summary.drills) > 1
-    answers = answers_in_words(summary)
+    answers = result_rows(summary)
     if several:  # the table shows the remaining measurements
         answers = [
             answer
             for answer in answers
             if answer.about in {"simulated", "upgrade", "failover", "expected", "kubectl", "hashes"}
         ]
-    below = [Answer("report", str(_report(folder)))] if folder else []
+    below = [ResultRow("report", str(_report(folder)))] if folder else []
     below += _again(summary.argv)
     room = _HEIGHT - 2 - sum(math.ceil((_LABEL + cells(line.text)) / _WIDTH) for line in below)
     for most in _ANSWER:
@@ -116,34 +116,34 @@ def _style(verdict: Verdict) -> str:
     return "" if verdict is Verdict.PASS else _COLOURS[verdict]
 
 
-def _lines(answer: Answer, *, most: int = 2) -> list[Answer]:
+def _lines(answer: ResultRow, *, most: int = 2) -> list[ResultRow]:
     """Wrap a verdict line to the screen width. Only the first resulting line has the label."""
     lines = wrapped(one_line(answer.text), _TEXT, most=most)
     return [
-        Answer("" if number else answer.about, line, answer.verdict)
+        ResultRow("" if number else answer.about, line, answer.verdict)
         for number, line in enumerate(lines)
     ]
 
 
-def _look_at(findings: Sequence[Finding], room: int) -> list[Answer]:
+def _look_at(findings: Sequence[Finding], room: int) -> list[ResultRow]:
     """Return the most important findings in at most ``room`` lines, one finding per check."""
     firsts = {finding.check: finding for finding in reversed(findings)}
     chosen = [finding for finding in findings if finding is firsts[finding.check]][:_FINDINGS]
-    lines: list[Answer] = []
+    lines: list[ResultRow] = []
     shown = 0
     for finding in chosen:
         left = room - len(lines) - (len(findings) > shown + 1)
         verdict = Verdict.FAIL if finding.severity is Severity.VIOLATION else Verdict.INCONCLUSIVE
-        hint = _lines(Answer("", f"next: {finding.hint}")) if finding.hint else []
+        hint = _lines(ResultRow("", f"next: {finding.hint}")) if finding.hint else []
         most = 2 if shown else max(1, min(3, left - len(hint)))
-        text = Answer("" if shown else "look at", _shorten_finding(finding, most), verdict)
+        text = ResultRow("" if shown else "look at", _shorten_finding(finding, most), verdict)
         more = _lines(text, most=most) + hint
         if shown and len(more) > left:
             break
         lines += more
         shown += 1
     if len(findings) > shown:
-        lines.append(Answer("", f"and {len(findings) - shown} more: raftfleet analyze"))
+        lines.append(ResultRow("", f"and {len(findings) - shown} more: raftfleet analyze"))
     return lines
 
 
@@ -158,7 +158,7 @@ def _shorten_finding(finding: Finding, most: int) -> str:
     return text
 
 
-def _again(argv: Sequence[str]) -> list[Answer]:
+def _again(argv: Sequence[str]) -> list[ResultRow]:
     """Return the run's command line, wrapped so that it can be pasted into a shell."""
     if not argv:
         return []
@@ -177,18 +177,20 @@ def _again(argv: Sequence[str]) -> list[Answer]:
             lines[-1] += f" {part}"
     if len(lines) > _COMMAND:
         return [
-            Answer("again", "the command is too long to show here; `raftfleet analyze` prints it")
+            ResultRow(
+                "again", "the command is too long to show here; `raftfleet analyze` prints it"
+            )
         ]
-    return [Answer("" if number else "again", line) for number, line in enumerate(lines)]
+    return [ResultRow("" if number else "again", line) for number, line in enumerate(lines)]
 
 
-def _table(drills: Sequence[DrillAnswers], room: int) -> list[tuple[str, Verdict]]:
+def _table(drills: Sequence[DrillSummary], room: int) -> list[tuple[str, Verdict]]:
     """Return the table of drills and a blank line. Passed drills are dropped first to fit ``room``."""
     order = (Verdict.FAIL, Verdict.INCONCLUSIVE, Verdict.PASS)
     room -= 2
     most = len(drills) if len(drills) <= room else room - 1
     chosen = sorted(range(len(drills)), key=lambda n: order.index(drills[n].verdict))[:most]
-    rows = [row_in_words(drills[number]) for number in sorted(chosen)]
+    rows = [table_cells(drills[number]) for number in sorted(chosen)]
     cut = [[shortened(text, _NAME) for text in row.values()] for row in rows]
     others = max(map(cells, aligned([["", *row[1:]] for row in [list(rows[0]), *cut]])))
     cut = [[shortened(name, max(_MIN_NAME, _WIDTH - others)), *rest] for name, *rest in cut]

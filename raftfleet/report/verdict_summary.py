@@ -21,12 +21,12 @@ if TYPE_CHECKING:
     from raftfleet.journal.values import Interval
 
 __all__ = [
-    "DrillAnswers",
+    "DrillSummary",
     "Limit",
     "VerdictSummary",
-    "answers",
-    "cluster_in_words",
     "is_clean",
+    "product_of_run",
+    "summarize_drill",
     "summarize_verdict",
 ]
 
@@ -55,7 +55,7 @@ class Limit(Record, frozen=True):
     """The longest duration, including time in which the drill itself had broken the quorum."""
 
 
-class DrillAnswers(Record, frozen=True):
+class DrillSummary(Record, frozen=True):
     """The key results of one drill, or of all drills of a run combined."""
 
     drill: str
@@ -111,8 +111,8 @@ class VerdictSummary(Record, frozen=True):
     """
 
     run: str
-    whole: DrillAnswers
-    drills: tuple[DrillAnswers, ...]
+    whole: DrillSummary
+    drills: tuple[DrillSummary, ...]
     argv: tuple[str, ...]
     exit_code: int | None
     cluster: str
@@ -127,7 +127,8 @@ def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
     """Return the key results of a run, computed from its judgement and journal alone."""
     began = journal.of(DrillStarted)
     drills = tuple(
-        answers(drill, declared) for drill, declared in zip(judgement.drills, began, strict=True)
+        summarize_drill(drill, declared)
+        for drill, declared in zip(judgement.drills, began, strict=True)
     )
     run, ended = journal.of(RunStarted), journal.of(RunEnded)
     clusters = journal.of(ClusterDescribed)
@@ -137,7 +138,7 @@ def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
         drills=drills,
         argv=run[0].argv if run else (),
         exit_code=ended[-1].exit_code if ended else None,
-        cluster=cluster_in_words(journal),
+        cluster=product_of_run(journal),
         nodes=tuple(node.name for node in clusters[-1].nodes) if clusters else (),
         simulated=judgement.simulated,
         digests_skipped=next(
@@ -146,20 +147,20 @@ def summarize_verdict(judgement: Judgement, journal: Journal) -> VerdictSummary:
     )
 
 
-def cluster_in_words(journal: Journal) -> str:
+def product_of_run(journal: Journal) -> str:
     """Return the product and version that the journal recorded last, or "" if it has none."""
     clusters = journal.of(ClusterDescribed)
     return clusters[-1].product if clusters else ""
 
 
-def answers(drill: DrillJudgement, declared: DrillStarted) -> DrillAnswers:
+def summarize_drill(drill: DrillJudgement, declared: DrillStarted) -> DrillSummary:
     """Return the key results of one drill."""
     failovers = tuple(
         failover
         for failover in drill.failovers
         if failover.outcome in _MEASURED and failover.elected
     )
-    return DrillAnswers(
+    return DrillSummary(
         drill=drill.drill,
         verdict=drill.verdict,
         seconds=drill.end - drill.start,
@@ -201,7 +202,7 @@ def is_clean(exit_: Exit) -> bool:
     return exit_.kind is ExitClass.GRACEFUL or killed or exit_.process.ended_by_removal
 
 
-def _combined(judgement: Judgement, drills: Sequence[DrillAnswers]) -> DrillAnswers:
+def _combined(judgement: Judgement, drills: Sequence[DrillSummary]) -> DrillSummary:
     """Combine the results of all drills: take the worst of each measurement and sum the counts."""
     failovers = tuple(failover for drill in drills for failover in drill.failovers)
     lost: dict[str, int] = {}
@@ -209,7 +210,7 @@ def _combined(judgement: Judgement, drills: Sequence[DrillAnswers]) -> DrillAnsw
         for node, count in drill.lost.items():
             lost[node] = lost.get(node, 0) + count  # each drill writes its own keys
     findings = (*judgement.findings, *(finding for drill in drills for finding in drill.look_at))
-    return DrillAnswers(
+    return DrillSummary(
         drill="",
         verdict=judgement.verdict,
         seconds=sum(drill.seconds for drill in drills),
@@ -245,7 +246,7 @@ def _combined(judgement: Judgement, drills: Sequence[DrillAnswers]) -> DrillAnsw
     )
 
 
-def _worst_changes(drills: Sequence[DrillAnswers]) -> tuple[AppliedChanges, ...]:
+def _worst_changes(drills: Sequence[DrillSummary]) -> tuple[AppliedChanges, ...]:
     """Return for each API server the drill in which it failed longest."""
     worst: dict[str, AppliedChanges] = {}
     for changes in (changes for drill in drills for changes in drill.applied_changes):

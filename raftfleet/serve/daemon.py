@@ -20,7 +20,7 @@ from collections import deque
 from typing import TYPE_CHECKING, Any, Protocol
 
 from raftfleet.errors import ExitCode, RaftfleetError, UnreachableError
-from raftfleet.metrics import Figures, Live
+from raftfleet.metrics import Live, MetricValues
 from raftfleet.record import Record
 
 from .timetable import Timetable
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
     from raftfleet.clock import Clock
     from raftfleet.journal import Recorder
-    from raftfleet.metrics.figures import Labels
+    from raftfleet.metrics.values import Labels
 
     from .self_metrics import SelfMetrics
     from .serve_yml import Schedule
@@ -127,21 +127,21 @@ class Daemon:
 
     # --- metrics ------------------------------------------------------------
 
-    def figures(self) -> Figures:
+    def metric_values(self) -> MetricValues:
         """Return the cluster's live metrics, with earlier drills marked as inactive.
 
         Once a running drill has polled the nodes, its metrics replace those of the background
         watch, because the drill polls more often.
         """
-        figures = Figures()
+        metric_values = MetricValues()
         if self._ended_drills:
-            figures.values[_ACTIVE] = dict.fromkeys(sorted(self._ended_drills), 0.0)
+            metric_values.values[_ACTIVE] = dict.fromkeys(sorted(self._ended_drills), 0.0)
         live = self._live
-        drill_figures = live.figures() if live is not None else Figures()
+        drill_figures = live.metric_values() if live is not None else MetricValues()
         if _SEEN not in drill_figures.values:
-            figures.add(self._watch.live.figures())
-        figures.add(drill_figures)
-        return figures
+            metric_values.add(self._watch.live.metric_values())
+        metric_values.add(drill_figures)
+        return metric_values
 
     def show(self, recorder: Recorder) -> None:
         """Export live metrics from a drill's recorder until the drill ends."""
@@ -291,7 +291,7 @@ class Daemon:
         finally:
             live, self._live = self._live, None
             if live is not None:
-                self._ended_drills |= live.figures().values.get(_ACTIVE, {}).keys()
+                self._ended_drills |= live.metric_values().values.get(_ACTIVE, {}).keys()
             self._watch.paused.clear()
             self._self_metrics.active = None
         self._self_metrics.ran(schedule.name, result.result)

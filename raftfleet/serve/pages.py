@@ -206,7 +206,7 @@ def _encode_probe(request: Request, result: ProbeResult) -> Reply:
     from prometheus_client.exposition import choose_encoder  # noqa: PLC0415
 
     encoder, content_type = choose_encoder(request.headers.get("accept", ""))
-    registry = make_registry(lambda: result.figures)
+    registry = make_registry(lambda: result.metric_values)
     # These are blackbox_exporter's metric names, so that existing alerts work.
     success = Gauge("probe_success", "Whether the probe succeeded.", registry=registry)
     success.set(result.trouble is None)

@@ -20,7 +20,7 @@ from raftfleet.cluster.watch.poller import with_node_names
 from raftfleet.errors import RaftfleetError
 from raftfleet.journal import Recorder, disagreement, lag
 from raftfleet.journal.events import StatusMissed, StatusSeen
-from raftfleet.metrics import Figures, Live
+from raftfleet.metrics import Live, MetricValues
 from raftfleet.record import Record
 from raftfleet.session.fleet import no_nodes
 from raftfleet.session.session import Session
@@ -68,7 +68,7 @@ class ProbeResult(Record, frozen=True):
 
     trouble: str | None
     seconds: float
-    figures: Figures
+    metric_values: MetricValues
 
 
 def probe(target: Target, clock: Clock, *, timeout: float) -> ProbeResult:
@@ -98,7 +98,7 @@ def probe(target: Target, clock: Clock, *, timeout: float) -> ProbeResult:
             clock.wait(wakeup, _PAUSE)
         errors = _query_nodes(target, recorder, clock, max(_SHORTEST, deadline.left))
     trouble = errors or disagreement(recorder.cluster_state, nodes=target.wanted)
-    return ProbeResult(trouble, clock.monotonic() - began, live.figures())
+    return ProbeResult(trouble, clock.monotonic() - began, live.metric_values())
 
 
 def _query_nodes(target: Target, recorder: Recorder, clock: Clock, timeout: float) -> str:

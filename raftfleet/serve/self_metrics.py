@@ -6,7 +6,7 @@ import threading
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from raftfleet.metrics import Figures, Sample
+from raftfleet.metrics import MetricValues, Sample
 
 from .pages import PAGES
 
@@ -27,7 +27,7 @@ SKIPS = ("unsteady", "locked", "unreachable", "late", "overlap")
 
 
 class SelfMetrics:
-    """Thread-safe counters and gauges about the daemon. `figures` exports them.
+    """Thread-safe counters and gauges about the daemon. `metric_values` exports them.
 
     ``due`` returns the next due time of each schedule. All counters are exported from 0, so that
     Prometheus sees the first skipped drill or failed request as an increase.
@@ -70,10 +70,10 @@ class SelfMetrics:
             self._reload_succeeded = wall is not None
             self._last_reload = self._last_reload if wall is None else wall
 
-    def figures(self) -> Figures:
+    def metric_values(self) -> MetricValues:
         """Return the current values of all these metrics."""
         with self._lock:
-            return Figures.of([*self._counted(), *self._schedules(), *self._watched()])
+            return MetricValues.of([*self._counted(), *self._schedules(), *self._watched()])
 
     def _counted(self) -> Iterator[Sample]:
         yield Sample("raftfleet_serve_start_timestamp_seconds", (), self._began)

@@ -14,7 +14,7 @@ from raftfleet.clock import SystemClock
 from raftfleet.drills.declaration import Declaration
 from raftfleet.errors import ExitCode, SourceError, UsageError
 from raftfleet.journal import Recorder
-from raftfleet.metrics import Figures
+from raftfleet.metrics import MetricValues
 from raftfleet.metrics.state import MetricsState, state_path
 from raftfleet.metrics.zero_counters import zeros
 from raftfleet.record import Record
@@ -217,7 +217,11 @@ class _Server:
             reload=self._reload,
         )
         self._pages = Pages(
-            sources=(self._past_figures, self._daemon.figures, self._self_metrics.figures),
+            sources=(
+                self._past_figures,
+                self._daemon.metric_values,
+                self._self_metrics.metric_values,
+            ),
             count_response=self._self_metrics.answered,
             users=files.web.users,
             clock=self._clock,
@@ -270,22 +274,22 @@ class _Server:
         self._state = MetricsState(state_path(PROJECT, cluster.display_name))
         self._zeros = zeros(cluster.display_name, cluster.system.groups, self._files.drills())
 
-    def _past_figures(self) -> Figures:
+    def _past_figures(self) -> MetricValues:
         """Return the metrics of past drills, with zeros for scheduled drills that never ran.
 
         If the state file is damaged, return no metrics. Counters that dropped to 0 and then
         recovered would look like new events to Prometheus.
         """
         try:
-            figures = self._state.figures()
+            metric_values = self._state.metric_values()
         except UsageError as error:
             if self._self_metrics.state_readable:
                 _log.error("cannot read the metrics of past drills", extra={"error": error.message})
             self._self_metrics.state_readable = False
-            return Figures()
+            return MetricValues()
         self._self_metrics.state_readable = True
-        figures.add(self._zeros)
-        return figures
+        metric_values.add(self._zeros)
+        return metric_values
 
     # --- scheduled drills ----------------------------------------------------------------------
 

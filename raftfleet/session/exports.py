@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from raftfleet.clock import Clock
     from raftfleet.journal import Journal, Recorder
     from raftfleet.journal.events import ClusterDescribed, Event
-    from raftfleet.metrics import Figures, Live, MetricsState
+    from raftfleet.metrics import Live, MetricsState, MetricValues
     from raftfleet.metrics.grafana import Grafana
     from raftfleet.metrics.pushgateway import Pushgateway
 
@@ -86,8 +86,8 @@ class Exports:
         from raftfleet.metrics.run_samples import cluster_name  # noqa: PLC0415 - slow
 
         cluster = cluster_name(described)
-        figures = _attempt(lambda: self.state(cluster).begin(described, drill))
-        for push in self.pushes(figures, cluster) if figures else ():
+        metric_values = _attempt(lambda: self.state(cluster).begin(described, drill))
+        for push in self.pushes(metric_values, cluster) if metric_values else ():
             _attempt(push)
 
     def close(self) -> None:
@@ -97,24 +97,24 @@ class Exports:
 
     def deliver(self, judgement: Judgement, journal: Journal, folder: Path) -> None:
         """Add the run to the counters and export to all destinations. Failures only cause warnings."""
-        from raftfleet.metrics import run_figures, write_figures  # noqa: PLC0415 - slow
+        from raftfleet.metrics import run_metrics, write_textfile  # noqa: PLC0415 - slow
         from raftfleet.metrics.backfill import write_openmetrics  # noqa: PLC0415
         from raftfleet.metrics.run_samples import cluster_of  # noqa: PLC0415
 
         for thread in self._starting:
             thread.join()
-        figures: Figures | None = None
+        metric_values: MetricValues | None = None
         if _has_cluster(journal):
-            figures = _attempt(lambda: self.count(judgement, journal))
+            metric_values = _attempt(lambda: self.count(judgement, journal))
         file = folder / "raftfleet.prom"
-        _attempt(lambda: write_figures(figures or run_figures(judgement, journal), file))
+        _attempt(lambda: write_textfile(metric_values or run_metrics(judgement, journal), file))
         _attempt(lambda: write_openmetrics(judgement, journal, folder / "metrics.om"))
-        for push in self.pushes(figures, cluster_of(journal)) if figures else ():
+        for push in self.pushes(metric_values, cluster_of(journal)) if metric_values else ():
             _attempt(push)
         for push in self.annotations(judgement, journal):
             _attempt(push)
 
-    def count(self, judgement: Judgement, journal: Journal) -> Figures:
+    def count(self, judgement: Judgement, journal: Journal) -> MetricValues:
         """Add a run to the counters unless it was already counted, and return the cluster's metrics."""
         from raftfleet.metrics.run_samples import cluster_of  # noqa: PLC0415 - slow
 
@@ -126,15 +126,17 @@ class Exports:
 
         return MetricsState(state_path(self._project, cluster))
 
-    def pushes(self, figures: Figures, cluster: str) -> Iterator[Callable[[], str]]:
+    def pushes(self, metric_values: MetricValues, cluster: str) -> Iterator[Callable[[], str]]:
         """Yield one function per destination, which sends the metrics and returns its path or URL."""
         from raftfleet.metrics.textfile import write_shared  # noqa: PLC0415 - slow
 
         directory, gateway = self._directory, self._gateway
         if directory is not None:
-            yield lambda: str(write_shared(figures, directory, cluster, self.state(cluster).path))
+            yield lambda: str(
+                write_shared(metric_values, directory, cluster, self.state(cluster).path)
+            )
         if gateway is not None:
-            yield lambda: gateway.push(figures, cluster)
+            yield lambda: gateway.push(metric_values, cluster)
 
     def annotations(self, judgement: Judgement, journal: Journal) -> Iterator[Callable[[], str]]:
         """If Grafana is configured, yield a function that annotates the run and returns the URL."""
@@ -144,10 +146,10 @@ class Exports:
 
             yield lambda: grafana.annotate(marks(judgement, journal), judgement.run)
 
-    def _now(self) -> Figures:
-        from raftfleet.metrics import Figures  # noqa: PLC0415 - slow
+    def _now(self) -> MetricValues:
+        from raftfleet.metrics import MetricValues  # noqa: PLC0415 - slow
 
-        return self._live.figures() if self._live else Figures()
+        return self._live.metric_values() if self._live else MetricValues()
 
 
 def _check_textfile_dir(directory: Path | None) -> Path | None:

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from raftfleet.checks import Severity, Verdict, judge
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import Chooser, MayLose, MissingKeys, Role, Votes
-from raftfleet.report.verdict_lines import answers_in_words, headline, row_in_words
+from raftfleet.report.verdict_lines import headline, result_rows, table_cells
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story, with_changes
 
@@ -60,12 +60,12 @@ def test_an_allowed_loss_is_a_warning_with_its_count(ask: Ask) -> None:
         assert value in finding.message
     glance = summarize_verdict(judge(journal), journal)
     assert (glance.whole.lost_as_configured, set(glance.whole.lost.values())) == (2, {0})
-    (words,) = [row for row in answers_in_words(glance) if row.about == "lost"]
+    (words,) = [row for row in result_rows(glance) if row.about == "lost"]
     assert words.verdict is Verdict.PASS
     assert words.text == (
         "yes, as configured: 2 of 3 acknowledged writes, the oldest written 0.3 s before the leader was lost"
     )
-    assert row_in_words(glance.drills[0])["lost"] == "2 as configured"
+    assert table_cells(glance.drills[0])["lost"] == "2 as configured"
 
 
 def test_created_keys_that_a_reader_missed_are_judged_by_when_they_were_written(ask: Ask) -> None:

@@ -21,7 +21,7 @@ from raftfleet.checks import Outcome, Severity, Verdict, judge, judgement_json
 from raftfleet.journal import events as ev
 from raftfleet.journal.reader import parse_journal
 from raftfleet.journal.values import Interval
-from raftfleet.report.verdict_lines import answers_in_words
+from raftfleet.report.verdict_lines import result_rows
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.testing.lost_link import Cut, with_cut
 from raftfleet.testing.stalled_controller import with_stall
@@ -54,7 +54,7 @@ def recorded(run: str) -> tuple[bytes, Journal, DrillJudgement]:
 @cache
 def failing_lines(run: str) -> set[str]:
     journal = recorded(run)[1]
-    answers = answers_in_words(summarize_verdict(judge(journal), journal))
+    answers = result_rows(summarize_verdict(judge(journal), journal))
     return {answer.about for answer in answers if answer.verdict is Verdict.FAIL}
 
 
@@ -134,7 +134,7 @@ def test_ranges_contain_the_true_values_and_a_pass_never_becomes_a_fail(
     (drill,) = judgement.drills
     json.dumps(judgement_json(judgement), allow_nan=False)
     summary = summarize_verdict(judgement, journal)
-    lines = {answer.about: answer for answer in answers_in_words(summary)}
+    lines = {answer.about: answer for answer in result_rows(summary)}
 
     assert [finding.message for finding in drill.of(Severity.VIOLATION)] == []
     assert {about for about in lines if lines[about].verdict is Verdict.FAIL} <= failing_lines(run)

@@ -12,11 +12,11 @@ from msgspec.structs import replace
 from raftfleet.checks import Severity, Verdict, judge, judgement_json
 from raftfleet.journal import events as ev
 from raftfleet.journal import read_journal
-from raftfleet.metrics.run_samples import run_figures
+from raftfleet.metrics.run_samples import run_metrics
 from raftfleet.report.junit import junit_xml
 from raftfleet.report.markdown import markdown
 from raftfleet.report.page.run_page import run_page
-from raftfleet.report.verdict_lines import answers_in_words
+from raftfleet.report.verdict_lines import result_rows
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import with_changes
 
@@ -37,7 +37,7 @@ def judged(name: str) -> tuple[Judgement, Journal]:
 
 
 def lines(judgement: Judgement, journal: Journal) -> dict[str, str]:
-    answers = answers_in_words(summarize_verdict(judgement, journal))
+    answers = result_rows(summarize_verdict(judgement, journal))
     return {answer.about: answer.text for answer in answers}
 
 
@@ -91,13 +91,15 @@ def test_the_summary_and_the_metrics_have_both_bounds() -> None:
     assert summary["drills"][0]["longest_outage"] == outage["bounds"]
     assert [(row["place"], row["unobserved"]) for row in summary["failovers"]] == [(None, True)]
 
-    figures = run_figures(judgement, journal)
-    values = {name: sum(series.values()) for name, series in figures.values.items()}
+    metric_values = run_metrics(judgement, journal)
+    values = {name: sum(series.values()) for name, series in metric_values.values.items()}
     assert values["raftfleet_outage_longest_seconds"] == pytest.approx(5.2, abs=0.1)
     assert values["raftfleet_outage_longest_min_seconds"] == 0
     assert values["raftfleet_outages_unobserved"] == values["raftfleet_failovers_unobserved"] == 1
     assert "raftfleet_failover_last_seconds" not in values
-    assert not {"raftfleet_outage_seconds", "raftfleet_failover_seconds"} & {*figures.histograms}
+    assert not {"raftfleet_outage_seconds", "raftfleet_failover_seconds"} & {
+        *metric_values.histograms
+    }
 
 
 def with_failsafe(journal: Journal, *, enabled: bool) -> Journal:

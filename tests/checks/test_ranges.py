@@ -21,7 +21,7 @@ from raftfleet.testing.stalled_controller import with_stall
 
 if TYPE_CHECKING:
     from raftfleet.journal import Journal
-    from raftfleet.report.verdict_summary import DrillAnswers
+    from raftfleet.report.verdict_summary import DrillSummary
 
 
 def limited(what: str, seconds: float, **declared: Any) -> Story:
@@ -29,7 +29,7 @@ def limited(what: str, seconds: float, **declared: Any) -> Story:
     return Story().running().drill("progress", **limit, **declared).writer("n2").writes(1, via="n2")
 
 
-def answers(journal: Journal) -> DrillAnswers:
+def answers(journal: Journal) -> DrillSummary:
     return summarize_verdict(judge(journal), journal).whole
 
 

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from raftfleet.checks import Severity, judge
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import MissingKeys
-from raftfleet.report.verdict_lines import answers_in_words
+from raftfleet.report.verdict_lines import result_rows
 from raftfleet.report.verdict_summary import summarize_verdict
 from raftfleet.testing.journal import Story, with_changes
 
@@ -360,7 +360,7 @@ def test_an_incomplete_read_that_shows_no_loss_is_missing_evidence(ask: Ask, nam
 
 def verdict_lines(journal: Journal) -> dict[str, str]:
     summary = summarize_verdict(judge(journal), journal)
-    return {answer.about: answer.text for answer in answers_in_words(summary)}
+    return {answer.about: answer.text for answer in result_rows(summary)}
 
 
 def test_the_verdict_says_why_hashes_were_not_compared() -> None:

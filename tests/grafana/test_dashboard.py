@@ -191,8 +191,8 @@ def shown(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shown]:
     file = write_openmetrics(judgement, journal, folder / "metrics.om")
     promtool("tsdb", "create-blocks-from", "openmetrics", file, folder / "data")
     (folder / "textfile").mkdir()
-    figures = MetricsState(state_path(folder, "raft")).absorb(judgement, journal)
-    write_shared(figures, folder / "textfile", "raft")
+    metric_values = MetricsState(state_path(folder, "raft")).absorb(judgement, journal)
+    write_shared(metric_values, folder / "textfile", "raft")
     node, port = (base := free_ports(2)), base + 1
     config = f"""
 scrape_configs:

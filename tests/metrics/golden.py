@@ -12,7 +12,7 @@ from prometheus_client import generate_latest
 from raftfleet import __version__
 from raftfleet.checks import judge
 from raftfleet.journal import events as ev
-from raftfleet.metrics import run_figures
+from raftfleet.metrics import run_metrics
 from raftfleet.metrics.collector import make_registry
 from raftfleet.testing.journal import Story
 
@@ -29,8 +29,8 @@ def exposition() -> str:
     for status in ("ok", "changed", "failed"):
         story.record(ev.TaskResult(task=1, host="n1", status=status, seconds=0.1))
     journal = story.end().journal()
-    figures = run_figures(judge(journal), journal)
-    text = generate_latest(make_registry(lambda: figures)).decode()
+    metric_values = run_metrics(judge(journal), journal)
+    text = generate_latest(make_registry(lambda: metric_values)).decode()
     return _shortened(text.replace(f'"{__version__}"', '"VERSION"'))
 
 

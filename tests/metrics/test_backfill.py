@@ -12,7 +12,7 @@ from prometheus_client.openmetrics.exposition import generate_latest
 
 from raftfleet.checks import judge
 from raftfleet.journal import fold
-from raftfleet.metrics import METRICS, Figures, Histogram, Sample
+from raftfleet.metrics import METRICS, Histogram, MetricValues, Sample
 from raftfleet.metrics.backfill import write_openmetrics
 from raftfleet.metrics.collector import make_family
 from raftfleet.testing.journal import Story
@@ -119,7 +119,7 @@ def test_quantiles_are_within_two_per_cent_of_the_samples(
     samples = [draw(chance) for _ in range(300)]
     assert statistics.mean(samples) == pytest.approx(about, rel=0.02)
     metric, labels = METRICS["raftfleet_failover_seconds"], tuple(FAILOVER.values())
-    cluster = Figures.of(Sample(metric.name, labels, value) for value in samples)
+    cluster = MetricValues.of(Sample(metric.name, labels, value) for value in samples)
 
     class Collector:
         def collect(self) -> Iterator[Family]:

@@ -18,7 +18,7 @@ from raftfleet.checks import judge
 from raftfleet.errors import UsageError
 from raftfleet.journal import events as ev
 from raftfleet.journal.values import GroupStatus, NodeIdentity, Role
-from raftfleet.metrics import TABLE, Figures, Live, Sample, run_figures
+from raftfleet.metrics import TABLE, Live, MetricValues, Sample, run_metrics
 from raftfleet.metrics.http_server import MetricsServer
 from raftfleet.testing.journal import Story
 from tests.metrics.servers import fetch, promtool, until
@@ -30,8 +30,8 @@ HEADINGS = ("Runs", "Drills", "Failovers", "Outages", "Nodes", "Live")
 OPENMETRICS = "application/openmetrics-text; version=1.0.0"
 
 
-def nodes_of(figures: Figures, name: str) -> set[str]:
-    return {labels[-1] for labels in figures.values.get(name, {})}
+def nodes_of(metric_values: MetricValues, name: str) -> set[str]:
+    return {labels[-1] for labels in metric_values.values.get(name, {})}
 
 
 def watched() -> tuple[Story, Live]:
@@ -45,15 +45,15 @@ def watched() -> tuple[Story, Live]:
 def test_only_build_info_is_exported_before_a_cluster_is_known() -> None:
     story = Story()
     story.recorder._cluster_state = replace(story.recorder.cluster_state, cluster=None)
-    figures = Live(story.recorder, story.clock).figures()
-    assert figures.values.keys() == {"raftfleet_build"}
+    metric_values = Live(story.recorder, story.clock).metric_values()
+    assert metric_values.values.keys() == {"raftfleet_build"}
 
 
 def test_roles_terms_and_the_leader_match_the_cluster_state() -> None:
     story, live = watched()
     story.running().let(1)
-    figures = live.figures()
-    value = figures.value
+    metric_values = live.metric_values()
+    value = metric_values.value
     assert value("raftfleet_raft_leader_info", "raft", "data", "n1") == 1
     assert value("raftfleet_raft_has_leader", "raft", "data") == 1
     assert value("raftfleet_raft_role", "raft", "data", "n1", "leader") == 1
@@ -67,11 +67,11 @@ def test_roles_terms_and_the_leader_match_the_cluster_state() -> None:
 def test_a_node_that_is_down_has_no_raft_metrics() -> None:
     story, live = watched()
     story.running().let(1).stop("n1")
-    figures = live.figures()
-    assert nodes_of(figures, "raftfleet_raft_term") == {"n2", "n3"}
-    assert nodes_of(figures, "raftfleet_raft_leader_info") == set()
-    assert figures.value("raftfleet_raft_has_leader", "raft", "data") == 0
-    assert figures.value("raftfleet_node_standing", "raft", "n1", "down") == 1
+    metric_values = live.metric_values()
+    assert nodes_of(metric_values, "raftfleet_raft_term") == {"n2", "n3"}
+    assert nodes_of(metric_values, "raftfleet_raft_leader_info") == set()
+    assert metric_values.value("raftfleet_raft_has_leader", "raft", "data") == 0
+    assert metric_values.value("raftfleet_node_standing", "raft", "n1", "down") == 1
 
 
 def test_an_unresponsive_node_is_unknown_and_has_no_raft_metrics() -> None:
@@ -80,21 +80,21 @@ def test_an_unresponsive_node_is_unknown_and_has_no_raft_metrics() -> None:
     story.silent.add("n3")
     story.record(ev.StatusMissed(node="n3", since=story.now, reason="timed out"))
     story.let(4)
-    figures = live.figures()
-    assert figures.value("raftfleet_node_standing", "raft", "n3", "unknown") == 1
-    assert nodes_of(figures, "raftfleet_raft_term") == {"n1", "n2"}
-    silence = figures.value("raftfleet_observer_silence_seconds", "raft", "n3")
+    metric_values = live.metric_values()
+    assert metric_values.value("raftfleet_node_standing", "raft", "n3", "unknown") == 1
+    assert nodes_of(metric_values, "raftfleet_raft_term") == {"n1", "n2"}
+    silence = metric_values.value("raftfleet_observer_silence_seconds", "raft", "n3")
     assert silence == pytest.approx(4, abs=0.1)
 
 
 def test_an_observer_that_stopped_covers_nothing() -> None:
     story, live = watched()
     story.running().let(2)
-    assert live.figures().value("raftfleet_observer_coverage_ratio", "raft", "n1") == 1
+    assert live.metric_values().value("raftfleet_observer_coverage_ratio", "raft", "n1") == 1
     story.clock.advance(5)
-    figures = live.figures()
-    assert "raftfleet_observer_coverage_ratio" not in figures.values
-    assert figures.value("raftfleet_node_standing", "raft", "n1", "unknown") == 1
+    metric_values = live.metric_values()
+    assert "raftfleet_observer_coverage_ratio" not in metric_values.values
+    assert metric_values.value("raftfleet_node_standing", "raft", "n1", "unknown") == 1
 
 
 def test_the_series_of_a_removed_node_disappear_immediately() -> None:
@@ -103,10 +103,10 @@ def test_the_series_of_a_removed_node_disappear_immediately() -> None:
     described = story.recorder.cluster_state.cluster
     assert described is not None
     story.record(replace(described, seq=0, t=0.0, wall=0.0, nodes=described.nodes[:2]))
-    figures = live.figures()
+    metric_values = live.metric_values()
     named = {
         label
-        for series in figures.values.values()
+        for series in metric_values.values.values()
         for labels in series
         for label in labels
         if label in story.nodes
@@ -120,7 +120,7 @@ def test_a_drill_is_steady_then_broken_then_healed() -> None:
     phases = []
 
     def look() -> None:
-        series = live.figures().values.get("raftfleet_drill_phase", {})
+        series = live.metric_values().values.get("raftfleet_drill_phase", {})
         phases.append([labels[-1] for labels, value in series.items() if value])
 
     look()
@@ -130,19 +130,19 @@ def test_a_drill_is_steady_then_broken_then_healed() -> None:
     look()
     story.start("n3")
     look()
-    assert live.figures().value("raftfleet_drill_active", "raft", "told") == 1
+    assert live.metric_values().value("raftfleet_drill_active", "raft", "told") == 1
     story.end()
     look()
     assert phases == [[], ["steady"], ["broken"], ["healed"], []]
-    assert live.figures().value("raftfleet_drill_active", "raft", "told") == 0
+    assert live.metric_values().value("raftfleet_drill_active", "raft", "told") == 0
 
 
 def test_faults_are_counted_by_kind_while_they_hold() -> None:
     story, live = watched()
     story.running().fault("pause", "n3")
-    assert live.figures().value("raftfleet_faults_active", "raft", "pause") == 1
+    assert live.metric_values().value("raftfleet_faults_active", "raft", "pause") == 1
     story.undo("pause", "n3")
-    assert "raftfleet_faults_active" not in live.figures().values
+    assert "raftfleet_faults_active" not in live.metric_values().values
 
 
 # --- over HTTP -------------------------------------------------------------------------------
@@ -152,10 +152,10 @@ def test_faults_are_counted_by_kind_while_they_hold() -> None:
 def listener() -> Iterator[MetricsServer]:
     story, live = watched()
     story.running().drill("rejoins").let(1)
-    cluster = Figures.of(
+    cluster = MetricValues.of(
         [Sample("raftfleet_failover_seconds", ("raft", "told", "data", "stop"), 5, 1.7e9)], "run-1"
     )
-    made = MetricsServer(0, live.figures, lambda: cluster).start()
+    made = MetricsServer(0, live.metric_values, lambda: cluster).start()
     yield made
     made.close()
 
@@ -238,12 +238,12 @@ def test_fifty_nodes_make_a_bounded_number_of_series() -> None:
         story.record(
             ev.StatusSeen(node=name, since=story.now, groups=dict.fromkeys(groups, status))
         )
-    figures = live.figures()
-    assert len(figures.values["raftfleet_raft_term"]) == 150
-    assert set(nodes_of(figures, "raftfleet_raft_leader_info")) == {"n1"}
+    metric_values = live.metric_values()
+    assert len(metric_values.values["raftfleet_raft_term"]) == 150
+    assert set(nodes_of(metric_values, "raftfleet_raft_leader_info")) == {"n1"}
     each = 3 * (5 + 1 + 1 + 1 + 2) + 4 + 1
-    assert sum(map(len, figures.values.values())) == 50 * each + 3 * 2 + 3
-    with_it = MetricsServer(0, live.figures).start()
+    assert sum(map(len, metric_values.values.values())) == 50 * each + 3 * 2 + 3
+    with_it = MetricsServer(0, live.metric_values).start()
     families = list(plain(fetch(with_it.url).decode()))
     with_it.close()
     assert {"raftfleet_raft_term", "raftfleet_node_standing"} <= {
@@ -257,13 +257,13 @@ def test_every_defined_metric_is_exported() -> None:
         "exits-graceful", evidence={"stops": 1}, budget={"outage": 4.0, "failover": 9.0}
     )
     story.writer("n2").writes(1, via="n2").fault("pause", "n3").let(1)
-    cluster = {*live.figures().values}
+    cluster = {*live.metric_values().values}
     story.undo("pause", "n3").stop("n1").writes(5, "unknown", via="n2").elect("n2", term=2)
     story.writes(1, via="n2").start("n1").stop("n3", took=20.5).let(1)
     story.record(ev.TaskResult(task=1, host="n1", status="ok", seconds=0.1))
     passing = Story().running().drill("exits-graceful").stop("n3").let(1)
     for journal in (story.end().journal(), passing.end().journal()):
-        figures = run_figures(judge(journal), journal)
-        cluster |= {*figures.values, *figures.histograms}
+        metric_values = run_metrics(judge(journal), journal)
+        cluster |= {*metric_values.values, *metric_values.histograms}
     ours = {metric.name for heading in HEADINGS for metric in TABLE[heading]}
     assert ours - cluster == set()

@@ -13,7 +13,7 @@ import pytest
 from raftfleet.checks import judge
 from raftfleet.cli import run
 from raftfleet.errors import UsageError
-from raftfleet.metrics import run_figures
+from raftfleet.metrics import run_metrics
 from raftfleet.metrics.pushgateway import Pushgateway
 from raftfleet.testing.journal import Story
 from tests.metrics.servers import fetch, promtool, running, tool, until
@@ -23,15 +23,15 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from raftfleet.metrics import Figures
+    from raftfleet.metrics import MetricValues
 
 
-def figures(*, moves: bool = True) -> Figures:
+def metric_values(*, moves: bool = True) -> MetricValues:
     story = Story().running().drill("leader-moves").stop("n1" if moves else "n3").let(5)
     if moves:
         story.elect("n2", term=2).let(1)
     journal = story.end().journal()
-    return run_figures(judge(journal), journal)
+    return run_metrics(judge(journal), journal)
 
 
 @pytest.fixture
@@ -50,13 +50,13 @@ def held(gateway: str) -> list[str]:
 
 def test_a_cluster_has_a_group_of_its_own_that_is_replaced_as_a_whole(gateway: str) -> None:
     push = Pushgateway(gateway)
-    push.push(figures(), "raft")
+    push.push(metric_values(), "raft")
     assert any(line.startswith("raftfleet_failover_last_seconds{") for line in held(gateway))
     assert all('cluster="raft"' in line and 'job="raftfleet"' in line for line in held(gateway))
     promtool("check", "metrics", stdin="\n".join([*_typed(gateway), ""]).encode())
-    push.push(figures(moves=False), "raft")
+    push.push(metric_values(moves=False), "raft")
     assert not any(line.startswith("raftfleet_failover_last_seconds{") for line in held(gateway))
-    push.push(figures(), "other")
+    push.push(metric_values(), "other")
     push.delete("raft")  # a Pushgateway takes note of that, and does it a moment later
     until(lambda: all('cluster="other"' in line for line in held(gateway)), "raft is deleted")
     assert held(gateway)
@@ -72,14 +72,14 @@ def test_a_gateway_that_is_not_there_is_named() -> None:
         held_port.bind(("127.0.0.1", 0))  # nobody listens there
         url = f"http://127.0.0.1:{held_port.getsockname()[1]}"
         with pytest.raises(UsageError, match=f"the Pushgateway {url} failed"):
-            Pushgateway(url, timeout=1).push(figures(), "raft")
+            Pushgateway(url, timeout=1).push(metric_values(), "raft")
 
 
 def test_a_gateway_that_does_not_answer_is_given_up() -> None:
     with socket.create_server(("127.0.0.1", 0)) as mute:
         url = f"http://127.0.0.1:{mute.getsockname()[1]}"
         with pytest.raises(UsageError, match=r"request to the Pushgateway .* failed"):
-            Pushgateway(url, timeout=0.2).push(figures(), "raft")
+            Pushgateway(url, timeout=0.2).push(metric_values(), "raft")
 
 
 @pytest.mark.parametrize(
@@ -118,7 +118,7 @@ def test_the_login_goes_with_every_request() -> None:
         thread = threading.Thread(target=server.serve_forever, daemon=True)
         thread.start()
         push = Pushgateway(f"http://me:p%40ss@127.0.0.1:{server.server_port}")
-        push.push(figures(), "raft/1")
+        push.push(metric_values(), "raft/1")
         push.delete("raft/1")
         server.shutdown()
         thread.join()

@@ -28,14 +28,14 @@ def test_the_last_failover_is_the_journals_whichever_way_it_comes(tmp_path: Path
     judgement = judge(journal)
     elected = judgement.failovers[0].elected
     assert elected is not None
-    figures = MetricsState(state_path(tmp_path, "raft")).absorb(judgement, journal)
+    metric_values = MetricsState(state_path(tmp_path, "raft")).absorb(judgement, journal)
     (tmp_path / "textfile").mkdir()
-    write_shared(figures, tmp_path / "textfile", "raft")
+    write_shared(metric_values, tmp_path / "textfile", "raft")
     (tmp_path / "textfile" / "raftfleet-other.prom").write_text(
         (tmp_path / "textfile" / "raftfleet-raft.prom").read_text().replace('"raft"', '"other"')
     )
     node, port = (base := free_ports(2)), base + 1
-    listener = MetricsServer(0, live.figures).start()
+    listener = MetricsServer(0, live.metric_values).start()
     config = f"""
 scrape_configs:
   - {{job_name: node, scrape_interval: 500ms, scrape_timeout: 400ms,

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from raftfleet.journal import Journal
-    from raftfleet.metrics import Figures
+    from raftfleet.metrics import MetricValues
 
 DRILL = ("raft", "told")
 FAILOVER = (*DRILL, "data", "stop")
@@ -86,7 +86,7 @@ def renamed(journal: Journal, name: str, later: float) -> Journal:
     return with_changes(journal, change)
 
 
-def absorb(state: MetricsState, journal: Journal) -> Figures:
+def absorb(state: MetricsState, journal: Journal) -> MetricValues:
     return state.absorb(judge(journal), journal)
 
 
@@ -95,8 +95,8 @@ def state(tmp_path: Path) -> MetricsState:
     return MetricsState(state_path(tmp_path, "raft"), lock_timeout=0.2)
 
 
-def passes(figures: Figures) -> float | None:
-    return figures.value("raftfleet_drills", *DRILL, "pass")
+def passes(metric_values: MetricValues) -> float | None:
+    return metric_values.value("raftfleet_drills", *DRILL, "pass")
 
 
 def folders(path: Path, count: int) -> list[Path]:
@@ -115,37 +115,41 @@ def folders(path: Path, count: int) -> list[Path]:
 
 def test_runs_add_up(state: MetricsState) -> None:
     absorb(state, journal_of_run("one", seconds=5))
-    figures = absorb(state, journal_of_run("two", seconds=6, later=100))
-    histogram = figures.histograms["raftfleet_failover_seconds"][FAILOVER]
+    metric_values = absorb(state, journal_of_run("two", seconds=6, later=100))
+    histogram = metric_values.histograms["raftfleet_failover_seconds"][FAILOVER]
     assert sum(histogram.counts.values()) == 2
     assert histogram.total == pytest.approx(11, abs=0.1)
-    assert figures.value("raftfleet_drills", *DRILL, "pass") == 2
-    assert figures.value("raftfleet_failover_last_seconds", *FAILOVER) == pytest.approx(6, abs=0.1)
+    assert metric_values.value("raftfleet_drills", *DRILL, "pass") == 2
+    assert metric_values.value("raftfleet_failover_last_seconds", *FAILOVER) == pytest.approx(
+        6, abs=0.1
+    )
     assert {exemplar.run_id for exemplar in histogram.exemplars.values()} == {"one", "two"}
 
 
 def test_a_run_counts_once(state: MetricsState) -> None:
     absorb(state, journal_of_run("one"))
     before = state.path.read_bytes()
-    figures = absorb(state, journal_of_run("one"))
-    assert figures.value("raftfleet_drills", *DRILL, "pass") == 1
+    metric_values = absorb(state, journal_of_run("one"))
+    assert metric_values.value("raftfleet_drills", *DRILL, "pass") == 1
     assert state.path.read_bytes() == before
 
 
 def test_what_is_read_is_what_was_written(state: MetricsState) -> None:
-    figures = absorb(state, journal_of_run("one"))
-    again = MetricsState(state.path).figures()
-    assert again == figures
+    metric_values = absorb(state, journal_of_run("one"))
+    again = MetricsState(state.path).metric_values()
+    assert again == metric_values
     assert again.value("raftfleet_build", "0.1.0") == 1
 
 
 def test_gauges_are_removed_if_the_latest_run_has_no_value(state: MetricsState) -> None:
     absorb(state, journal_of_run("one"))
-    figures = absorb(state, journal_of_run("two", stop="n3", later=100))
-    assert figures.value("raftfleet_failover_last_seconds", *FAILOVER) is None
-    assert sum(figures.histograms["raftfleet_failover_seconds"][FAILOVER].counts.values()) == 1
-    assert figures.value("raftfleet_run", "raft", "one", "") is None
-    assert figures.value("raftfleet_run", "raft", "two", "") == 1
+    metric_values = absorb(state, journal_of_run("two", stop="n3", later=100))
+    assert metric_values.value("raftfleet_failover_last_seconds", *FAILOVER) is None
+    assert (
+        sum(metric_values.histograms["raftfleet_failover_seconds"][FAILOVER].counts.values()) == 1
+    )
+    assert metric_values.value("raftfleet_run", "raft", "one", "") is None
+    assert metric_values.value("raftfleet_run", "raft", "two", "") == 1
 
 
 def test_the_time_of_success_outlives_a_failure(state: MetricsState) -> None:
@@ -159,13 +163,15 @@ def test_the_time_of_success_outlives_a_failure(state: MetricsState) -> None:
 
 def test_a_run_that_is_counted_late_replaces_nothing_newer(state: MetricsState) -> None:
     absorb(state, journal_of_run("new", seconds=6, later=100))
-    figures = absorb(state, journal_of_run("old", seconds=5))
-    assert figures.value("raftfleet_drills", *DRILL, "pass") == 2
-    assert figures.value("raftfleet_failover_last_seconds", *FAILOVER) == pytest.approx(6, abs=0.1)
-    assert figures.value("raftfleet_run", "raft", "new", "") == 1
+    metric_values = absorb(state, journal_of_run("old", seconds=5))
+    assert metric_values.value("raftfleet_drills", *DRILL, "pass") == 2
+    assert metric_values.value("raftfleet_failover_last_seconds", *FAILOVER) == pytest.approx(
+        6, abs=0.1
+    )
+    assert metric_values.value("raftfleet_run", "raft", "new", "") == 1
     stamp = "raftfleet_drill_last_success_timestamp_seconds"
     newest = MetricsState(state.path.with_name("other.json"))
-    assert figures.value(stamp, *DRILL) == absorb(
+    assert metric_values.value(stamp, *DRILL) == absorb(
         newest, journal_of_run("new", later=100, seconds=6)
     ).value(stamp, *DRILL)
 
@@ -178,33 +184,33 @@ def test_another_drill_of_the_cluster_keeps_its_figures(state: MetricsState) -> 
             return replace(event, drill="other")
         return event
 
-    figures = absorb(state, with_changes(journal_of_run("two", stop="n3", later=100), other))
-    assert figures.value("raftfleet_failover_last_seconds", *FAILOVER) is not None
-    assert figures.value("raftfleet_drill_verdict", "raft", "other", "pass") == 1
+    metric_values = absorb(state, with_changes(journal_of_run("two", stop="n3", later=100), other))
+    assert metric_values.value("raftfleet_failover_last_seconds", *FAILOVER) is not None
+    assert metric_values.value("raftfleet_drill_verdict", "raft", "other", "pass") == 1
 
 
 def test_a_node_that_left_the_cluster_takes_its_series_along(state: MetricsState) -> None:
     story = Story().running().drill("exits-graceful").stop("n3").end()
-    figures = absorb(state, renamed(story.journal(), "one", 0))
-    assert figures.value("raftfleet_node_left_down", "raft", "n3") == 1
+    metric_values = absorb(state, renamed(story.journal(), "one", 0))
+    assert metric_values.value("raftfleet_node_left_down", "raft", "n3") == 1
 
     def without(event: ev.Event) -> ev.Event | None:
         if isinstance(event, ev.ClusterDescribed):
             return replace(event, nodes=event.nodes[:2])
         return None if getattr(event, "node", "") == "n3" else event
 
-    figures = absorb(state, with_changes(journal_of_run("two", later=100), without))
-    left = figures.values["raftfleet_node_left_down"]
+    metric_values = absorb(state, with_changes(journal_of_run("two", later=100), without))
+    left = metric_values.values["raftfleet_node_left_down"]
     assert {node for _, node in left} == {"n1", "n2"}
 
 
 def test_a_run_that_was_killed_tells_what_it_left_down(state: MetricsState) -> None:
     absorb(state, journal_of_run("one", stop="n3"))
     killed = Story().running().drill("leader-moves").stop("n1").journal(ended=False)
-    figures = absorb(state, renamed(killed, "two", 100))
-    assert figures.value("raftfleet_node_left_down", "raft", "n1") == 1
-    assert figures.value("raftfleet_runs", "raft", "cut_short") == 1
-    assert figures.value("raftfleet_run", "raft", "two", "") == 1
+    metric_values = absorb(state, renamed(killed, "two", 100))
+    assert metric_values.value("raftfleet_node_left_down", "raft", "n1") == 1
+    assert metric_values.value("raftfleet_runs", "raft", "cut_short") == 1
+    assert metric_values.value("raftfleet_run", "raft", "two", "") == 1
 
 
 def test_the_names_of_runs_do_not_pile_up(
@@ -214,8 +220,8 @@ def test_the_names_of_runs_do_not_pile_up(
     for name in ("1", "2", "3", "4"):
         absorb(state, journal_of_run(name, later=float(name)))
     assert json.loads(state.path.read_text())["runs"] == ["2", "3", "4"]
-    figures = absorb(state, journal_of_run("1", later=1))
-    assert figures.value("raftfleet_drills", *DRILL, "pass") == 4
+    metric_values = absorb(state, journal_of_run("1", later=1))
+    assert metric_values.value("raftfleet_drills", *DRILL, "pass") == 4
 
 
 # --- what is refused -------------------------------------------------------------------------
@@ -269,7 +275,7 @@ def test_a_file_that_is_not_understood_is_refused_and_left_alone(
     absorb(state, journal_of_run("one"))
     state.path.write_bytes(damage(state.path.read_bytes()))
     before = state.path.read_bytes()
-    for act in (state.figures, lambda: absorb(state, journal_of_run("two"))):
+    for act in (state.metric_values, lambda: absorb(state, journal_of_run("two"))):
         with pytest.raises(UsageError, match=says) as refused:
             act()
         assert str(state.path) in refused.value.message
@@ -313,7 +319,7 @@ def test_concurrent_writers_lose_nothing(tmp_path: Path) -> None:
     command = [sys.executable, "-c", WRITER, str(path)]
     writers = [subprocess.Popen([*command, *map(str, part)]) for part in parts]
     assert [writer.wait(timeout=60) for writer in writers] == [0, 0]
-    assert passes(MetricsState(path).figures()) == 12
+    assert passes(MetricsState(path).metric_values()) == 12
 
 
 @pytest.mark.parametrize(
@@ -329,9 +335,9 @@ def test_a_killed_writer_leaves_all_of_a_run_or_nothing(
     assert subprocess.run([*command, str(first)], check=False).returncode == 0
     killed = subprocess.run([*command, str(second)], check=False, env={**os.environ, "DIES": dies})
     assert killed.returncode == -signal.SIGKILL
-    assert passes(MetricsState(path).figures()) == counted
+    assert passes(MetricsState(path).metric_values()) == counted
     assert subprocess.run([*command, str(second)], check=False).returncode == 0
-    assert passes(MetricsState(path).figures()) == 2
+    assert passes(MetricsState(path).metric_values()) == 2
     assert {entry.name for entry in path.parent.iterdir()} == {path.name, f".{path.name}.lock"}
 
 
@@ -347,7 +353,9 @@ def test_counters_match_the_listed_runs_after_a_writer_is_killed(tmp_path: Path)
                 writer.stdout.readline()
             time.sleep(chance.random() * 0.01)  # somewhere within the next run
             writer.send_signal(signal.SIGKILL)
-        assert passes(MetricsState(path).figures()) == len(json.loads(path.read_text())["runs"])
+        assert passes(MetricsState(path).metric_values()) == len(
+            json.loads(path.read_text())["runs"]
+        )
 
 
 def test_the_temporary_file_of_a_killed_writer_is_removed(state: MetricsState) -> None:
@@ -379,6 +387,6 @@ def test_a_reader_sees_every_change(state: MetricsState) -> None:
     seen = []
     for number in range(3):
         absorb(state, journal_of_run(str(number), later=number))
-        seen.append(reader.figures().value("raftfleet_drills", *DRILL, "pass"))
+        seen.append(reader.metric_values().value("raftfleet_drills", *DRILL, "pass"))
     assert seen == [1, 2, 3]
     assert all(a < b for a, b in itertools.pairwise(seen) if a is not None and b is not None)

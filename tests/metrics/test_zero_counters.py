@@ -9,7 +9,7 @@ import pytest
 
 from raftfleet.checks import judge
 from raftfleet.journal import events as ev
-from raftfleet.metrics import METRICS, Kind, MetricsState, run_figures, state_path
+from raftfleet.metrics import METRICS, Kind, MetricsState, run_metrics, state_path
 from raftfleet.metrics.zero_counters import zeros
 from raftfleet.testing.journal import Story
 from tests.metrics.test_prometheus_files import ALL
@@ -18,16 +18,16 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from raftfleet.journal import Journal
-    from raftfleet.metrics import Figures
+    from raftfleet.metrics import MetricValues
 
 _COUNTED = re.compile(r"(?:increase|rate)\((raftfleet_[a-z0-9_]+)_total\b")
 
 
-def counters(figures: Figures) -> dict[str, dict[tuple[str, ...], float]]:
-    return {n: s for n, s in figures.values.items() if METRICS[n].kind is Kind.COUNTER}
+def counters(metric_values: MetricValues) -> dict[str, dict[tuple[str, ...], float]]:
+    return {n: s for n, s in metric_values.values.items() if METRICS[n].kind is Kind.COUNTER}
 
 
-def begun(journal: Journal) -> Figures:
+def begun(journal: Journal) -> MetricValues:
     """The counters as they are when the run's drills have only begun."""
     (described,) = journal.of(ev.ClusterDescribed)
     return zeros(
@@ -47,7 +47,7 @@ def eventful() -> Journal:
 
 def test_every_counter_of_a_run_exists_from_its_start() -> None:
     journal = eventful()
-    before, after = begun(journal), counters(run_figures(judge(journal), journal))
+    before, after = begun(journal), counters(run_metrics(judge(journal), journal))
     assert len(after) > 9
     new = {
         name: series.keys() - before.values.get(name, {}).keys() for name, series in after.items()
@@ -84,7 +84,8 @@ def test_a_first_forced_exit_is_an_increase(state: MetricsState) -> None:
 
 def test_a_run_is_counted_without_prior_initialization(state: MetricsState) -> None:
     journal = eventful()
-    figures = state.absorb(judge(journal), journal)
+    metric_values = state.absorb(judge(journal), journal)
     assert (
-        begun(journal).values["raftfleet_exits"].keys() <= figures.values["raftfleet_exits"].keys()
+        begun(journal).values["raftfleet_exits"].keys()
+        <= metric_values.values["raftfleet_exits"].keys()
     )

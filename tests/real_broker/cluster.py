@@ -18,7 +18,7 @@ from raftfleet.report.verdict_summary import summarize_verdict
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from raftfleet.report.verdict_summary import DrillAnswers
+    from raftfleet.report.verdict_summary import DrillSummary
 
     from .expectations import Expected
 
@@ -39,7 +39,7 @@ class Drilled(NamedTuple):
 
     expected: Expected
     folder: Path
-    answers: DrillAnswers
+    answers: DrillSummary
 
     @property
     def is_right(self) -> bool:
@@ -55,7 +55,7 @@ class Drilled(NamedTuple):
         return f"NO: {'for another reason' if same else self.expected.verdict}"
 
 
-def judged(journal: Journal) -> DrillAnswers:
+def judged(journal: Journal) -> DrillSummary:
     """Judge the run of one drill."""
     return summarize_verdict(judge(journal), journal).whole
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from raftfleet.checks import Finding
-    from raftfleet.report.verdict_summary import DrillAnswers
+    from raftfleet.report.verdict_summary import DrillSummary
 
 __all__ = ["FILE", "Expected", "chosen", "read_expected"]
 
@@ -49,7 +49,7 @@ class Expected(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         """The name as part of a file's name."""
         return re.sub(r"[^a-z0-9]+", "-", self.name)
 
-    def is_met(self, answers: DrillAnswers) -> bool:
+    def is_met(self, answers: DrillSummary) -> bool:
         """Whether a drill came to the right verdict, for the right reason."""
         if answers.verdict is Verdict.PASS:
             return self.chance or self.verdict is Verdict.PASS

@@ -9,7 +9,7 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from raftfleet.report.verdict_lines import row_in_words
+from raftfleet.report.verdict_lines import table_cells
 
 from .recorded import recorded_answers, recorded_drills
 
@@ -38,7 +38,7 @@ def _lines() -> Iterator[str]:
     for one in recorded_drills():
         if one.why.startswith("Not for RobustMQ"):
             continue  # the drill says so itself
-        words = row_in_words(recorded_answers(one))
+        words = table_cells(recorded_answers(one))
         notes[one.drill] = why = notes.get(one.why.removeprefix("As "), one.why)
         kinds = (_NUMBER.sub("", words[name]) for name in _FIGURES)
         same = (words["verdict"], why, words["expected"], *kinds)

@@ -24,7 +24,7 @@ from .cluster import judged
 from .expectations import Expected, read_expected
 
 if TYPE_CHECKING:
-    from raftfleet.report.verdict_summary import DrillAnswers
+    from raftfleet.report.verdict_summary import DrillSummary
 
 __all__ = ["FINDINGS", "found", "record", "recorded_answers", "recorded_drills", "write_findings"]
 
@@ -51,7 +51,7 @@ def _file(expected: Expected) -> Path:
 
 
 @cache
-def recorded_answers(expected: Expected) -> DrillAnswers:
+def recorded_answers(expected: Expected) -> DrillSummary:
     """Judge the recorded run of a drill."""
     file = _file(expected)
     return judged(parse_journal(lzma.decompress(file.read_bytes()), file))
@@ -80,7 +80,7 @@ def _without_paths(event: events.Event) -> events.Event:
     return event
 
 
-def found(answers: DrillAnswers) -> list[str]:
+def found(answers: DrillSummary) -> list[str]:
     """Return what is found in a run, without times and words: one line for each kind of finding."""
     failovers = (*answers.failovers, *answers.not_replaced)
     return [

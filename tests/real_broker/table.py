@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from raftfleet.report.text import aligned, one_line, shortened
-from raftfleet.report.verdict_lines import row_in_words
+from raftfleet.report.verdict_lines import table_cells
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -22,7 +22,7 @@ def lines(results: Sequence[Drilled]) -> Iterator[str]:
     """Yield the table, then why some verdicts are right, then where to look at those that are not."""
     rows = [["drill", *_MEASURED, "right", "decided by"]]
     for one in results:
-        words = row_in_words(one.answers)
+        words = table_cells(one.answers)
         measured = [words[name] for name in _MEASURED]
         rows.append([one.expected.name, *measured, one.in_words, _decider(one)])
     yield from aligned(rows)

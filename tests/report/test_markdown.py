@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from raftfleet.checks import Finding, Severity, judge
 from raftfleet.journal import read_journal
 from raftfleet.report.markdown import markdown
-from raftfleet.report.verdict_lines import answers_in_words
+from raftfleet.report.verdict_lines import result_rows
 from raftfleet.report.verdict_summary import summarize_verdict
 
 JOURNAL = read_journal(Path(__file__).parents[1] / "compatibility/run")
@@ -19,7 +19,7 @@ GLANCE = summarize_verdict(judge(JOURNAL), JOURNAL)
 def test_it_has_the_answers_of_the_terminal() -> None:
     text = markdown(GLANCE)
     assert text.startswith("### verdict: PASS")
-    assert all(f"| {answer.about} |" in text for answer in answers_in_words(GLANCE))
+    assert all(f"| {answer.about} |" in text for answer in result_rows(GLANCE))
     assert "To run it again: `raftfleet drill" in text
 
 

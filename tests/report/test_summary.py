@@ -9,7 +9,7 @@ import pytest
 
 from raftfleet.checks import judge
 from raftfleet.journal.values import Role
-from raftfleet.report import show_judgement, show_picture
+from raftfleet.report import show_cluster_state, show_judgement
 from raftfleet.testing.journal import Story
 
 if TYPE_CHECKING:
@@ -149,7 +149,7 @@ def test_the_status_table_shows_what_each_node_reports(
     cluster = Story().running()
     if not agree:
         cluster.stop("n1").let(1).say("n2", role=Role.CANDIDATE, leader=None, term=2)
-    show_picture(cluster.recorder.cluster_state, terminal)
+    show_cluster_state(cluster.recorder.cluster_state, terminal)
     rows = [line.split() for line in paper.getvalue().splitlines()]
     assert rows[0] == [
         "node",

@@ -35,7 +35,7 @@ class LargeFleet:
         self.answer(nodes)
         self_metrics = SelfMetrics(clock, dict)
         self.pages = Pages(
-            [live.figures, self_metrics.figures],
+            [live.metric_values, self_metrics.metric_values],
             *(self_metrics.answered, Users({}), clock),
             targets=_nobody,
             groups=(),

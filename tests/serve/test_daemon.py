@@ -15,7 +15,7 @@ from raftfleet.errors import ExitCode, TaskError, UnreachableError
 from raftfleet.journal import Recorder
 from raftfleet.journal.events import ClusterDescribed, DrillEnded, DrillStarted, StatusSeen
 from raftfleet.journal.values import GroupStatus, NodeIdentity, Role
-from raftfleet.metrics import Figures, Sample
+from raftfleet.metrics import MetricValues, Sample
 from raftfleet.serve.daemon import Daemon, DrillResult
 from raftfleet.serve.self_metrics import SelfMetrics
 from raftfleet.serve.serve_yml import Schedule
@@ -33,8 +33,8 @@ HOUR = 3600.0
 class Watched:
     """What the watch shows: that n1 leads."""
 
-    def figures(self) -> Figures:
-        return Figures.of(
+    def metric_values(self) -> MetricValues:
+        return MetricValues.of(
             [
                 Sample("raftfleet_raft_role", ("raft", "g", "n1", "leader"), 1),
                 Sample("raftfleet_raft_leader_info", ("raft", "g", "n1"), 1),
@@ -109,7 +109,7 @@ class Scene:
         return DrillResult(code, f"run-{len(self.ran)}")
 
     def count(self, what: str, *labels: str) -> float | None:
-        return self.self_metrics.figures().value(f"raftfleet_schedule_{what}", *labels)
+        return self.self_metrics.metric_values().value(f"raftfleet_schedule_{what}", *labels)
 
 
 def watched(scene: Scene, hours: int) -> None:
@@ -234,9 +234,9 @@ def hang_up(recorder: Recorder) -> None:
 
 def reloads(scene: Scene) -> tuple[float | None, float | None]:
     """Return whether the last reload worked, and when one last did."""
-    figures = scene.self_metrics.figures()
+    metric_values = scene.self_metrics.metric_values()
     name = "raftfleet_config_last_reload_success"
-    return figures.value(f"{name}ful"), figures.value(f"{name}_timestamp_seconds")
+    return metric_values.value(f"{name}ful"), metric_values.value(f"{name}_timestamp_seconds")
 
 
 def test_sighup_during_a_drill_reloads_when_it_is_over(lines: io.StringIO) -> None:
@@ -331,8 +331,8 @@ def described() -> ClusterDescribed:
     )  # fmt: skip
 
 
-def leaders(figures: Figures) -> list[str]:
-    return [labels[2] for labels in figures.values.get("raftfleet_raft_leader_info", {})]
+def leaders(metric_values: MetricValues) -> list[str]:
+    return [labels[2] for labels in metric_values.values.get("raftfleet_raft_leader_info", {})]
 
 
 def test_the_drill_under_way_is_shown_and_then_that_it_is_over() -> None:
@@ -341,14 +341,14 @@ def test_the_drill_under_way_is_shown_and_then_that_it_is_over() -> None:
     def during(recorder: Recorder) -> None:
         recorder.record(described())
         recorder.record(DrillStarted(drill="d", expects=("starts",)))
-        shown.append(scene.daemon.figures().value("raftfleet_drill_active", "raft", "d"))
+        shown.append(scene.daemon.metric_values().value("raftfleet_drill_active", "raft", "d"))
         recorder.record(DrillEnded(drill="d"))
 
     scene = Scene(runs=1, during=during)
     scene.daemon.run()
     assert scene.wrong is None
     assert shown == [1.0]
-    assert scene.daemon.figures().value("raftfleet_drill_active", "raft", "d") == 0.0
+    assert scene.daemon.metric_values().value("raftfleet_drill_active", "raft", "d") == 0.0
 
 
 def test_only_the_running_drill_gives_figures_once_it_polls_the_nodes() -> None:
@@ -356,18 +356,18 @@ def test_only_the_running_drill_gives_figures_once_it_polls_the_nodes() -> None:
 
     def during(recorder: Recorder) -> None:
         recorder.record(described())
-        shown.append(leaders(scene.daemon.figures()))
+        shown.append(leaders(scene.daemon.metric_values()))
         now = scene.clock.monotonic()
         for name, role in (("n1", Role.FOLLOWER), ("n2", Role.LEADER)):
             view = GroupStatus(term=2, role=role, leader="n2")
             recorder.record(StatusSeen(node=name, since=now, t=now, groups={"g": view}))
-        shown.append(leaders(scene.daemon.figures()))
+        shown.append(leaders(scene.daemon.metric_values()))
 
     scene = Scene(runs=1, during=during)
     scene.daemon.run()
     assert scene.wrong is None
     assert shown == [["n1"], ["n2"]]
-    assert leaders(scene.daemon.figures()) == ["n1"]
+    assert leaders(scene.daemon.metric_values()) == ["n1"]
 
 
 def test_a_signal_during_a_run_ends_the_daemon_though_the_run_passed() -> None:

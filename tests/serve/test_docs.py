@@ -77,7 +77,7 @@ def test_every_metric_of_serve_has_a_value() -> None:
     self_metrics.watch = cast("Watch", Elsewhere())
     self_metrics.http = cast("WebServer", Elsewhere())
     self_metrics.answered("/metrics", 200)
-    figures = self_metrics.figures()
-    assert figures.values.keys() == {metric.name for metric in TABLE["Serve"]}
-    told = {labels[1] for labels in figures.values["raftfleet_schedule_runs"]}
+    metric_values = self_metrics.metric_values()
+    assert metric_values.values.keys() == {metric.name for metric in TABLE["Serve"]}
+    told = {labels[1] for labels in metric_values.values["raftfleet_schedule_runs"]}
     assert told == set(RESULTS)

@@ -17,7 +17,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from raftfleet.clock import SystemClock
 from raftfleet.cluster.api.connections import NodeAccess
 from raftfleet.errors import UsageError
-from raftfleet.metrics import METRICS, Figures, Sample
+from raftfleet.metrics import METRICS, MetricValues, Sample
 from raftfleet.serve.pages import Pages
 from raftfleet.serve.probe import Target
 from raftfleet.serve.self_metrics import SelfMetrics
@@ -53,7 +53,7 @@ class Scene:
     system: FakeSystem = field(default_factory=FakeSystem)
     users: Users = field(default_factory=lambda: Users({}))
     trouble: str | None = None
-    past: Figures = field(default_factory=Figures)
+    past: MetricValues = field(default_factory=MetricValues)
     address: tuple[str, int] = ("", 0)
 
     def __post_init__(self) -> None:
@@ -71,7 +71,7 @@ class Scene:
 
     def pages(self) -> Pages:
         return Pages(
-            [lambda: self.past, self.self_metrics.figures],
+            [lambda: self.past, self.self_metrics.metric_values],
             *(self.self_metrics.answered, self.users, SystemClock()),
             targets=self.target,
             groups=("raft", "west", "web"),
@@ -109,7 +109,7 @@ def values(got: Got) -> dict[str, float]:
 
 
 def test_metrics_show_every_source_and_this_process(scene: Scene) -> None:
-    scene.past = Figures.of([Sample("raftfleet_drills", ("raft", "b-rejoin", "pass"), 4)])
+    scene.past = MetricValues.of([Sample("raftfleet_drills", ("raft", "b-rejoin", "pass"), 4)])
     got = scene.get("/metrics")
     assert got.status == 200
     assert got.headers["content-type"].startswith("text/plain; version=0.0.4")
@@ -137,9 +137,9 @@ def test_openmetrics_is_sent_when_requested(scene: Scene) -> None:
 
 
 def test_series_that_ended_are_gone_at_the_next_scrape(scene: Scene) -> None:
-    scene.past = Figures.of([Sample("raftfleet_raft_term", ("raft", "g", "n9"), 4)])
+    scene.past = MetricValues.of([Sample("raftfleet_raft_term", ("raft", "g", "n9"), 4)])
     assert "n9" in scene.get("/metrics").text
-    scene.past = Figures()
+    scene.past = MetricValues()
     until(lambda: "n9" not in scene.get("/metrics").text, "its end, a fifth of a second later")
 
 
@@ -197,7 +197,7 @@ def test_a_defect_gives_a_500_and_the_server_goes_on(scene: Scene, lines: io.Str
     got = scene.get("/metrics")
     assert got.status == 500
     assert "internal error" in lines.getvalue()
-    scene.past = Figures()
+    scene.past = MetricValues()
     assert scene.get("/metrics").status == 200
 
 

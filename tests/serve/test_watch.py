@@ -98,7 +98,7 @@ def own_of(watch: Watch) -> SelfMetrics:
 
 
 def test_a_whole_cluster_is_steady_and_watched(watch: Watch) -> None:
-    self_metrics, live = own_of(watch).figures(), watch.live.figures()
+    self_metrics, live = own_of(watch).metric_values(), watch.live.metric_values()
     assert self_metrics.value("raftfleet_cluster_steady", "bench") == 1
     assert self_metrics.value("raftfleet_host_reachable", "bench", "n2") == 1
     assert live.value("raftfleet_raft_has_leader", "bench", "main") == 1
@@ -112,8 +112,8 @@ def test_a_node_that_dies_and_comes_back(watch: Watch, trio: Cluster, lines: io.
     assert running is not None
     os.kill(running.pid, signal.SIGKILL)
     until(lambda: watch.cluster_state.process_state("n3") is ProcessState.DOWN, "the end of it")
-    assert own_of(watch).figures().value("raftfleet_cluster_steady", "bench") == 0
-    assert watch.live.figures().value("raftfleet_raft_term", "bench", "main", "n3") is None
+    assert own_of(watch).metric_values().value("raftfleet_cluster_steady", "bench") == 0
+    assert watch.live.metric_values().value("raftfleet_raft_term", "bench", "main", "n3") is None
     assert "n3" in str(watch.unsteady())
     trio.start(["n3"])
     until(lambda: watch.unsteady() is None, "its return")
@@ -138,10 +138,10 @@ def test_an_unreachable_host_is_reported_and_noticed_when_it_is_back(
 ) -> None:
     gates["n2"].shut = error
     until(lambda: "n2" in watch.trouble, "the trouble")
-    figures = own_of(watch).figures()
-    assert figures.value("raftfleet_host_reachable", "bench", "n2") == 0
-    assert figures.value("raftfleet_host_trouble", "bench", "n2", reason) == 1
-    assert figures.value("raftfleet_host_reachable", "bench", "n1") == 1
+    metric_values = own_of(watch).metric_values()
+    assert metric_values.value("raftfleet_host_reachable", "bench", "n2") == 0
+    assert metric_values.value("raftfleet_host_trouble", "bench", "n2", reason) == 1
+    assert metric_values.value("raftfleet_host_reachable", "bench", "n1") == 1
     assert watch.unsteady() is None  # its API answers all the same
     with pytest.raises(UnreachableError, match="n2"):
         watch.locked()

@@ -47,7 +47,11 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def passes(project: Path) -> float | None:
-    return MetricsState(project / STATE).figures().value("raftfleet_drills", "raft", "told", "pass")
+    return (
+        MetricsState(project / STATE)
+        .metric_values()
+        .value("raftfleet_drills", "raft", "told", "pass")
+    )
 
 
 # --- at the end of a run ---------------------------------------------------------------------
@@ -100,7 +104,7 @@ def test_a_defect_in_the_metrics_is_a_warning_and_the_rest_is_written(
     def broken(*_: object) -> None:
         raise KeyError("figure")
 
-    monkeypatch.setattr("raftfleet.metrics.state.run_figures", broken)
+    monkeypatch.setattr("raftfleet.metrics.state.run_metrics", broken)
     journal, folder = told(), project / "runs" / "one"
     Exports(ExportOptions(), project / ".raftfleet").deliver(judge(journal), journal, folder)
     assert "warning: metrics: internal error in raftfleet: KeyError" in capsys.readouterr().err
@@ -198,8 +202,8 @@ def test_export_tells_a_run_that_was_cut_short(project: Path) -> None:
     journal = project / "runs" / "one" / "journal.jsonl"
     journal.write_bytes(b"\n".join(journal.read_bytes().splitlines()[:-1]) + b"\n")
     assert run(["export", "one"]) == 0
-    figures = MetricsState(project / STATE).figures()
-    assert figures.value("raftfleet_runs", "raft", "cut_short") == 1
+    metric_values = MetricsState(project / STATE).metric_values()
+    assert metric_values.value("raftfleet_runs", "raft", "cut_short") == 1
 
 
 def test_export_delete_requires_a_pushgateway(

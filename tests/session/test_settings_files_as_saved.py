@@ -37,7 +37,7 @@ FILES: dict[str, tuple[str, Callable[[Path], Any]]] = {
         "# Zürich\n- name: hot\n  judge: problem\n  message: Zürich is hot\n",
         read_log_rules,
     ),
-    "state.json": (STATE.read_text(), lambda path: MetricsState(path).figures()),
+    "state.json": (STATE.read_text(), lambda path: MetricsState(path).metric_values()),
 }
 
 

@@ -92,7 +92,7 @@ def served(bench: Bench, trio: Cluster) -> None:
     self_metrics.watch = watch
     accesses = {name: watch.cluster.access(name) for name in trio.names}
     pages = Pages(
-        [watch.live.figures, self_metrics.figures],
+        [watch.live.metric_values, self_metrics.metric_values],
         *(self_metrics.answered, Users({}), clock),
         targets=lambda _: Target("bench", trio.system, trio.nodes, accesses, trio.names),
         groups=("bench",),

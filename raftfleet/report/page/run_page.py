@@ -9,7 +9,7 @@ from urllib.parse import quote
 
 from raftfleet.checks import Severity
 from raftfleet.journal import events as ev
-from raftfleet.report.verdict_lines import answers_in_words, headline, row_in_words
+from raftfleet.report.verdict_lines import headline, result_rows, table_cells
 from raftfleet.report.verdict_summary import summarize_verdict
 
 from .failover_rows import failover_rows
@@ -63,8 +63,8 @@ def run_page(judgement: Judgement, journal: Journal) -> str:
         "timeline.js",
         summary=summary,
         headline=headline(summary) if summary.drills else "no drill",
-        answers=answers_in_words(summary),
-        drills=[row_in_words(drill) for drill in summary.drills],
+        answers=result_rows(summary),
+        drills=[table_cells(drill) for drill in summary.drills],
         judgement=judgement,
         by_severity=_by_severity,
         timeline=drawn,

@@ -14,7 +14,7 @@ from .names import METRICS, Kind
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = ["Exemplar", "Figures", "Histogram", "Labels", "Sample"]
+__all__ = ["Exemplar", "Histogram", "Labels", "MetricValues", "Sample"]
 
 Labels: TypeAlias = tuple[str, ...]
 """The values of a metric's labels, in the order in which `Metric.labels` lists them."""
@@ -66,7 +66,7 @@ class Histogram(Record):
         self.exemplars |= later.exemplars
 
 
-class Figures(Record):
+class MetricValues(Record):
     """The current values of a set of time series, keyed by metric name and label values.
 
     ``values`` holds counters, gauges and info metrics.
@@ -78,18 +78,18 @@ class Figures(Record):
     @classmethod
     def of(cls, samples: Iterable[Sample], run_id: str = "") -> Self:
         """Aggregate samples into metric values. Histogram observations get ``run_id`` as exemplar."""
-        figures = cls()
+        metric_values = cls()
         for sample in samples:
             metric = METRICS[sample.metric]
             if metric.kind is Kind.HISTOGRAM:
-                series = figures.histograms.setdefault(metric.name, {})
+                series = metric_values.histograms.setdefault(metric.name, {})
                 histogram = series.setdefault(sample.labels, Histogram())
                 histogram.observe(metric.bounds, sample, run_id)
             else:
-                figures._put(metric.name, sample.labels, float(sample.value))
-        return figures
+                metric_values._put(metric.name, sample.labels, float(sample.value))
+        return metric_values
 
-    def add(self, later: Figures) -> None:
+    def add(self, later: MetricValues) -> None:
         """Merge later values: add counters and histograms, and replace gauges and info metrics."""
         for name, series in later.values.items():
             for labels, value in series.items():
