@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import threading
 from collections import Counter
 from contextlib import contextmanager
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 
 __all__ = ["dcs_leader", "watching_store"]
 
+_log = logging.getLogger(__name__)
 _EVERY: Final = 0.1
 
 
@@ -34,7 +36,8 @@ def watching_store(control: Control, find_store: Callable[[], Control]) -> Itera
     try:
         store = find_store()
         store.look_at_reachable()
-    except RaftfleetError:
+    except RaftfleetError as error:
+        _log.debug("cannot observe the coordinator: %s", error.message)
         yield
         return
     ended = threading.Event()

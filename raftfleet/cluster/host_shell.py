@@ -54,6 +54,8 @@ _LOCK = "lock.sh"
 """This script is not retried here, because the cluster lock has its own deadlines and retries."""
 _LONGEST_LINE = 80_000
 """A longer script is sent on standard input, because Linux limits an argument to 128 KiB."""
+_LOGGED = ("act", "fault", "signal", "step")
+"""The script variables that the debug log shows."""
 _INCLUDE = re.compile(r"^# include (\S+)$", re.MULTILINE)
 _CONTROL = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]|\x1b[ -/]*[0-~]|[\x00-\x08\x0b-\x1f\x7f-\x9f]")
 
@@ -237,7 +239,10 @@ class HostShell(Record, frozen=True):
         if "fence" in variables:
             lines.append(host_script("fence.sh"))
         lines += [f"set -- {' '.join(map(quote, words))}", host_script(script)]
-        return Command("\n".join(lines), become=self.become)
+        # The other variables and the arguments can contain the node's secrets.
+        details = [f"{name}={variables[name]}" for name in _LOGGED if name in variables]
+        label = " ".join([script, *details, f"for node {self.node.name}"])
+        return Command("\n".join(lines), become=self.become, label=label)
 
     def _preamble(self, variables: Mapping[str, str | float]) -> list[str]:
         given = {"cluster": self.cluster, "node": self.node.name, "root": self.root, **variables}

@@ -19,6 +19,7 @@ delayed request from an earlier holder.
 
 from __future__ import annotations
 
+import logging
 import random
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -43,6 +44,8 @@ if TYPE_CHECKING:
     from .host_shell import HostShell, Reply
 
 __all__ = ["TTL", "ClusterLock", "LockHosts", "lock_held_error"]
+
+_log = logging.getLogger(__name__)
 
 
 TTL = 30.0
@@ -373,6 +376,7 @@ class LockHosts:
             try:
                 return self._shells[host].ask("lock.sh", timeout=_TIMEOUT, stdin=b"", **variables)
             except RaftfleetError as error:
+                _log.debug("a request for the cluster lock failed: %s", error.message)
                 return error
 
         with ThreadPoolExecutor(len(self), "lock") as pool:

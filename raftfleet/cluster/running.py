@@ -50,7 +50,7 @@ def running_nodes(transport: Transport, programs: Iterable[str]) -> tuple[Runnin
     """
     names = f"set -- {' '.join(map(quote, programs))}"
     script = "\n".join([names, IN_MANIFEST, UNIT_OF_CONTAINER, host_script("running.sh")])
-    outcome = transport.run(Command(script), timeout=_TIMEOUT)
+    outcome = transport.run(Command(script, label="running.sh"), timeout=_TIMEOUT)
     if not isinstance(outcome, Exited):
         raise UnreachableError(f"{transport.host}: could not list the running processes")
     reply = Reply.of(outcome)

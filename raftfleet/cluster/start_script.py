@@ -11,8 +11,8 @@ import shlex
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Final
 
-from raftfleet.playbook.engine.secrets import is_secret_name
 from raftfleet.record import Record
+from raftfleet.redaction import is_secret_name
 from raftfleet.systems.protocol import needed
 from raftfleet.transport.shell import script
 

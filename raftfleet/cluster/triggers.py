@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import threading
 from concurrent import futures
 from itertools import count
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Trigger", "Triggers", "why_not_shown"]
 
+_log = logging.getLogger(__name__)
 _NO_NODE = ("", Interval(0.0, 0.0))
 
 
@@ -148,6 +150,7 @@ class Triggers:
             try:
                 result.set_result(work())
             except BaseException as error:  # noqa: BLE001 - raised again by `results`
+                _log.debug("a triggered fault failed", exc_info=True)
                 result.set_exception(error)
 
         self._background.append(result)

@@ -11,6 +11,7 @@ import re
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from functools import cached_property
 from importlib import metadata
@@ -20,6 +21,7 @@ from typing import TYPE_CHECKING, Any, Self
 import msgspec
 
 from raftfleet.clock import SystemClock
+from raftfleet.debug_log import internal_error_text, run_log
 from raftfleet.drills import DrillExtension
 from raftfleet.drills.misspelt_variables import check_settings, refuse_misspelt
 from raftfleet.drills.time_limits import LIMITS, limit
@@ -44,6 +46,7 @@ from .connections import Connections
 from .ctrl_c import SignalHandler
 from .disk_space import check_free_space
 from .errors import all_errors, as_event
+from .event_log import log_event
 from .exports import Exports, write_index, write_junit, write_report
 from .fleet import Fleet, no_nodes
 from .messages import say, warn
@@ -56,6 +59,7 @@ from .template_view import current_view
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
+    from types import TracebackType
 
     from raftfleet.checks import Judgement
     from raftfleet.cluster import Cluster, Control, MissingPrivilege, RaftView
@@ -125,6 +129,7 @@ class Session:
         self._codes: list[ExitCode] = []
         self._playing: tuple[Step, Playbook] | None = None
         self._cluster_lock = threading.Lock()
+        self._cleanup = ExitStack()
         self.watchdogs: Mapping[str, Watchdog] = {}
         self._unsupported: Mapping[tuple[str, str], str] = {}
 
@@ -134,6 +139,23 @@ class Session:
         return self.folder.name if self.folder else self.options.name
 
     def __enter__(self) -> Self:
+        with ExitStack() as cleanup:
+            cleanup.enter_context(run_log(self.folder))
+            self._open()
+            cleanup.push(lambda _kind, error, _trace: self._close(error))
+            self._cleanup = cleanup.pop_all()
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        trace: TracebackType | None,
+    ) -> None:
+        self._cleanup.__exit__(kind, error, trace)
+
+    def _open(self) -> None:
+        self.recorder.subscribe(log_event)
         self.recorder.record(
             RunStarted(
                 run=self.run_name,
@@ -148,9 +170,8 @@ class Session:
         )
         self.signals.arm()
         self.exports.watch(self.recorder, self.clock)
-        return self
 
-    def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
+    def _close(self, error: BaseException | None) -> None:
         if isinstance(error, RaftfleetError):
             for problem in all_errors(error):
                 self.recorder.record(as_event(problem))
@@ -166,7 +187,11 @@ class Session:
         self.recorder.close()
         for defect in self.recorder.broken:
             what = f"the live output stopped early: {type(defect).__name__}: {defect}"
-            say(f"internal error in raftfleet: {what}; the run itself was not affected")
+            say(
+                internal_error_text(
+                    f"internal error in raftfleet: {what}; the run itself was not affected"
+                )
+            )
         if self.options.junit is not None:
             write_junit(self.recorder.journal(), self.options.junit)
 
@@ -341,7 +366,11 @@ class Session:
             self.recorder.record(as_event(error))
             return error.exit_code
         for defect in result.defects:
-            say(f"internal error in raftfleet: {type(defect).__name__}: {defect}")
+            say(
+                internal_error_text(
+                    f"internal error in raftfleet: {type(defect).__name__}: {defect}"
+                )
+            )
             self.recorder.record(as_event(defect))
         return result.exit_code
 

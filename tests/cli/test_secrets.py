@@ -19,6 +19,7 @@ HOSTS = "all: {hosts: {n1: {ansible_connection: local}, n2: {ansible_connection:
 OUTPUTS = [
     *([], ["-vvv"], ["--diff", "-v"], ["--check", "--diff"], ["--color", "always"]),
     ["--output", "jsonl", "-vvv", "--diff"],
+    ["--debug"],
 ]
 
 # Each is a list of tasks that all know the canary as `hush`; whoever shows it shall be seen.

@@ -173,4 +173,5 @@ def test_a_drill_is_a_function_of_python(cluster: Fleet, monkeypatch: pytest.Mon
     assert found.failover_limit is not None
     assert set(found.lost.values()) == {0}
     assert (found.folder / "summary.json").exists()
+    assert "start.sh for node" in (found.folder / "debug.log").read_text()
     assert str(found).strip().startswith("verdict: PASS  crash")

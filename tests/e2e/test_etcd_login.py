@@ -110,10 +110,11 @@ def etcdctl(folder: Path, address: str, words: str) -> None:
 @only_in_soak
 def test_a_user_with_few_rights_can_drill(secured: Fleet) -> None:
     drills = ("drill", "a-remove", "crash", "-i", secured.inventory, "-e", "victim=leader")
-    output = secured.run(*drills, *AS_USER)
+    output = secured.run(*drills, *AS_USER, "--debug")
     assert output.code == 0, output.text
     assert [one["cause"] for one in secured.summary()["failovers"]] == ["stop", "kill"]
     written = [path for path in secured.runs.rglob("*") if path.is_file()]
+    assert "debug.log" in {path.name for path in written}
     assert PASSWORD not in output.text
     assert [path for path in written if PASSWORD.encode() in path.read_bytes()] == []
 

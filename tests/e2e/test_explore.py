@@ -40,6 +40,7 @@ def test_what_fails_is_written_as_a_drill_that_fails_too(faulty: Fleet) -> None:
     assert output.code == 3, output.text
     assert "failed in 1 of 1 runs" in output.text
     (found,) = faulty.runs.glob("*-explore-series-*/found-1.yml")
+    assert list(found.parent.glob("*/debug.log"))
     (play,) = yaml.safe_load(found.read_text())
     assert set(play["drill"]["expects"]) <= {ALONE, LOST, OUTDATED}
     output = faulty.run("drill", found, "-i", faulty.inventory, *PLANTED)

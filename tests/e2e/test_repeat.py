@@ -47,6 +47,7 @@ def test_an_interrupted_series_goes_on(cluster: Fleet) -> None:
     assert output.code == 6, "two runs do not tell a median"
     series = cluster.summary()["series"]
     assert [run["verdict"] for run in series["runs"]] == ["pass", "pass"]
+    assert list(cluster.runs.glob("*-series-*/*/debug.log"))
 
 
 @only_in_soak

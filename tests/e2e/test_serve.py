@@ -120,6 +120,7 @@ def test_a_scheduled_drill_ended_in_the_middle_leaves_all_nodes_running(
     journal = (cluster.runs / "latest" / "journal.jsonl").read_text().splitlines()
     ended = [event for event in map(json.loads, journal) if event["event"] == "run.ended"]
     assert [event["exit_code"] for event in ended] == [130]
+    assert "stop.sh" in (cluster.runs / "latest" / "debug.log").read_text()
     output = cluster.run("status", "-i", cluster.inventory)
     assert output.code == 0, output.text
     assert "all agree" in output.text

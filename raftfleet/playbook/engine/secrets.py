@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from raftfleet.playbook.templating import Scope
 
-__all__ = ["is_secret_name", "masked", "masked_diff", "secret_values"]
+__all__ = ["masked", "masked_diff", "secret_values"]
 
 
 def secret_values(scope: Scope, hidden: Collection[str] = ()) -> tuple[str, ...]:
