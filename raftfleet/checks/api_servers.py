@@ -1,6 +1,6 @@
 """`api-servers`: `kubectl apply` must recover, and must not fail beyond the outage limit.
 
-Shorter failures are only notes, because an API server cannot apply changes while its etcd node
+Shorter failures are only notes, because an API server cannot apply changes while its local node
 is down.
 """
 

@@ -76,9 +76,10 @@ def explained_by_faults(window: Window, findings: Iterable[Finding]) -> Iterator
             yield finding
             continue
         subject, state = _state(explaining, nodes)
-        over = finding.t > explaining.hi
+        over, targets = finding.t > explaining.hi, explaining.targets
+        was = "were" if len(targets) > 1 and subject == " and ".join(targets) else "was"
         during = (
-            f"just after {subject} had been {state}" if over else f"while {subject} was {state}"
+            f"just after {subject} had been {state}" if over else f"while {subject} {was} {state}"
         )
         yield replace(
             finding,
