@@ -29,8 +29,8 @@ class RaftView(Record, frozen=True):
     lists the nodes whose process is not running. ``log_keeps`` is the number of entries that a node
     can miss and still catch up without a snapshot (0 if unknown). ``stopped_leave`` means that
     gracefully stopped nodes leave the quorum, whereas killed nodes still count. ``upgraded`` lists
-    the
-    nodes that this run upgraded and did not roll back.
+    the nodes that this run upgraded and did not roll back. ``quorum`` is the number of nodes that
+    must be running to elect a leader.
     """
 
     nodes: tuple[str, ...]
@@ -41,6 +41,7 @@ class RaftView(Record, frozen=True):
     log_keeps: int = 0
     stopped_leave: bool = False
     upgraded: tuple[str, ...] = ()
+    quorum: int = 0
 
     @property
     def up(self) -> tuple[str, ...]:
@@ -75,6 +76,7 @@ class RaftView(Record, frozen=True):
         return {
             "nodes": list(self.nodes),
             "groups": list(self.groups),
+            "quorum": self.quorum,
             "log_keeps": self.log_keeps,
             "stopped_leave": self.stopped_leave,
             "down": list(self.down),
@@ -109,6 +111,7 @@ def view_of(cluster: Cluster) -> RaftView:
         log_keeps=(system.writes.log_keeps if system.writes else None) or 0,
         stopped_leave=cluster_state.votes.stopped_leave,
         upgraded=cluster_state.upgraded,
+        quorum=cluster_state.votes.to_lead(len(cluster.names)),
     )
 
 

@@ -105,14 +105,15 @@ class PlanStep(Record, frozen=True):
 
 def fresh_view(system: System, nodes: Sequence[Node]) -> RaftView:
     """Return the default initial state: all nodes are up, and the first leads every Raft group."""
-    names = tuple(node.name for node in nodes)
+    names, votes = tuple(node.name for node in nodes), system.votes(nodes[0])
     return RaftView(
         nodes=names,
         groups=tuple(system.groups),
         leaders=dict.fromkeys(system.groups, names[0]),
         down=(),
         terms=dict.fromkeys(system.groups, 1),
-        stopped_leave=system.votes(nodes[0]).stopped_leave,
+        stopped_leave=votes.stopped_leave,
+        quorum=votes.to_lead(len(nodes)),
     )
 
 

@@ -93,7 +93,7 @@ def test_without_ansible_nothing_begins_that_needs_it(tmp_path: Path) -> None:
 def test_a_conditional_task_gets_only_a_warning(tmp_path: Path) -> None:
     tasks = "    - {ufw: {state: enabled}, when: false}\n    - some.other.thing: {}\n      when: false\n"
     ran = play(tmp_path, tasks).run("play", "play.yml").check()
-    assert "a condition may skip it" in ran.err
+    assert "a condition may skip the task" in ran.err
 
 
 def test_a_misspelt_module_is_still_that(tmp_path: Path) -> None:

@@ -6,7 +6,9 @@ import io
 from typing import TYPE_CHECKING, cast
 
 import pytest
+from msgspec.structs import replace
 
+from raftfleet.modules.ansible import ansible_modules
 from raftfleet.modules.raft import raft_modules
 from raftfleet.report import LiveConsole, Terminal
 from raftfleet.shipped import shipped
@@ -86,4 +88,31 @@ def test_up_and_down_fail_if_their_wait_times_out(
     stage.write("hosts.yml", HOSTS)
     for module in raft_modules(lambda: cast("Control", control)).values():
         stage.add(module)
+    stage.add(ansible_modules()["debug"])
     assert stage.run(shipped("playbooks", playbook).read_text()).exit_code == code
+
+
+@pytest.mark.parametrize(
+    ("limit", "down", "quorum", "waits"),
+    [
+        pytest.param("n1", ("n2", "n3"), 2, False, id="too few nodes for a quorum"),
+        pytest.param("n1", ("n3",), 2, True, id="a quorum with a node outside the limit"),
+        pytest.param("n1", ("n2", "n3"), 1, True, id="a DCS elects a single node"),
+        pytest.param("n1,n2", ("n2", "n3"), 2, True, id="a selected node is down again"),
+        pytest.param(None, ("n2", "n3"), 2, True, id="no limit"),
+    ],
+)
+def test_up_does_not_wait_for_a_leader_that_its_limit_rules_out(
+    tmp_path: Path, limit: str | None, down: tuple[str, ...], quorum: int, *, waits: bool
+) -> None:
+    stage, control = Stage(tmp_path), Scene(missing="no leader")
+    stage.write("hosts.yml", HOSTS)
+    for module in raft_modules(lambda: cast("Control", control)).values():
+        stage.add(module)
+    stage.add(ansible_modules()["debug"])
+    after_start = replace(control.view, down=down, quorum=quorum)
+    text = shipped("playbooks", "start.yml").read_text()
+    ran = stage.run(text, limit=limit, providers={"raft": after_start.variables})
+    assert (("agreement", None) in control.did, ran.exit_code) == (waits, 2 if waits else 0)
+    explained = [event for event in ran.results() if "Not waiting" in str(event.result.get("msg"))]
+    assert len(explained) == (0 if waits else 1)

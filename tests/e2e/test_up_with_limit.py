@@ -1,0 +1,27 @@
+"""`raftfleet up --limit` starts a stopped cluster one node at a time."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from .test_controller_ends import running
+
+if TYPE_CHECKING:
+    from .conftest import Fleet
+
+pytestmark = pytest.mark.hosts
+
+
+def test_up_waits_for_a_leader_only_once_a_quorum_is_running(cluster: Fleet) -> None:
+    assert cluster.run("down", "-i", cluster.inventory).code == 0
+    first = cluster.run("up", "-i", cluster.inventory, "-l", "n1")
+    assert first.code == 0, first.text
+    assert "Not waiting for a leader: 1 of 3 nodes running, and a quorum needs 2" in first.unwrapped
+    assert set(running(cluster)) == {"n1"}
+    for node in ("n2", "n3"):
+        later = cluster.run("up", "-i", cluster.inventory, "-l", node)
+        assert later.code == 0, later.text
+        assert "Not waiting" not in later.text
+    assert cluster.run("status", "-i", cluster.inventory).code == 0
