@@ -131,3 +131,9 @@ def test_without_failsafe_mode_the_line_shows_the_outage_and_the_part_that_count
     text = lines(judgement, journal)["outage"]
     assert text.startswith("81.9 s without an acknowledged write")
     assert "your limit of 30 s is met (only " in text
+
+
+def test_a_fault_on_several_nodes_is_described_in_the_plural() -> None:
+    findings = judged(FAILSAFE)[0].drills[0].findings
+    phrases = {finding.during for finding in findings if finding.during}
+    assert "while 10.77.37.11 and 10.77.37.12 were partitioned from the DCS" in phrases
