@@ -6,7 +6,7 @@ product-specific code.
 
 from __future__ import annotations
 
-from .access_check import refusals, refuse_early
+from .access_check import check_access, refusals
 from .api.connections import NodeAccess
 from .api.settings import access_to, check_api_settings, route_to
 from .api_servers import using_api_servers
@@ -15,15 +15,21 @@ from .control import Control
 from .discovery import find_setup
 from .lock import ClusterLock
 from .lock_holder import Holder, LockStatus
-from .node_settings import timing_unsaid, wait_timeout
+from .node_settings import missing_timing_hint, wait_timeout
 from .nodes import identity_of, make_nodes
 from .privileges import MissingPrivilege, missing_privileges
 from .quorum_guard import check_fault_allowed
 from .running import RunningNode, running_nodes
 from .selection import RaftView, in_words, possible, select
 from .stop import Ending, Stopped
-from .supervisors import FOREIGN, ExternalCommands, external_supervisor, is_foreign, supervisor_of
-from .triggers import why_not_shown
+from .supervisors import (
+    FOREIGN,
+    ExternalCommands,
+    external_supervisor,
+    is_externally_managed,
+    supervisor_of,
+)
+from .triggers import why_undetectable
 from .upgrades import no_way_back
 from .waits import Failover, failover
 from .watch.observer import Observer
@@ -45,6 +51,7 @@ __all__ = [
     "RunningNode",
     "Stopped",
     "access_to",
+    "check_access",
     "check_api_settings",
     "check_fault_allowed",
     "external_supervisor",
@@ -52,19 +59,18 @@ __all__ = [
     "find_setup",
     "identity_of",
     "in_words",
-    "is_foreign",
+    "is_externally_managed",
     "make_nodes",
     "missing_privileges",
+    "missing_timing_hint",
     "no_way_back",
     "possible",
     "refusals",
-    "refuse_early",
     "route_to",
     "running_nodes",
     "select",
     "supervisor_of",
-    "timing_unsaid",
     "using_api_servers",
     "wait_timeout",
-    "why_not_shown",
+    "why_undetectable",
 ]

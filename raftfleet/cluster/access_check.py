@@ -22,13 +22,13 @@ if TYPE_CHECKING:
 
     from .control import Control
 
-__all__ = ["refusals", "refuse_early"]
+__all__ = ["check_access", "refusals"]
 
 _TIMEOUT: Final = 15.0
 """Timeout in seconds. The helper process can be slow to start on a busy host."""
 
 
-def refuse_early(control: Control, *, writes: bool) -> None:
+def check_access(control: Control, *, writes: bool) -> None:
     """Raise `AuthenticationError` or `UsageError` if any node denies access."""
     errors = refusals(control.system, control.accesses(), writes=writes)
     if errors:

@@ -18,7 +18,7 @@ from .api.settings import access_to
 from .concurrently import on_each
 from .fence import Fence
 from .first_start import bootstrap_node, none_runs
-from .heal import leftovers
+from .heal import find_residue
 from .host_clocks import HostClocks
 from .host_shell import HostShell
 from .lock import TTL, ClusterLock
@@ -29,7 +29,7 @@ from .node_settings import NodeSettings
 from .nodes import user_to_become
 from .start import Starter
 from .stop import Ending, Stopped, signal_number
-from .supervisors import is_foreign
+from .supervisors import is_externally_managed
 from .watch.observer import PERIOD, TIMEOUT, Observer
 from .watch.watch import ClusterWatch
 
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from raftfleet.transport.protocol import Transport
 
     from .api.connections import NodeAccess
-    from .heal import Leftover
+    from .heal import Residue
     from .lock_holder import Holder
     from .supervision import Supervision
 
@@ -134,7 +134,7 @@ def _user_of_scripts(node: Node) -> str | None:
 
     On externally managed nodes, only individual commands run as root.
     """
-    return None if is_foreign(node.variables) else user_to_become(node.variables)
+    return None if is_externally_managed(node.variables) else user_to_become(node.variables)
 
 
 class _DependentNodes(Protocol):
@@ -295,12 +295,12 @@ class Cluster:
         self.process(name).deployed[path] = digest
         self.recorder.record(ev.NodeDeployed(node=name, path=path, digest=digest))
 
-    def leftovers(self) -> tuple[list[Leftover], dict[str, RaftfleetError]]:
+    def find_residue(self) -> tuple[list[Residue], dict[str, RaftfleetError]]:
         """Return the residue of interrupted runs, and the errors of nodes with unreachable hosts."""
-        by_node: dict[str, list[Leftover]] = {}
+        by_node: dict[str, list[Residue]] = {}
 
         def look(name: str) -> None:
-            by_node[name] = leftovers(self._shells[name])
+            by_node[name] = find_residue(self._shells[name])
 
         failed = on_each(self.names, look)
         return [residue for name in self.names for residue in by_node.get(name, ())], failed

@@ -224,7 +224,7 @@ class Control:
             hint=f"nodes: {', '.join(self.cluster.names)}",
         )
 
-    def belonging_to_others(self, user: str) -> dict[str, str]:
+    def nodes_of_other_users(self, user: str) -> dict[str, str]:
         """Return the nodes whose commands do not run as ``user``, each with its actual user.
 
         The host is queried unless the inventory sets `become` to ``user``.
@@ -267,7 +267,7 @@ class Control:
         if not in_drill:  # a drill compares settings when it begins
             self.cluster.settings.compare()
         started = self.cluster.start(names, timeout=timeout, stop=self._stop)
-        if self.cluster.settings.timing_unsaid and not in_drill:
+        if self.cluster.settings.missing_timing_hint and not in_drill:
             self.cluster.settings.compare_running()  # running nodes may report the timing
         return started
 
@@ -279,7 +279,7 @@ class Control:
     def keep_down(self, names: Collection[str]) -> bool:
         """Cancel the pending restart of nodes that a dead run stopped. Return whether there were any."""
         chosen = [name for name in names if self.limit is None or name in self.limit]
-        left = self.cluster.leftovers()[0] if chosen else ()
+        left = self.cluster.find_residue()[0] if chosen else ()
         stopped = [residue.node for residue in left if residue.node in chosen and residue.is_stop]
         if stopped:
             self.acquire_lock()

@@ -20,14 +20,14 @@ if TYPE_CHECKING:
 
     from .control import Control
 
-__all__ = ["dcs_leader", "watching_store"]
+__all__ = ["dcs_leader", "watching_dcs"]
 
 _log = logging.getLogger(__name__)
 _EVERY: Final = 0.1
 
 
 @contextmanager
-def watching_store(control: Control, find_store: Callable[[], Control]) -> Iterator[None]:
+def watching_dcs(control: Control, find_store: Callable[[], Control]) -> Iterator[None]:
     """Record the leader changes of the DCS during the block.
 
     ``find_store`` returns the `Control` of the DCS. Nothing is recorded if the inventory does not

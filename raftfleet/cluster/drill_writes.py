@@ -59,7 +59,7 @@ class DrillWrites:
         self.traffic.start()
         return self.traffic.await_acknowledged(_BEFORE, _FIRST_WRITES)
 
-    def go_on(self, seconds: float) -> None:
+    def observe_for(self, seconds: float) -> None:
         """Wait out the observation period, in which delayed effects of a fault can appear.
 
         Then wait until every live node has acknowledged writes since the period began.
@@ -70,7 +70,7 @@ class DrillWrites:
             self.traffic.await_acknowledged(_BASELINE, _LAST_WRITES, before)
         self._waits.raise_if_interrupted()
 
-    def go_on_without(self, victim: str, timeout: float | None) -> str | None:
+    def await_writes_without(self, victim: str, timeout: float | None) -> str | None:
         """Wait until writes succeed through nodes other than ``victim``. Return a message on timeout.
 
         In a leader-based system, one acknowledged write shows that the leader no longer waits for

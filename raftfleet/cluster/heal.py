@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from .host_shell import HostShell, Reply
     from .lock import ClusterLock
 
-__all__ = ["Leftover", "leftovers", "take_over"]
+__all__ = ["Residue", "find_residue", "take_over"]
 
 _TIMEOUT = 10.0
 _LOOK_AGAIN = 0.5
@@ -29,7 +29,7 @@ _RENEWED = 0.5
 _LONGER = 5.0
 
 
-class Leftover(Record, frozen=True):
+class Residue(Record, frozen=True):
     """A change to a node that the interrupted run ``by`` did not undo.
 
     By default, the node was stopped. With ``removed``, it was also removed from the cluster, so a
@@ -62,18 +62,18 @@ class Leftover(Record, frozen=True):
         return f"{self.node} was temporarily {did} by {self.by}{units}"
 
 
-def leftovers(shell: HostShell) -> list[Leftover]:
+def find_residue(shell: HostShell) -> list[Residue]:
     """Return the residue on a node's host. Raise `RaftfleetError` if the host does not respond."""
     reply = shell.ask("residue.sh", timeout=_TIMEOUT, home=str(shell.node.home))
     node = shell.node.name
     faults = [
-        Leftover(node, _holder(reply, f"armed.{fault}"), fault=fault)
+        Residue(node, _holder(reply, f"armed.{fault}"), fault=fault)
         for fault in map(plain, reply.all("fault"))
     ]
     for record in ("removed", "undo"):
         if f"{record}.run" in reply:
             by, units = _holder(reply, record), tuple(map(plain, reply.all("dependent")))
-            return [*faults, Leftover(node, by, record == "removed", dependents=units)]
+            return [*faults, Residue(node, by, record == "removed", dependents=units)]
     return faults
 
 

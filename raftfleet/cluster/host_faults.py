@@ -106,7 +106,7 @@ class HostFaults:
         """Raise `TaskError` if a watchdog would reset the host of one of these killed or stalled nodes."""
         refuse_host_reset(fault, map(self.watchdog, nodes))
 
-    def lacking(self, plan: FaultPlan) -> str:
+    def missing_prerequisites(self, plan: FaultPlan) -> str:
         """Return the missing tools or privileges for a fault, or why it could not be observed."""
         problems = []
         for node, reply in self._on_each(plan, "lacks").items():

@@ -59,7 +59,7 @@ class Members:
         lagging = behind(self._recorder.cluster_state, marks, [name])
         return lagging.get(name, "" if marks else "no group has a leader")
 
-    def put_back(self, name: str) -> None:
+    def rejoin(self, name: str) -> None:
         """Make a removed node a voter again. Its data is wiped unless it is still a member.
 
         This cannot be interrupted, because it undoes a fault. If a step raises `TaskError` or

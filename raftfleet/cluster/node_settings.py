@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from .host_shell import HostShell
     from .logs import NodeLogs
 
-__all__ = ["NodeSettings", "timing_unsaid", "wait_timeout"]
+__all__ = ["NodeSettings", "missing_timing_hint", "wait_timeout"]
 
 _TIMEOUT = 5.0
 _ELECTIONS = 3
@@ -68,9 +68,9 @@ class NodeSettings:
         return timing.elections(self.nodes[0]) if timing else None
 
     @property
-    def timing_unsaid(self) -> str:
+    def missing_timing_hint(self) -> str:
         """Advice on configuring the election timing if it is unknown, otherwise ""."""
-        return timing_unsaid(self._system, self.nodes[0])
+        return missing_timing_hint(self._system, self.nodes[0])
 
     def compare(self) -> tuple[str, ...]:
         """Read the effective settings, then record and return their differences from the inventory.
@@ -152,7 +152,7 @@ class NodeSettings:
         )
         for node in self.nodes:
             self._logs[node.name].node = node
-        if reported and (text := self.timing_unsaid):
+        if reported and (text := self.missing_timing_hint):
             yield self._record_warning(text)
 
     def _differ(self, by_node: Mapping[str, Sequence[str]], advice: str) -> Iterator[str]:
@@ -165,7 +165,7 @@ class NodeSettings:
         return text
 
 
-def timing_unsaid(system: System, node: Node) -> str:
+def missing_timing_hint(system: System, node: Node) -> str:
     """Return advice on configuring the election timing, if the system needs it and it is unknown."""
     if system.timing is None or system.timing.elections(node) is not None:
         return ""

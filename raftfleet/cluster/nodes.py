@@ -9,7 +9,7 @@ from raftfleet.errors import UsageError
 from raftfleet.journal.values import NodeIdentity
 from raftfleet.systems.protocol import Node
 
-from .supervisors import is_foreign
+from .supervisors import is_externally_managed
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -33,7 +33,9 @@ def make_nodes(system: System, hosts: Mapping[str, Mapping[str, object]]) -> tup
     nodes = tuple(
         Node(
             identity_of(name, variables, system.node_id(name, variables)),
-            deploy.home(name, variables) if deploy and not is_foreign(variables) else _ROOT,
+            deploy.home(name, variables)
+            if deploy and not is_externally_managed(variables)
+            else _ROOT,
             variables,
         )
         for name, variables in hosts.items()

@@ -16,7 +16,7 @@ from raftfleet.redaction import is_secret_name
 from raftfleet.systems.protocol import needed
 from raftfleet.transport.shell import script
 
-from .supervisors import MANAGER, is_foreign, manager_of
+from .supervisors import MANAGER, is_externally_managed, manager_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -64,7 +64,7 @@ class Deployed(Record, frozen=True):
         ``nodes`` are all nodes of the cluster.
         """
         node, deploy = shell.node, system.deploy
-        if deploy is None or is_foreign(node.variables):
+        if deploy is None or is_externally_managed(node.variables):
             return None
         files = {START: start_file(system, node), **deploy.files(node, nodes)}
         reply = shell.ask(

@@ -24,13 +24,13 @@ if TYPE_CHECKING:
     from .cluster import Cluster
     from .waits import Waits
 
-__all__ = ["Trigger", "Triggers", "why_not_shown"]
+__all__ = ["Trigger", "Triggers", "why_undetectable"]
 
 _log = logging.getLogger(__name__)
 _NO_NODE = ("", Interval(0.0, 0.0))
 
 
-def why_not_shown(system: System, condition: str) -> str:
+def why_undetectable(system: System, condition: str) -> str:
     """Return why a condition cannot be detected for this system, or "" if it can."""
     if condition not in IN_LOGS:
         return ""
@@ -68,7 +68,7 @@ class Trigger:
         else:
             until = "before the tasks were over" if match else f"within {within:g} s"
             self.missed = f"{self._awaits.who} was not seen {self._awaits.condition} {until}"
-            self.struck((), self.missed)
+            self.record_outcome((), self.missed)
         return node
 
     def _seen(self, cluster_state: ClusterState) -> tuple[str, Interval] | None:
@@ -87,7 +87,7 @@ class Trigger:
         holds = self._condition.came_to(cluster_state)
         return f"{' and '.join(holds) or 'no node'} was {self._awaits.condition}"
 
-    def struck(self, nodes: Collection[str], reason: str = "") -> None:
+    def record_outcome(self, nodes: Collection[str], reason: str = "") -> None:
         """Record the nodes into which the fault was injected, or the reason why it was not."""
         self._recorder.record(
             FaultStruck(wait=self._awaits.wait, nodes=tuple(nodes), reason=reason)

@@ -13,7 +13,7 @@ from raftfleet.transport.retry import attempts
 
 from .host_shell import host_script
 from .start_script import START
-from .supervisors import is_foreign
+from .supervisors import is_externally_managed
 from .supervisors.systemd import SystemdUnit
 
 if TYPE_CHECKING:
@@ -166,7 +166,7 @@ class Upgrades:
         """Run a step of `files_before.sh` for a node, unless the node is externally managed."""
         cluster, process = self._cluster, self._cluster.process(name)
         deploy, shell = cluster.system.deploy, process.shell
-        if deploy is None or is_foreign(shell.node.variables):
+        if deploy is None or is_externally_managed(shell.node.variables):
             return
         files = [artifact.target for artifact in deploy.artifacts(shell.node)]
         files += [*deploy.files(shell.node, cluster.nodes), START]

@@ -18,7 +18,7 @@ from raftfleet.inventory.hash_behaviour import merged
 from raftfleet.record import Record
 
 from .host_shell import plain
-from .supervisors import is_foreign
+from .supervisors import is_externally_managed
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -75,7 +75,7 @@ class Watchdogs:
         Nodes that raftfleet deployed have none, so their hosts are not queried.
         """
         node = shell.node
-        if node.name in self._by_node or not is_foreign(node.variables):
+        if node.name in self._by_node or not is_externally_managed(node.variables):
             return self._by_node.get(node.name)
         configuration = "yes" if system.uses_watchdog else ""
         reply = shell.ask("watchdog.sh", timeout=_TIMEOUT, configuration=configuration, device="")

@@ -14,7 +14,7 @@ from raftfleet.cluster import (
     ExternalCommands,
     access_to,
     find_setup,
-    is_foreign,
+    is_externally_managed,
     make_nodes,
     running_nodes,
     supervisor_of,
@@ -138,7 +138,7 @@ def find_cluster(
 
 def _named(host: Host, processes: Sequence[RunningNode]) -> list[tuple[str, RunningNode]]:
     """Name the nodes on a host. If the inventory specifies the supervisor, only one node is used."""
-    if len(processes) == 1 or (processes and is_foreign(host.variables)):
+    if len(processes) == 1 or (processes and is_externally_managed(host.variables)):
         return [(host.name, processes[0])]
     return [(f"{host.name}-{process.name}", process) for process in processes]
 
@@ -204,7 +204,7 @@ def found_node(
     system: System, group: str, host: Host, name: str, running: RunningNode, transport: Transport
 ) -> FoundNode:
     """Read a node's configuration from its host, and query the node for the cluster's membership."""
-    configured = is_foreign(host.variables)
+    configured = is_externally_managed(host.variables)
     if not (configured or running.variables):
         raise TaskError(
             f"{name}: {running.program} runs {running.place}, so raftfleet does not know how to stop "

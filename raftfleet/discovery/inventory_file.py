@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import yaml
 
-from raftfleet.cluster import timing_unsaid
+from raftfleet.cluster import missing_timing_hint
 from raftfleet.inventory.yaml_loader import plain
 from raftfleet.redaction import is_secret_name
 from raftfleet.transport import CONNECTION_VARIABLES
@@ -113,7 +113,7 @@ def _timing_comment(cluster: FoundCluster) -> str:
         return "# The expected failover time is unknown, because no node reported its settings."
     elections = timing.elections(node) if timing else None
     if elections is None:
-        unsaid = timing_unsaid(cluster.system, node)
+        unsaid = missing_timing_hint(cluster.system, node)
         return unsaid and f"# {unsaid}"
     within = elections.predict()
     return _EXPECTED_RANGE.format(within.lo, within.hi)

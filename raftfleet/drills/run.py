@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from raftfleet.cluster import refuse_early, using_api_servers
+from raftfleet.cluster import check_access, using_api_servers
 from raftfleet.errors import InterruptedRun, RaftfleetError, try_all
 from raftfleet.faults import injected, undo, undo_first
 from raftfleet.journal.events import DrillEnded, DrillStarted
@@ -39,7 +39,7 @@ def run_drill(
     set). `InterruptedRun` is re-raised after the cleanup.
     """
     control.system.check(control.nodes)
-    refuse_early(control, writes=declaration.writes)
+    check_access(control, writes=declaration.writes)
     control.cluster.settings.compare()
     control.acquire_lock()
     control.cluster.describe()
@@ -82,7 +82,7 @@ def _run_and_heal(
         problems = [aborted, _heal(declaration, control, before)]
         try:
             if not aborted:
-                control.writes.go_on(_watch_seconds(declaration, control))
+                control.writes.observe_for(_watch_seconds(declaration, control))
         finally:
             problems.append(_read_back(control, at_rest=not aborted))
             problems.append(_collect_logs(control))

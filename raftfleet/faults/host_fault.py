@@ -41,7 +41,7 @@ def missing_for_disk_fault(control: Control, plan: FaultPlan) -> str:
             return (
                 f"{name}: the data directory is unknown. Set `data` in the description of {system}"
             )
-    return control.host_faults.lacking(plan)
+    return control.host_faults.missing_prerequisites(plan)
 
 
 class HostFault:
@@ -65,11 +65,11 @@ class HostFault:
     @classmethod
     def why_unsupported(cls, control: Control, node: str) -> str:
         """Return why the node's host does not support this kind of fault, or "" if it does."""
-        return control.host_faults.lacking(cls.of_all([node]).plan(control))
+        return control.host_faults.missing_prerequisites(cls.of_all([node]).plan(control))
 
     def missing(self, control: Control) -> str:
         """Return the prerequisites that the target hosts are missing, or "" if there are none."""
-        return control.host_faults.lacking(self.plan(control))
+        return control.host_faults.missing_prerequisites(self.plan(control))
 
     def inject(self, control: Control) -> bool:
         """Inject the fault and return whether its effect was confirmed."""

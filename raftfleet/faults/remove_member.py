@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar
 
-from raftfleet.cluster.supervisors import is_foreign
+from raftfleet.cluster.supervisors import is_externally_managed
 from raftfleet.journal.values import MemberState
 
 if TYPE_CHECKING:
@@ -41,7 +41,9 @@ class RemoveMember:
             return (
                 f"{node} could not be restarted: the adapter of {system.name} has no part `deploy`"
             )
-        if is_foreign(control.node(node).variables) or not control.members.may_wipe(node):
+        if is_externally_managed(control.node(node).variables) or not control.members.may_wipe(
+            node
+        ):
             return (
                 f"{node} could not be added back: a removed node must be wiped first, and raftfleet "
                 "wipes only nodes that it deployed"
@@ -62,4 +64,4 @@ class RemoveMember:
     def undo(cls, control: Control, nodes: Sequence[str]) -> None:
         """Add the nodes back to the cluster as voters."""
         for node in nodes:
-            control.members.put_back(node)
+            control.members.rejoin(node)

@@ -12,13 +12,13 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from raftfleet.cluster import Control
-    from raftfleet.cluster.heal import Leftover
+    from raftfleet.cluster.heal import Residue
 
 __all__ = ["undo_first", "undo_residue"]
 
 
 def undo_residue(
-    control: Control, residue: Sequence[Leftover], report: Callable[[str], None]
+    control: Control, residue: Sequence[Residue], report: Callable[[str], None]
 ) -> None:
     """Undo the residue of interrupted runs, and pass a message for each step to ``report``.
 
@@ -26,7 +26,7 @@ def undo_residue(
     removed members are added back.
     """
 
-    def end(record: Leftover) -> None:
+    def end(record: Residue) -> None:
         control.host_faults.undo_on(record.fault, [record.node])
         report(f"{record.node}: {record.kind} undone")
 
@@ -35,8 +35,8 @@ def undo_residue(
         for node in nodes:
             report(f"{node} {'started' if node in started else 'was running already'}")
 
-    def put_back(record: Leftover) -> None:
-        control.members.put_back(record.node)
+    def rejoin(record: Residue) -> None:
+        control.members.rejoin(record.node)
         report(f"{record.node} is a voter of its cluster again")
 
     stopped = [record.node for record in residue if record.is_stop]
@@ -44,7 +44,7 @@ def undo_residue(
         [
             *(partial(end, record) for record in residue if record.fault),
             *([partial(start, stopped)] if stopped else []),
-            *(partial(put_back, record) for record in residue if record.removed),
+            *(partial(rejoin, record) for record in residue if record.removed),
         ]
     )
 
@@ -56,7 +56,9 @@ def undo_first(control: Control) -> None:
     """
     lock = control.cluster.lock
     this_run = lock.holder.lines() if lock else ""
-    residue = [record for record in control.cluster.leftovers()[0] if record.by.lines() != this_run]
+    residue = [
+        record for record in control.cluster.find_residue()[0] if record.by.lines() != this_run
+    ]
 
     def report(text: str) -> None:
         control.recorder.record(LeftoverHealed(text=text))

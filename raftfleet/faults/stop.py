@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, ClassVar
 
 from raftfleet.cluster import Ending
-from raftfleet.cluster.supervisors import FOREIGN, is_foreign
+from raftfleet.cluster.supervisors import FOREIGN, is_externally_managed
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -33,7 +33,11 @@ class Stop:
     def missing(self, control: Control) -> str:
         """Return why the node cannot be stopped as requested and restarted, or "" if it can."""
         node, system = self.targets[0], control.system
-        if control.heals and system.deploy is None and not is_foreign(control.node(node).variables):
+        if (
+            control.heals
+            and system.deploy is None
+            and not is_externally_managed(control.node(node).variables)
+        ):
             return (
                 f"{node} could not be restarted: the adapter of {system.name} has no part `deploy`, "
                 f"and the inventory does not specify how the node is managed ({', '.join(FOREIGN)})"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cache, partial
 from typing import TYPE_CHECKING, Any, Protocol, cast
 
-from raftfleet.cluster import supervisor_of, timing_unsaid
+from raftfleet.cluster import missing_timing_hint, supervisor_of
 from raftfleet.cluster.supervision import is_supervised
 from raftfleet.errors import ExitCode, TaskError, worst
 from raftfleet.journal.events import Event, TaskResult, TaskStarted
@@ -159,11 +159,11 @@ def query_timing(session: Session) -> str:
     Returns a hint on how to specify the timing if it is still unknown, and an empty string
     otherwise.
     """
-    if not timing_unsaid(session.fleet.system, session.fleet.nodes[0]):
+    if not missing_timing_hint(session.fleet.system, session.fleet.nodes[0]):
         return ""
     settings = session.control().cluster.settings
     settings.compare_running()
-    return settings.timing_unsaid
+    return settings.missing_timing_hint
 
 
 def dry_run(

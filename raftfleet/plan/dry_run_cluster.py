@@ -275,7 +275,7 @@ class DryRunCluster:
 
     # --- actions -----------------------------------------------------------------------------
 
-    def belonging_to_others(self, user: str) -> dict[str, str]:
+    def nodes_of_other_users(self, user: str) -> dict[str, str]:
         """Return no nodes, because a dry run assumes that this user manages every node."""
         del user
         return {}
@@ -359,7 +359,7 @@ class DryRunCluster:
         self.view = replace(self.view, down=down, leaders=leaders)
         return self.reaction if led or self.margin < 0 else 0.0
 
-    def lacking(self, plan: FaultPlan) -> str:
+    def missing_prerequisites(self, plan: FaultPlan) -> str:
         """Return the known reasons why the target hosts do not support this fault."""
         reasons = [self.unsupported.get((plan.kind, node), "") for node in plan.targets]
         return "; ".join(filter(None, reasons))
@@ -493,7 +493,7 @@ class DryRunCluster:
         restores = to is MemberState.VOTER
         self.note(name, _REQUESTS[to].format(name), worst, undo, harm=harm, restores=restores)
 
-    def put_back(self, name: str) -> None:
+    def rejoin(self, name: str) -> None:
         """Record the steps that make a removed node a voter again."""
         self.wipe([name])
         self.start([name])
@@ -503,7 +503,7 @@ class DryRunCluster:
         """Record a wait until a node accepts writes again."""
         self.waits.until(f"{node} has recovered", timeout)
 
-    def go_on_without(self, victim: str, timeout: float | None) -> None:
+    def await_writes_without(self, victim: str, timeout: float | None) -> None:
         """Do nothing: a dry run assumes that writes continue without the target node."""
 
     def burst(self, kind: str, count: int, names: Sequence[str]) -> int:

@@ -46,7 +46,7 @@ class _Trigger:
         self._cluster.moment = (node, self._condition)
         return node
 
-    def struck(self, nodes: Collection[str], reason: str = "") -> None:
+    def record_outcome(self, nodes: Collection[str], reason: str = "") -> None:
         """Mark the triggered fault as injected, so that later steps do not mention its condition."""
         del nodes, reason
         self._cluster.moment = None

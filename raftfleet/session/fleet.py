@@ -133,10 +133,12 @@ class Fleet:
         """The cluster's nodes, with validated settings."""
         if not self.hosts:
             return ()
-        from raftfleet.cluster import check_api_settings, is_foreign, make_nodes  # noqa: PLC0415 - only for a cluster
+        from raftfleet.cluster import check_api_settings, is_externally_managed, make_nodes  # noqa: PLC0415 - only for a cluster
 
         variables = {name: self.variables(host) for name, host in self.hosts.items()}
-        if foreign := {name: values for name, values in variables.items() if is_foreign(values)}:
+        if foreign := {
+            name: values for name, values in variables.items() if is_externally_managed(values)
+        }:
             variables |= self._find_setups(self, foreign)
         nodes = make_nodes(self.system, variables)
         self.system.check(nodes)
@@ -147,17 +149,17 @@ class Fleet:
     @property
     def foreign(self) -> bool:
         """Whether any node is externally managed, meaning that raftfleet did not deploy it."""
-        from raftfleet.cluster import is_foreign  # noqa: PLC0415 - as above
+        from raftfleet.cluster import is_externally_managed  # noqa: PLC0415 - as above
 
-        return any(is_foreign(node.variables) for node in self.nodes)
+        return any(is_externally_managed(node.variables) for node in self.nodes)
 
     @property
     def set_up_by_role(self) -> bool:
         """Whether the inventory sets `raft_role` to a role that sets up externally managed nodes."""
-        from raftfleet.cluster import is_foreign  # noqa: PLC0415 - as above
+        from raftfleet.cluster import is_externally_managed  # noqa: PLC0415 - as above
 
         every = [self.variables(host) for host in self.hosts.values()]
-        return any("raft_role" in values and is_foreign(values) for values in every)
+        return any("raft_role" in values and is_externally_managed(values) for values in every)
 
     def variables(self, host: Host) -> dict[str, Any]:
         """Return a host's templated variables from the inventory and from `-e`.

@@ -38,7 +38,7 @@ def heal(session: Session, report: Callable[[str], None]) -> ExitCode:
     dead = take_over(lock, session.clock, stop=session.signals.stop) if lock else ""
     if dead:
         report(f"released the cluster lock of {dead}")
-    left, failed = control.cluster.leftovers()
+    left, failed = control.cluster.find_residue()
     for residue in left:
         report(residue.describe())
     control.look_at_reachable()

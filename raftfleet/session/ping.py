@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from raftfleet.cluster.discovery import find_setup
 from raftfleet.cluster.nodes import identity_of, user_to_become
 from raftfleet.cluster.privileges import missing_privileges
-from raftfleet.cluster.supervisors import is_foreign
+from raftfleet.cluster.supervisors import is_externally_managed
 from raftfleet.errors import RaftfleetError, UnreachableError, UsageError, nearest
 from raftfleet.systems import Node
 from raftfleet.transport import ask_all
@@ -65,7 +65,7 @@ def ping_hosts(
     def measure(name: str) -> Health:
         host = named[name]
         transport = session.connections.connect(host)
-        foreign = is_foreign(host.variables)
+        foreign = is_externally_managed(host.variables)
         health = probe(transport, become=None if foreign else user_to_become(host.variables))
         if foreign:
             health = _with_privileges(session, host, health, transport)

@@ -466,7 +466,7 @@ class Session:
     def _control(self) -> Control:
         from raftfleet.cluster import Control  # noqa: PLC0415
         from raftfleet.cluster.coordinator_members import stop_store_members  # noqa: PLC0415 - only for a cluster
-        from raftfleet.cluster.coordinator_watch import watching_store  # noqa: PLC0415
+        from raftfleet.cluster.coordinator_watch import watching_dcs  # noqa: PLC0415
 
         def dcs() -> Control:
             return self._store
@@ -481,7 +481,7 @@ class Session:
             stop_store=lambda control, count, seconds: stop_store_members(
                 control, dcs, count, seconds
             ),
-            watch_store=(lambda control: watching_store(control, dcs)) if uses_dcs else None,
+            watch_store=(lambda control: watching_dcs(control, dcs)) if uses_dcs else None,
         )
 
     def _cluster_of(self, fleet: Fleet, recorder: Recorder, period: float = 0.0) -> Cluster:

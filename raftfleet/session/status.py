@@ -95,7 +95,7 @@ def _lock_and_residue(control: Control) -> Iterator[str]:
         if isinstance(status, LockStatus) and status.token
     }
     yield from (f"cluster lock: {holder}" for holder in holders.values())
-    for residue in control.cluster.leftovers()[0]:
+    for residue in control.cluster.find_residue()[0]:
         down = control.recorder.cluster_state.node(residue.node).process is ProcessState.DOWN
         now = "raftfleet heal starts it" if down else "it is up again"
         if residue.fault:

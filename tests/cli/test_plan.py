@@ -176,7 +176,7 @@ def test_a_plan_queries_the_election_timing_if_the_inventory_omits_it(
 ) -> None:
     asked: list[str] = []
     settings = SimpleNamespace(
-        compare_running=lambda: asked.append("all"), timing_unsaid="say robustmq_era"
+        compare_running=lambda: asked.append("all"), missing_timing_hint="say robustmq_era"
     )
     cluster = SimpleNamespace(settings=settings)
     monkeypatch.setattr(Session, "control", lambda _: SimpleNamespace(cluster=cluster))

@@ -15,7 +15,7 @@ import msgspec
 import pytest
 
 from raftfleet.clock import SystemClock
-from raftfleet.cluster.heal import leftovers
+from raftfleet.cluster.heal import find_residue
 from raftfleet.cluster.host_faults import FaultPlan, HostFaults
 from raftfleet.cluster.host_shell import Reply
 from raftfleet.errors import NodeError, RaftfleetError, UnreachableError
@@ -168,7 +168,7 @@ def test_what_the_deadman_undid_is_put_down_to_it(recorder: Recorder) -> None:
 
 def test_what_a_host_lacks_is_named(recorder: Recorder) -> None:
     hosts = Hosts(recorder, lacks_n2="lacks nft")
-    assert hosts.faults.lacking(plan()) == "n2: its host lacks nft"
+    assert hosts.faults.missing_prerequisites(plan()) == "n2: its host lacks nft"
 
 
 def test_a_right_that_sudo_does_not_give_is_named_with_its_line(
@@ -181,7 +181,7 @@ def test_a_right_that_sudo_does_not_give_is_named_with_its_line(
     said = f"login ops\nsudo asked\n{allowed}command.4 systemctl kill db\npath.4 /bin/systemctl\n"
     hosts.transports["n1"].on("*", Exited(status=0, stdout=said.encode()))
     wanting = msgspec.structs.replace(plan(), targets=("n1",), rights=("pause", "resume"))
-    assert hosts.faults.lacking(wanting) == (
+    assert hosts.faults.missing_prerequisites(wanting) == (
         "n1: its host lacks the right to a pause: in /etc/sudoers.d/raftfleet: "
         "ops ALL=(root) NOPASSWD: /bin/systemctl kill db"
     )
@@ -275,5 +275,5 @@ def test_no_fault_is_reported_that_a_reboot_has_ended(bench: Bench) -> None:
     (bench.records() / "armed").mkdir(parents=True)
     for fault, armed_in in (("pause-1", "an-earlier-boot\n"), ("pause-2", boot)):
         (bench.records() / "armed" / fault).write_text(f"# boot {armed_in}# by run one\n")
-    found = leftovers(bench.shell())
+    found = find_residue(bench.shell())
     assert [(one.fault, one.by.run) for one in found] == [("pause-2", "one")]

@@ -85,8 +85,8 @@ class Members(FakeSystem):
         return Ack()
 
 
-def put_back(cluster: Cluster, name: str) -> None:
-    Membership(cluster, Waits(cluster)).put_back(name)
+def rejoin(cluster: Cluster, name: str) -> None:
+    Membership(cluster, Waits(cluster)).rejoin(name)
 
 
 @pytest.fixture
@@ -126,7 +126,7 @@ def test_one_that_does_not_pass_is_the_reason_and_leaves_nothing_to_undo(
         cluster.change_member("n3", ABSENT, timeout=0.2, heals=True)
     assert bench.only(MemberChangeFailed).refused
     assert bench.recorder.cluster_state.removed == ()
-    assert cluster.leftovers() == ([], {})
+    assert cluster.find_residue() == ([], {})
 
 
 def test_what_may_have_been_done_is_to_be_undone(
@@ -137,7 +137,7 @@ def test_what_may_have_been_done_is_to_be_undone(
         cluster.change_member("n3", ABSENT, timeout=0.2, heals=True)
     assert not bench.only(MemberChangeFailed).refused
     assert bench.recorder.cluster_state.removed == ("n3",)
-    (left,), _ = cluster.leftovers()
+    (left,), _ = cluster.find_residue()
     assert (left.node, left.by.run, left.removed) == ("n3", "the-run", True)
 
 
@@ -156,12 +156,12 @@ def test_a_node_is_put_back_from_any_state(bench: Bench, system: Members, cluste
         if down:
             cluster.stop("n3", heals=True)
         system.states["3"] = state
-        put_back(cluster, "n3")
+        rejoin(cluster, "n3")
         assert system.states["3"] is VOTER
         cluster_state = bench.recorder.cluster_state
         assert (cluster_state.removed, cluster_state.node("n3").process) == ((), ProcessState.ALIVE)
         assert cluster_state.node("n3").ready
-        assert cluster.leftovers() == ([], {})
+        assert cluster.find_residue() == ([], {})
         anew = state is ABSENT or (state is LEARNER and down)
         assert len(bench.all(NodeWiped)) - wiped == anew
         assert len(bench.all(NodeStarted)) - started == (anew or down)
@@ -175,11 +175,11 @@ def test_putting_back_can_be_repeated_after_it_failed_half_way(
     bench.recorder.record(MemberChanged(node="n3", to=VOTER, at=Interval(0, 0)))
     system.refuses, cluster.settings.wait_timeout = VOTER, 1.0
     with pytest.raises(TaskError, match="n3 was not made a voter within 1 s: not now"):
-        put_back(cluster, "n3")
-    assert [one.removed for one in cluster.leftovers()[0]] == [True]
+        rejoin(cluster, "n3")
+    assert [one.removed for one in cluster.find_residue()[0]] == [True]
     system.refuses = None
-    put_back(cluster, "n3")
-    assert (system.states["3"], cluster.leftovers()) == (VOTER, ([], {}))
+    rejoin(cluster, "n3")
+    assert (system.states["3"], cluster.find_residue()) == (VOTER, ([], {}))
 
 
 def test_without_a_leader_a_node_is_left_as_it_is(
@@ -188,7 +188,7 @@ def test_without_a_leader_a_node_is_left_as_it_is(
     """It may still be a voter, and one that is needed."""
     system.leads, cluster.settings.wait_timeout = "", 0.2
     with pytest.raises(NodeError, match="which has no leader"):
-        put_back(cluster, "n3")
+        rejoin(cluster, "n3")
     assert bench.recorder.cluster_state.node("n3").process is ProcessState.ALIVE
     assert system.asked == []
 

@@ -57,7 +57,7 @@ class Scene:
         self.cluster = SimpleNamespace(
             names=self.names,
             lock=None,
-            leftovers=lambda: ([], {}),
+            find_residue=lambda: ([], {}),
             start=self.restart,
             supervision=lambda **_: {},
             restore_dependents=lambda: None,
@@ -119,7 +119,7 @@ class Scene:
         if self._healing:
             raise self._healing
 
-    def go_on(self, seconds: float) -> None:
+    def observe_for(self, seconds: float) -> None:
         self.did.append(f"watch {seconds:g}")
 
     def stops(self, *names: str, then: BaseException | None = None) -> Any:

@@ -25,7 +25,9 @@ def control(nodes: int = 3, *, boot: str = "another", **variables: object) -> An
         reaction=2.4,
         look=lambda: SimpleNamespace(nodes=made, log_keeps=1000),
         transport=lambda _: host,
-        host_faults=SimpleNamespace(lacking=lambda _: "", check_watchdogs=lambda *_: None),
+        host_faults=SimpleNamespace(
+            missing_prerequisites=lambda _: "", check_watchdogs=lambda *_: None
+        ),
         system=SimpleNamespace(name="toy", membership=None, votes=lambda _: Votes()),
         cluster=SimpleNamespace(settings=SimpleNamespace(compare=tuple, nodes=made)),
     )

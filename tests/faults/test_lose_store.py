@@ -32,7 +32,7 @@ def test_the_fault_needs_a_separate_coordinator_with_a_known_port(
         ports=lambda _: [Port(name, 2379) for name in ports],
     )
     host_faults = SimpleNamespace(
-        lacking=lambda plan: "" if plan.variables["n1"]["store"] else "no port"
+        missing_prerequisites=lambda plan: "" if plan.variables["n1"]["store"] else "no port"
     )
     control = SimpleNamespace(system=system, node=lambda name: name, host_faults=host_faults)
     reason = LoseStore(["n1"]).missing(cast("Control", control))

@@ -69,6 +69,6 @@ def test_nodes_on_one_host_can_only_be_partitioned_together(
         nodes=nodes.values(),
         node=nodes.__getitem__,
         system=SimpleNamespace(ports=lambda _: [Port("peer", 7000)]),
-        host_faults=SimpleNamespace(lacking=lambda _: ""),
+        host_faults=SimpleNamespace(missing_prerequisites=lambda _: ""),
     )
     assert Partition(targets, peers).missing(cast("Any", control)) == missing

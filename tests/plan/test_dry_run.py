@@ -122,7 +122,7 @@ def test_a_plan_shows_what_a_fault_waits_for(cluster: DryRunCluster) -> None:
     trigger = cluster.triggers.arm("raft_kill", "rejoining", "n3", 60.0)
     assert trigger.wait() == "n3"
     stop(cluster, "n3", "KILL")
-    trigger.struck(("n3",))
+    trigger.record_outcome(("n3",))
     cluster.start(["n3"], timeout=None)
     stop(cluster, "n2", "KILL")
     shown = [(step.host, step.harm) for step in cluster.steps if step.harm]

@@ -38,7 +38,7 @@ __all__ = [
     "ExternalUnit",
     "Supervisor",
     "external_supervisor",
-    "is_foreign",
+    "is_externally_managed",
     "manager_of",
     "supervisor_of",
     "unit_of",
@@ -88,7 +88,7 @@ FOREIGN: dict[str, type[ExternalSupervisor]] = {
 """The supervisors of externally managed nodes, by the inventory variable that selects them."""
 
 
-def is_foreign(variables: Mapping[str, object]) -> bool:
+def is_externally_managed(variables: Mapping[str, object]) -> bool:
     """Return whether these variables describe an externally managed node."""
     return any(variables.get(name) for name in FOREIGN)
 

@@ -43,7 +43,7 @@ class RaftModule(TaskModule):
         """
         control = self.control
         wanted = context.become
-        owners = control.belonging_to_others(wanted) if wanted is not None else {}
+        owners = control.nodes_of_other_users(wanted) if wanted is not None else {}
         for node, user in owners.items():
             more = "" if wanted == "root" else f", ansible_become_user: {wanted}"
             raise TaskError(

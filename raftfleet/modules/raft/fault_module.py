@@ -7,7 +7,7 @@ from functools import partial
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.cluster import select, why_not_shown
+from raftfleet.cluster import select, why_undetectable
 from raftfleet.errors import RaftfleetError, TaskError
 from raftfleet.journal.conditions import CONDITIONS
 from raftfleet.playbook.module import Argument, Result, Status
@@ -68,7 +68,7 @@ class FaultModule(RaftModule):
             self._refuse_waiting(arguments, context)
         if condition is None or context.check_mode:
             return self._inject_now(arguments, context)
-        if why := why_not_shown(control.system, condition):
+        if why := why_undetectable(control.system, condition):
             return self.skipped(why)
         who = arguments["node"] if arguments["who"] is None else arguments["who"]
         within = context.leave_after if arguments["within"] is None else arguments["within"]
@@ -129,7 +129,7 @@ class FaultModule(RaftModule):
         try:
             result = self.inject_fault(self.control.view, chosen, context)
         except RaftfleetError as error:
-            trigger.struck((), error.message)
+            trigger.record_outcome((), error.message)
             raise
-        trigger.struck(result.acted_on, "" if result.acted_on else result.msg)
+        trigger.record_outcome(result.acted_on, "" if result.acted_on else result.msg)
         return result

@@ -6,7 +6,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
 
-from raftfleet.cluster import is_foreign, select
+from raftfleet.cluster import is_externally_managed, select
 from raftfleet.errors import TaskError
 from raftfleet.inventory import load_yaml
 from raftfleet.playbook.module import Argument, Result, Status
@@ -83,7 +83,7 @@ def _check_ways(control: Control, ways: Sequence[str], *, back: bool) -> list[st
     Raises `TaskError` if a required procedure is missing, or if its file is not a task list.
     """
     first, (upgrade, downgrade) = control.nodes[0].variables, (*ways, "", "")[:2]
-    external = is_foreign(first)
+    external = is_externally_managed(first)
     if external and "raft_role" not in first and not upgrade:
         raise TaskError(
             "the nodes are externally managed, and no upgrade procedure is given",

@@ -82,7 +82,7 @@ class RaftWait(RaftModule):
             case "failover":
                 missing = _together(control.waits.failover(node, timeout) for node in nodes)
                 missing = missing or _together(
-                    control.writes.go_on_without(node, timeout) for node in nodes
+                    control.writes.await_writes_without(node, timeout) for node in nodes
                 )
             case "leader":
                 missing = control.waits.leaders(timeout)

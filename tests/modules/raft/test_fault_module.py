@@ -40,7 +40,7 @@ class Waiting(Scene):
     def wait(self) -> str:
         return self.node_seen
 
-    def struck(self, nodes: tuple[str, ...], reason: str = "") -> None:
+    def record_outcome(self, nodes: tuple[str, ...], reason: str = "") -> None:
         self.target_nodes, self.missed = nodes, reason
 
     def beside(self, work: Callable[[], Any]) -> None:

@@ -60,7 +60,7 @@ class Scene:
             nodes_with=lambda _: (), undo=lambda *_: None, check_watchdogs=lambda *_: None
         )
 
-    def belonging_to_others(self, user: str) -> dict[str, str]:
+    def nodes_of_other_users(self, user: str) -> dict[str, str]:
         return {} if user == "root" else {"n2": "root"}
 
     def wipe(self, names: Sequence[str]) -> None:
