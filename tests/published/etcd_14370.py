@@ -18,7 +18,7 @@ def release(version: str) -> Variables:
 DEFECT = Defect(
     issue="etcd#14370",
     link="https://github.com/etcd-io/etcd/issues/14370",
-    happens="the only node's disk hangs, and it loses power: an acknowledged write is gone",
+    happens="A single node loses an acknowledged write when its disk hangs and the power then fails",
     product="etcd",
     affected="3.5.4",
     fixed="3.5.5",

@@ -8,7 +8,7 @@ from .etcd_14370 import release
 DEFECT = Defect(
     issue="etcd#14571",
     link="https://github.com/etcd-io/etcd/issues/14571",
-    happens="a member is added while an ordinary user writes: it lacks some of that",
+    happens="A member that is added while a non-root user writes is missing some of those writes",
     product="etcd",
     affected="3.5.5",
     fixed="3.5.6",

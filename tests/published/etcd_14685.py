@@ -8,7 +8,7 @@ from .etcd_14370 import release
 DEFECT = Defect(
     issue="etcd#14685",
     link="https://github.com/etcd-io/etcd/pull/14685",
-    happens="a member is killed while it defragments its database: it differs from the others",
+    happens="A member that is killed during defragmentation diverges from the other members",
     product="etcd",
     affected="3.5.5",
     fixed="3.5.6",

@@ -8,7 +8,7 @@ from .etcd_14370 import release
 DEFECT = Defect(
     issue="etcd#15247",
     link="https://github.com/etcd-io/etcd/issues/15247",
-    happens="the leader's disk hangs for 45 s: a lease ends though it was renewed",
+    happens="A renewed lease expires when the leader's disk hangs for 45 s",
     product="etcd",
     affected="3.5.12",
     fixed="3.5.13",

@@ -16,7 +16,7 @@ def release(version: str) -> Variables:
 DEFECT = Defect(
     issue="etcd#19557",
     link="https://github.com/etcd-io/etcd/issues/19557",
-    happens="two members were replaced: no node starts with etcd 3.6",
+    happens="After two members were replaced, no node starts with etcd 3.6",
     product="etcd",
     affected="3.5.19",
     fixed="3.5.21",

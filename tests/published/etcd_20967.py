@@ -20,7 +20,7 @@ def release(version: str) -> Variables:
 DEFECT = Defect(
     issue="etcd#20967",
     link="https://github.com/etcd-io/etcd/issues/20967",
-    happens="a cluster was restored from a snapshot with etcd 3.4: removed members return with etcd 3.6",
+    happens="In a cluster restored from an etcd 3.4 snapshot, removed members reappear with etcd 3.6",
     product="etcd",
     affected="3.5.23",
     fixed="3.5.27",

@@ -23,7 +23,7 @@ def release(version: str) -> Variables:
 DEFECT = Defect(
     issue="hashicorp/raft#503",
     link="https://github.com/hashicorp/raft/issues/503",
-    happens="the leader's disk hangs: nobody takes over, and writes stop",
+    happens="When the leader's disk hangs, no new leader is elected and writes stall",
     product="hashicorp/raft",
     affected="1.7.2",
     inventory="tests/published/raft_store/hosts.yml",

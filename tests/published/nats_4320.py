@@ -15,7 +15,7 @@ def release(version: str) -> Variables:
 DEFECT = Defect(
     issue="nats-server#4320",
     link="https://github.com/nats-io/nats-server/issues/4320",
-    happens="two clients replace the same revision of a key within 2 ms: both are told that they did",
+    happens="Two compare-and-swap operations on the same revision both succeed if they are within 2 ms",
     product="NATS",
     affected="2.9.20",
     fixed="2.9.21",

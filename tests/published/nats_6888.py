@@ -8,7 +8,7 @@ from .nats_7564 import release
 DEFECT = Defect(
     issue="nats-server#6888",
     link="https://github.com/nats-io/nats-server/issues/6888",
-    happens="all nodes are killed soon after a stream was made: it is gone",
+    happens="A stream is lost if all nodes are killed soon after its creation",
     product="NATS",
     affected="2.10.22",
     fixed="2.10.23",

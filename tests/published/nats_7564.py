@@ -18,7 +18,7 @@ def release(version: str) -> Variables:
 DEFECT = Defect(
     issue="nats-server#7564",
     link="https://github.com/nats-io/nats-server/issues/7564",
-    happens="all nodes lose power: acknowledged messages are gone",
+    happens="Acknowledged messages are lost when all nodes lose power",
     product="NATS",
     affected="2.12.1",
     fixed="2.12.1 with sync_interval: always",

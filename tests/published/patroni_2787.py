@@ -15,7 +15,7 @@ def release(version: str) -> Variables:
 DEFECT = Defect(
     issue="patroni#2787",
     link="https://github.com/patroni/patroni/pull/2787",
-    happens="synchronous mode: the old leader wakes while the new one stands still, and leads on: writes are gone",
+    happens="In synchronous mode, writes are lost if the old leader resumes while the new leader is paused",
     product="Patroni",
     affected="3.0.4",
     fixed="3.1.0",

@@ -15,7 +15,7 @@ def release(version: str) -> Variables:
 DEFECT = Defect(
     issue="patroni#3102",
     link="https://github.com/patroni/patroni/issues/3102",
-    happens="the leader's disk is full: PostgreSQL stops, and nobody takes over",
+    happens="When the leader's disk is full, PostgreSQL stops and no replica is promoted",
     product="Patroni",
     affected="3.0.2",
     inventory="inventory/patroni-sandbox.yml",

@@ -8,7 +8,7 @@ from .releases import zookeeper
 DEFECT = Defect(
     issue="ZOOKEEPER-2332",
     link="https://github.com/apache/zookeeper/pull/2141",
-    happens="a follower whose disk was full cannot start any more",
+    happens="A follower whose disk was full can no longer start",
     product="ZooKeeper",
     affected="3.9.2",
     fixed="3.9.3",

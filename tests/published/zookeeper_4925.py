@@ -8,7 +8,7 @@ from .releases import zookeeper
 DEFECT = Defect(
     issue="ZOOKEEPER-4925",
     link="https://github.com/apache/zookeeper/pull/2254",
-    happens="a server that was down leads soon after: the next one that comes back lacks writes",
+    happens="If a restarted server soon becomes leader, the next server to rejoin is missing writes",
     product="ZooKeeper",
     affected="3.9.3",
     fixed="3.9.4",

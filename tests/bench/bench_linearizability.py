@@ -1,6 +1,6 @@
 """How long the search for an order takes that explains all answers, beside porcupine's, on histories of real stores.
 
-    python -m tests.bench.bench_one_order
+    python -m tests.bench.bench_linearizability
 
 Both read and judge the same 103 files, in one process each, which counts with its start.
 """
