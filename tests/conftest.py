@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ctypes
 import os
+import sys
 
 import pytest
 
@@ -15,6 +16,8 @@ _RT_SIGACTION = {"x86_64": 13, "aarch64": 134}
 _GLIBC_SIGNALS = (32, 33)
 SLOW = {path: int(seconds) for seconds, path in table("slow.txt")}
 _DEFAULT_SECONDS_ON_HOSTS = 20
+_EXAMPLE_NETWORKS = ("192.0.2.", "198.51.100.", "203.0.113.")
+_refused: set[str] = set()
 
 
 @pytest.hookimpl(tryfirst=True)  # before -m deselects tests
@@ -45,7 +48,28 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
         need(*marker.args)
 
 
+def _refuse_example_addresses(event: str, args: tuple[object, ...]) -> None:
+    """Keep tests from connecting to the addresses that example inventories use."""
+    address = args[1] if event == "socket.connect" else None
+    if isinstance(address, tuple) and str(address[0]).startswith(_EXAMPLE_NETWORKS):
+        _refused.add(address[0])
+        raise PermissionError(f"{address[0]} is not a test host")
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_teardown() -> None:
+    """Fail the test even if the code under test handled the refused connection."""
+    addresses = sorted(_refused)
+    _refused.clear()
+    assert not addresses, f"the test tried to connect to {addresses}, which are not test hosts"
+
+
 def pytest_configure() -> None:
+    sys.addaudithook(_refuse_example_addresses)
+    _reset_glibc_signals()
+
+
+def _reset_glibc_signals() -> None:
     """Reset the two glibc-internal signals that GNU make leaves ignored (glibc 2.36, posix_spawn).
 
     Tests assert that nodes and hosts ignore no signals, and they would inherit these two. glibc

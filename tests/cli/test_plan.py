@@ -360,6 +360,7 @@ def test_the_quorum_guard_lets_the_sequences_of_an_exploration_pass(hosts: Path)
         assert run(["drill", str(file), "--plan", "-i", str(hosts)]) == 0, describe(sequence)
 
 
+@pytest.mark.needs("ssh")
 def test_a_plan_names_the_pod_and_all_that_a_control_plane_loses(
     hosts: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -384,6 +385,7 @@ def test_a_plan_names_the_pod_and_all_that_a_control_plane_loses(
         (["-e", "compare_data=false"], "Do not hash the nodes' data"),
     ],
 )
+@pytest.mark.needs("ssh")
 def test_a_plan_shows_whether_the_data_is_hashed(
     hosts: Path, capsys: pytest.CaptureFixture[str], variables: list[str], line: str
 ) -> None:

@@ -429,6 +429,7 @@ def test_templates_see_the_login_user_and_connection(
     )
 
 
+@pytest.mark.root
 def test_become_on_the_command_line_is_the_default_for_plays(
     project: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
