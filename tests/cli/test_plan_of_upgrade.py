@@ -42,10 +42,7 @@ def plan(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> Plan:
     monkeypatch.chdir(tmp_path)
-    # The hosts do not exist, so replace everything that would connect to them.
     monkeypatch.setattr("raftfleet.session.Session.check_failover", lambda *_: None)
-    for query in ("refusals", "unsupported_faults", "check_watchdogs", "privileges_missing_for"):
-        monkeypatch.setattr(f"raftfleet.session.Session.{query}", lambda *_: {})
     return Plan(tmp_path, capsys)
 
 
