@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import socket
 from typing import TYPE_CHECKING
 
 import pytest
@@ -9,6 +10,7 @@ import pytest
 from raftfleet.cli import run
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from pathlib import Path
 
 HOSTS = "{n1: {ansible_host: 198.51.100.1}, n2: {ansible_host: 198.51.100.2}, n3: {ansible_host: 198.51.100.3}}"
@@ -77,9 +79,18 @@ def test_another_drill_runs_halfway_through_the_upgrade(plan: Plan) -> None:
     ]
 
 
+@pytest.fixture
+def closed_port() -> Iterator[int]:
+    with socket.socket() as bound:  # not listening, so connections are refused
+        bound.bind(("127.0.0.1", 0))
+        yield bound.getsockname()[1]
+
+
 @pytest.mark.needs("ssh")
-def test_externally_managed_nodes_need_an_upgrade_method(plan: Plan) -> None:
-    plan.write(raft_system="nats", raft_service="nats-server")
+def test_externally_managed_nodes_need_an_upgrade_method(plan: Plan, closed_port: int) -> None:
+    plan.write(raft_system="nats", raft_service="nats-server", ansible_port=str(closed_port))
+    # A plan connects to the hosts of externally managed nodes.
+    plan.hosts.write_text(plan.hosts.read_text().replace("198.51.100.", "127.0.0."))
     assert "no upgrade procedure" in plan(code=2)
     assert "cannot read one.yml" in plan("upgrade=one.yml", code=2)
     (plan.folder / "one.yml").write_text("- hosts: all\n  tasks: []\n")
