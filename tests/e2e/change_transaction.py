@@ -1,4 +1,4 @@
-"""Changes a text in the transaction logs of a ZooKeeper server that is down, and makes their checksums right again."""
+"""Replace a string in a stopped ZooKeeper server's transaction logs and fix the checksums."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import zlib
 from pathlib import Path
 
 HEADER = 16
-"""Bytes at the beginning of a log; each record has its checksum and length before it, and one byte behind it."""
+"""Size of the log header. Each record is preceded by checksum and length and followed by a byte."""
 
 
 def main(folder: str, old: str, new: str) -> None:

@@ -1,4 +1,4 @@
-"""A plain loop that asks every member of a cluster who leads: what raftfleet's figures are held against."""
+"""An independent client that polls every member for leadership, to cross-check failover times."""
 
 from __future__ import annotations
 
@@ -19,10 +19,13 @@ PERIOD = 0.005
 
 
 class Member(Protocol):
-    """A connection to a member, made when it is needed and again after `close`."""
+    """A connection to a member, opened on demand and reopened after `close`."""
 
     def led(self) -> int | None:
-        """Return the term in which it leads, None for a follower; may raise `OSError` or `ValueError`."""
+        """Return the member's term if it is leader, otherwise None.
+
+        May raise `OSError` or `ValueError`.
+        """
 
     def close(self) -> None:
         """Close the connection."""
@@ -36,15 +39,18 @@ class EtcdMember:
     def led(self) -> int | None:
         try:
             self._connection.request("POST", "/v3/maintenance/status", b"{}")
-            said = json.load(self._connection.getresponse())
+            status = json.load(self._connection.getresponse())
         except HTTPException as error:
             raise ValueError from error
-        leads = said.get("leader") and said["leader"] == said["header"]["member_id"]
-        return int(said.get("raftTerm", 0)) if leads else None
+        leads = status.get("leader") and status["leader"] == status["header"]["member_id"]
+        return int(status.get("raftTerm", 0)) if leads else None
 
 
 class RedisServer:
-    """Leads when it says so and the Sentinel of its host sends clients there; the term is their epoch."""
+    """A Redis server, counted as leader if both it and its host's Sentinel report it as master.
+
+    The Sentinel's configuration epoch serves as the term.
+    """
 
     def __init__(self, address: str) -> None:
         self._address = address
@@ -56,8 +62,8 @@ class RedisServer:
         where = self._ask(26379, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster")
         if self._address not in where.split():
             return None
-        said = self._ask(26379, "SENTINEL MASTER mymaster").split()
-        return int(said[said.index("config-epoch") + 2])
+        fields = self._ask(26379, "SENTINEL MASTER mymaster").split()
+        return int(fields[fields.index("config-epoch") + 2])
 
     def _ask(self, port: int, question: str) -> str:
         if port not in self._sockets:
@@ -73,7 +79,10 @@ class RedisServer:
 
 
 class PatroniMember:
-    """Leads when it holds the lock and its PostgreSQL runs as the primary; the term is the timeline."""
+    """A Patroni member, counted as leader if it holds the leader lock and runs as primary.
+
+    The PostgreSQL timeline serves as the term.
+    """
 
     def __init__(self, address: str) -> None:
         self._connection = HTTPConnection(address, 8008, timeout=1)
@@ -83,34 +92,37 @@ class PatroniMember:
         try:
             self._connection.request("GET", "/primary")
             answer = self._connection.getresponse()
-            said = json.load(answer)
+            status = json.load(answer)
         except HTTPException as error:
             raise ValueError from error
-        leads = answer.status == 200 and (said["role"], said["state"]) == ("master", "running")
-        return int(said["timeline"]) if leads and "timeline" in said else None
+        leads = answer.status == 200 and (status["role"], status["state"]) == ("master", "running")
+        return int(status["timeline"]) if leads and "timeline" in status else None
 
 
 class ZooKeeperServer:
-    """Its term is the epoch, the upper half of the latest transaction's number."""
+    """A ZooKeeper server. Its epoch (the upper 32 bits of the latest zxid) serves as the term."""
 
     def __init__(self, address: str) -> None:
         self._address = address
 
     def led(self) -> int | None:
-        time.sleep(0.02)  # each question is a connection of its own
+        time.sleep(0.02)  # poll less often: each request opens a new connection
         with socket.create_connection((self._address, 2181), timeout=1) as connection:
             connection.sendall(b"srvr")
-            said = b"".join(iter(lambda: connection.recv(65536), b"")).decode()
-        if "Mode: leader" not in said:
+            response = b"".join(iter(lambda: connection.recv(65536), b"")).decode()
+        if "Mode: leader" not in response:
             return None
-        return int(said.partition("Zxid: ")[2].split()[0], 16) >> 32
+        return int(response.partition("Zxid: ")[2].split()[0], 16) >> 32
 
     def close(self) -> None:
         """Do nothing: the server closes each connection."""
 
 
 class NatsServer:
-    """Leads the stream raftfleet. NATS shows no terms: ``numbers`` counts leaders as they are seen."""
+    """A NATS server, counted as leader if it leads the stream `raftfleet`.
+
+    NATS does not expose terms, so each newly observed leader takes the next value of ``numbers``.
+    """
 
     def __init__(self, address: str, numbers: Iterator[int]) -> None:
         self._connection = HTTPConnection(address, 8222, timeout=1)
@@ -120,9 +132,9 @@ class NatsServer:
     def led(self) -> int | None:
         try:
             self._connection.request("GET", "/jsz?accounts=1&streams=1")
-            said = json.load(self._connection.getresponse())
-            stream = said["account_details"][0]["stream_detail"][0]["cluster"]
-            leader, others = stream["leader"], [one["name"] for one in stream["replicas"]]
+            status = json.load(self._connection.getresponse())
+            stream = status["account_details"][0]["stream_detail"][0]["cluster"]
+            leader, others = stream["leader"], [replica["name"] for replica in stream["replicas"]]
         except (HTTPException, LookupError) as error:
             raise ValueError from error
         if leader in others:
@@ -137,10 +149,11 @@ class NatsServer:
 
 
 class ClientLoop:
-    """Polls while the block lasts.
+    """A context manager that polls all members in background threads.
 
-    ``led`` maps a term to when its leader was first known to lead: between the answer before and the
-    one that said so, on our monotonic clock. ``last_led`` is when it last said so.
+    ``led`` maps each term to the interval in which its leader took office: from the previous
+    request to the first response that reported leadership. ``last_led`` maps each term to the last
+    request that found its leader in office. All times are on the local monotonic clock.
     """
 
     def __init__(
@@ -183,7 +196,7 @@ class ClientLoop:
             member.close()
 
     def agrees_with(self, failovers: Sequence[Failover]) -> None:
-        """Check that each of these may have taken as long as this loop saw."""
+        """Assert that each failover's measured election time overlaps the one this loop observed."""
         for failover in failovers:
             assert failover.elected is not None
             assert failover.new_term is not None

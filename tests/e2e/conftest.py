@@ -1,4 +1,4 @@
-"""One sandbox with a running three-node cluster; tests use the command line, as users do."""
+"""Fixtures that run clusters in sandboxes and drive them through the command line."""
 
 from __future__ import annotations
 
@@ -32,14 +32,20 @@ SOAK = bool(os.environ.get("RAFTFLEET_SOAK"))
 only_in_soak = pytest.mark.skipif(not SOAK, reason="make soak runs it")
 """Marks a long test whose subject another test already covers in part."""
 FAULT_DRILLS = (
-    *("freeze-leader", "isolate-leader", "isolate-follower", "flapping-link"),
-    *("one-way-partition", "one-way-partition -e direction=in", "slow-link"),
+    "freeze-leader",
+    "isolate-leader",
+    "isolate-follower",
+    "flapping-link",
+    "one-way-partition",
+    "one-way-partition -e direction=in",
+    "slow-link",
     "disk-full -e root_disk=true",
-    *("clock-jump", "clock-jump -e ahead=-60"),
+    "clock-jump",
+    "clock-jump -e ahead=-60",
     """mix -e '{"root_disk": true, "minutes": 1.4, "kinds": ["freeze", "cut off", "deaf", "mute",
     "kill", "slow link", "full disk", "wrong clock"]}'""",
 )
-"""Not with a busy host: those of a sandbox share their processors with raftfleet."""
+"""Fault drills to run on each system. CPU load is omitted: sandbox hosts share raftfleet's CPUs."""
 
 
 def soak_only(*values: object) -> list[Any]:
@@ -69,7 +75,7 @@ class Output:
 
 @dataclass(frozen=True)
 class Fleet:
-    """A sandbox by name, its inventory file and a folder for runs."""
+    """A named sandbox with its inventory file and the working directory for commands."""
 
     name: str
     folder: Path
@@ -84,7 +90,7 @@ class Fleet:
         return {**os.environ, "NO_COLOR": "1", "PYTHONPATH": str(REPOSITORY)}
 
     def argv(self, *words: str | Path, first: str = "") -> list[str]:
-        """Return the command line; ``first`` is Python that changes raftfleet before that."""
+        """Return the command line. ``first`` is Python code that runs first, to patch raftfleet."""
         program = (
             ("-c", f"{first}; import raftfleet.cli as c; c.main()")
             if first
@@ -93,7 +99,7 @@ class Fleet:
         return [sys.executable, *program, *map(str, words)]
 
     def run(self, *words: str | Path, timeout: float = 180) -> Output:
-        """Run a command of raftfleet in the folder of this fleet."""
+        """Run a raftfleet command in this fleet's working directory."""
         with tempfile.NamedTemporaryFile() as output:
             code = (
                 _workers()
@@ -140,7 +146,7 @@ class Fleet:
 def sandbox_hosts(
     folder: Path, name: str, *options: str, systemd: bool = False
 ) -> Iterator[tuple[Fleet, str]]:
-    """Make sandbox hosts, yield them with the text of their inventory, and remove them at the end."""
+    """Create sandbox hosts, yield them with their inventory text, and remove them afterwards."""
     need_hosts()
     if systemd:
         try:
@@ -164,9 +170,9 @@ def sandbox_hosts(
 def sandbox_fleet(
     folder: Path, name: str, hosts: int = 3, disk_mb: int = 512, *, systemd: bool = False
 ) -> Iterator[Fleet]:
-    """Make sandbox hosts and their inventory, and remove them at the end.
+    """Create sandbox hosts with an inventory for the simulator, and remove them afterwards.
 
-    With ``systemd`` it runs the nodes, and is the first process of every host.
+    With ``systemd``, every host boots systemd and the nodes run as units.
     """
     variables = ["ansible_user: root", "robustmq_binary: simulator", "robustmq_era: fast"]
     if systemd:
@@ -181,16 +187,18 @@ def sandbox_fleet(
 def shipped_fleet(
     folder: Path, system: str, *, systemd: bool = True, **variables: object
 ) -> Iterator[Fleet]:
-    """Run a system on three hosts with the settings of the inventory that ships, and these variables.
+    """Run a system on three hosts with its bundled sandbox inventory.
 
-    What is None is left out.
+    ``variables`` override the inventory's variables. A value of None removes the variable.
     """
     need(*_PROGRAMS.get(system, ()))
     with sandbox_hosts(folder, f"{system}-{os.getpid()}", systemd=systemd) as (made, text):
         hosts = yaml.safe_load(text)
         shipped = yaml.safe_load((REPOSITORY / f"inventory/{system}-sandbox.yml").read_text())
         settings = shipped["all"]["children"]["raft"]["vars"] | variables
-        hosts["all"]["vars"] |= {name: one for name, one in settings.items() if one is not None}
+        hosts["all"]["vars"] |= {
+            name: value for name, value in settings.items() if value is not None
+        }
         made.inventory.write_text(yaml.safe_dump(hosts))
         made.up()
         yield made

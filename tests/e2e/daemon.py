@@ -26,12 +26,12 @@ TIMEOUT = 60.0
 
 
 def until(look: Callable[[], Any], what: str, output: Callable[[], str] = str) -> Any:
-    """Wait until ``look`` returns something true; fail with the output otherwise."""
+    """Poll ``look`` and return its first true result. On timeout, fail and show ``output``."""
     deadline = time.monotonic() + TIMEOUT
-    while not (found := look()):
-        assert time.monotonic() < deadline, f"never came: {what}\n{output()}"
+    while not (result := look()):
+        assert time.monotonic() < deadline, f"timed out waiting for {what}\n{output()}"
         time.sleep(0.05)
-    return found
+    return result
 
 
 class Serving:
@@ -42,8 +42,8 @@ class Serving:
         self.lines: list[str] = []
         self._reader = threading.Thread(target=self._read, daemon=True)
         self._reader.start()
-        found = until(lambda: re.search(r"url=(http\S+)/metrics", self.log()), "the url", self.log)
-        self.url = found[1]
+        match = until(lambda: re.search(r"url=(http\S+)/metrics", self.log()), "the url", self.log)
+        self.url = match[1]
 
     def _read(self) -> None:
         assert self.process.stdout
@@ -77,7 +77,7 @@ class Serving:
 
 @contextlib.contextmanager
 def serving(cluster: Fleet, *words: str | Path, inventory: Path | None = None) -> Iterator[Serving]:
-    """Run a daemon during a ``with`` block, which begins when it has polled every node."""
+    """Run the daemon during a ``with`` block, which starts once every node has been polled."""
     listen = ("--listen", "127.0.0.1:0")
     process = cluster.start("serve", "-i", inventory or cluster.inventory, *listen, *words)
     with process:

@@ -1,4 +1,4 @@
-"""Firewalls of others on sandbox hosts: nftables, and iptables in both its kinds."""
+"""Pre-existing firewall rules (nftables, iptables-nft, iptables-legacy) for sandbox hosts."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ EMPTY = "".join(f"*{table}\nCOMMIT\n" for table in TABLES)
 
 
 def firewall(host: SandboxHost) -> str:
-    """Return a host's whole firewall, without the counters of what no rule of others matches."""
+    """Return a host's firewall rules, without the policy counters that normal traffic changes."""
     saved = [in_network(host, f"{kind}-save", "-c") for kind in KINDS]
     lines = re.sub(r"^#.*\n|(?<= ACCEPT) \[.*\]$", "", "".join(saved), flags=re.MULTILINE)
     return nft(host, "-a", "list", "ruleset") + lines
@@ -57,7 +57,7 @@ def firewall(host: SandboxHost) -> str:
 
 @contextmanager
 def firewalls_of_others(hosts: Sequence[SandboxHost]) -> Iterator[None]:
-    """Have firewalls on the hosts, which have to be the same at the end."""
+    """Install firewall rules on the hosts, and assert afterwards that they are unchanged."""
     for host in hosts:
         nft(host, rules=NFT)
         for kind in KINDS:
@@ -68,7 +68,9 @@ def firewalls_of_others(hosts: Sequence[SandboxHost]) -> Iterator[None]:
     try:
         yield
         assert [firewall(host) for host in hosts] == before
-        assert all("packets 7 bytes 700" in one and "[7:700] -A" in one for one in before)
+        assert all(
+            "packets 7 bytes 700" in ruleset and "[7:700] -A" in ruleset for ruleset in before
+        )
     finally:
         for host in hosts:
             nft(host, rules=f"delete table inet of_others\n{DELETE}")

@@ -1,4 +1,4 @@
-"""Runs raftfleet, but its faults do nothing to hosts, without an error."""
+"""Run raftfleet with fault injection patched to report success without doing anything."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ _run = HostShell._run
 
 
 def harmless(shell: HostShell, script: str, words: Any, variables: Any, *more: Any) -> Any:
-    """Ask a host, but for no harm."""
+    """Run a host script, replacing the fault's inject function with a no-op."""
     if variables.get("act") == "inject":
         variables = {**variables, "functions": "fault_inject() { :; }"}
     return _run(shell, script, words, variables, *more)

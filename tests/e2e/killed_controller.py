@@ -1,9 +1,10 @@
-"""A controller that breaks many things at once, and is killed while each is at a step of its own.
+"""A controller that injects many faults concurrently and kills itself at a chosen step of each.
 
     killed_controller.py INVENTORY FAULT:STEP:NODE:PEER...
 
-A step is ``after`` something that its host is asked to do, or ``during`` it: then the controller is
-killed at a random moment before the host's answer. Its last line is the time of its death.
+STEP is ``after ACTION`` or ``during ACTION``, where ACTION is a command sent to the host. With
+``during``, the controller dies at a random moment before it processes the host's response. The last
+line of output is the Unix time of the kill.
 """
 
 from __future__ import annotations
@@ -50,30 +51,32 @@ FAULTS: dict[str, Callable[[str, str], Any]] = {
     "clock-jump": lambda node, _: ClockJump([node], 3600),
     "stop": lambda node, _: Stop(node, "TERM", 30),
     "kill": lambda node, _: Stop(node, "KILL", 30),
-    "power-off": lambda node, _: PowerOff([node]),  # not together with a full disk, so last
+    "power-off": lambda node, _: PowerOff(
+        [node]
+    ),  # last, because it cannot be combined with a full disk
 }
 """How to inject each kind of fault into a node; some need a peer."""
 
 STEPS = ("arm", "inject", "holds", "undo")
-"""What hosts are asked to do for a fault, as `fault.sh` calls it."""
+"""The actions that `fault.sh` performs for a fault."""
 STEPS_OF_STOPS = ("stop", "start")
-"""The same for nodes that are stopped or killed: each is one script."""
+"""The actions for a stop or kill. Each is a separate script."""
 LONGEST = 0.2
-"""Seconds from asking a host to the latest death: by then most have answered."""
+"""Maximum seconds between sending a command and the kill. Most hosts have responded by then."""
 
 
 class Scene:
-    """Holds every fault at its step until all are there."""
+    """Blocks each fault at its chosen step until all faults have reached theirs."""
 
     def __init__(self, count: int) -> None:
         self.steps: dict[tuple[str, str], str] = {}
         self.all_there = threading.Barrier(count + 1)
 
     def play(self, control: Control, fault: Any, step: str) -> None:
-        """Inject a fault and undo it, as far as its step."""
+        """Inject and undo a fault, blocking at the given step."""
         self.steps[fault.targets[0], fault.kind] = step
         if isinstance(fault, HostFault):
-            # Several faults share links, so their effect is not looked for from outside.
+            # Several faults share network links, so skip the external check of their effect.
             plan = replace(fault.plan(control), in_effect=lambda: True)
             assert control.host_faults.inject(plan)
         else:
@@ -81,7 +84,7 @@ class Scene:
         fault.undo(control, fault.targets)
 
     def hold(self) -> None:
-        """Change what this process asks hosts to do: nothing that comes after a fault's step."""
+        """Patch `HostShell` so that no command after a fault's chosen step is sent."""
         run = HostShell._run
 
         def held(shell: HostShell, script: str, words: Any, variables: Any, *more: Any) -> Any:
@@ -115,7 +118,7 @@ def main(inventory: str, *words: str) -> None:
             fault = FAULTS[kind](node, peer)
             threading.Thread(target=scene.play, args=(control, fault, step), daemon=True).start()
         scene.all_there.wait(60)
-        time.sleep(random.uniform(0, LONGEST))  # the moment of its death
+        time.sleep(random.uniform(0, LONGEST))  # randomize the moment of the kill
         os.write(1, f"{time.time()}\n".encode())
         os.kill(os.getpid(), signal.SIGKILL)
 

@@ -1,4 +1,4 @@
-"""What faults can leave on a sandbox host, seen from the machine."""
+"""Find the residue of faults on a sandbox host, without connecting to it."""
 
 from __future__ import annotations
 
@@ -22,9 +22,10 @@ OF_SYSTEMD = re.compile(
 
 
 def left_on(host: SandboxHost) -> list[str]:
-    """Return records and files of faults, rules, interfaces and queues, and processes that stand still.
+    """Return the residue of faults on a host.
 
-    And every process that does not belong on a host at rest: deadmen, what faults keep running.
+    This covers fault records, files, firewall rules, interfaces, packet queues, paused processes,
+    and processes that an idle host should not run, such as deadman timers.
     """
     running = processes(host)
     queues = host.root / "proc/1/net/netfilter/nfnetlink_queue"
@@ -35,12 +36,20 @@ def left_on(host: SandboxHost) -> list[str]:
         *re.findall(r"(?:table|chain) .*raftfleet[_-]\w{8}\b", nft(host, "list", "ruleset")),
         *re.findall(r" (raftfleet-\w+):", in_network(host, "ip", "-o", "link")),
         *(queues.read_text().splitlines() if queues.exists() else ()),
-        *(one.line for one in running if not (one.is_expected or OF_SYSTEMD.match(one.line))),
-        *(one.line for one in running if stands_still(host.root / f"proc/{one.inner}/stat")),
+        *(
+            process.line
+            for process in running
+            if not (process.is_expected or OF_SYSTEMD.match(process.line))
+        ),
+        *(
+            process.line
+            for process in running
+            if stands_still(host.root / f"proc/{process.inner}/stat")
+        ),
     ]
 
 
 def stands_still(stat: Path) -> bool:
-    with contextlib.suppress(OSError):  # it has ended
+    with contextlib.suppress(OSError):  # the process has exited
         return ") T " in stat.read_text()
     return False

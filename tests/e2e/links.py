@@ -27,7 +27,7 @@ table inet {table} {{
 
 
 def in_network(host: SandboxHost, *command: str, given: str = "") -> str:
-    """Run a command in a host's own network, never in the machine's; return what it printed."""
+    """Run a command in a sandbox host's network namespace and return its output."""
     theirs = Path(f"/proc/{host.init_pid}/ns/net").stat()
     assert not os.path.samestat(theirs, Path("/proc/self/ns/net").stat()), (
         "the machine's own network"
@@ -39,13 +39,13 @@ def in_network(host: SandboxHost, *command: str, given: str = "") -> str:
 
 
 def nft(host: SandboxHost, *words: str, rules: str = "") -> str:
-    """Run nft in a host's own network."""
+    """Run nft in a sandbox host's network namespace."""
     return in_network(host, "nft", *(words or ("-f", "-")), given=rules)
 
 
 @contextmanager
 def cut_links(made: Sandbox, names: Iterable[str] | None = None) -> Iterator[None]:
-    """Cut the controller off from these hosts, or from all, until the block ends."""
+    """Drop all packets between the controller and the named hosts (default: all) in the block."""
     chosen = [host for host in made.hosts if names is None or host.name in names]
     try:
         for host in chosen:

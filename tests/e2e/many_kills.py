@@ -1,4 +1,4 @@
-"""A drill that kills one leader after another, while a plain client loop asks who leads."""
+"""A drill that kills successive leaders while an independent client measures the failovers."""
 
 from __future__ import annotations
 
@@ -41,9 +41,9 @@ def check_many_kills(
     group: str = "raft",
     started: str = "",
 ) -> None:
-    """Check that each failover may have taken as long as the loop saw.
+    """Assert that raftfleet's failover times agree with those of the client loop.
 
-    ``started`` are more tasks for when the killed node, ``killed.node``, is up again.
+    ``started`` contains additional tasks to run after ``killed.node`` has been restarted.
     """
     fleet.write("kill.yml", KILL + started)
     drill = fleet.write("kills.yml", KILLS.format(group=group, times=times))

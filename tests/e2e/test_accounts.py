@@ -1,4 +1,4 @@
-"""Accounts, groups and the host's name, made and changed on a host as Ansible's modules do it."""
+"""The `user`, `group`, `hostname` and `package_facts` modules behave like Ansible's."""
 
 from __future__ import annotations
 
@@ -49,19 +49,19 @@ PLAY = """
 """
 
 
-def test_each_change_is_made_once(fleet: Fleet) -> None:
+def test_account_modules_are_idempotent(fleet: Fleet) -> None:
     play = fleet.write("accounts.yml", PLAY)
     output = fleet.run("play", play, "-i", fleet.inventory, "--output", "jsonl")
     assert output.code == 0, output.text
-    (said,) = (
+    (report,) = (
         event["result"]["msg"]
-        for event in map(json.loads, filter(lambda one: one[:1] == "{", output.text.splitlines()))
+        for event in map(json.loads, filter(lambda line: line[:1] == "{", output.text.splitlines()))
         if event["event"] == "task.result"
         and "msg" in event["result"]
         and "seen" in event["result"]["msg"]
     )
-    said = json.loads(said) if isinstance(said, str) else said
-    assert said["changed"] == [[True, False]] * 5
-    assert said["seen"] == ["kay", "/srv/kay", "$6$salt$hash"]
-    assert "Group missing does not exist" in said["refused"]
-    assert said["bash"] == "apt"
+    report = json.loads(report) if isinstance(report, str) else report
+    assert report["changed"] == [[True, False]] * 5
+    assert report["seen"] == ["kay", "/srv/kay", "$6$salt$hash"]
+    assert "Group missing does not exist" in report["refused"]
+    assert report["bash"] == "apt"

@@ -1,4 +1,4 @@
-"""A package that is installed beside raftfleet brings a system, which is deployed, watched and drilled."""
+"""An adapter from a separately installed package can deploy, observe and drill its system."""
 
 from __future__ import annotations
 
@@ -89,10 +89,10 @@ def write_all(folder: Path, files: dict[str, str]) -> None:
         path.write_text(text)
 
 
-def test_its_cluster_is_deployed_watched_and_drilled(fleet: Fleet) -> None:
+def test_a_plugin_system_is_deployed_observed_and_drilled(fleet: Fleet) -> None:
     output = run(fleet, "up")
     assert output.code == 0, output.text
-    assert "toydb : copy" in output.text, "the role of its own is used"
+    assert "toydb : copy" in output.text, "the custom role is used"
     output = run(fleet, "status")
     assert output.code == 0, output.text
     assert "all agree" in output.text

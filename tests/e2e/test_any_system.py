@@ -1,4 +1,4 @@
-"""The page about any system, done as it says: its example, its commands, in its order."""
+"""The commands in docs/any-system.md work when run in order on the page's example."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ COMMANDS = re.findall(r"^\$ raftfleet (.*)$", PAGE, re.MULTILINE)
 
 @pytest.fixture
 def fleet(tmp_path: Path) -> Iterator[Fleet]:
-    """A copy of the example; its sandbox is removed whatever happens."""
+    """A copy of the example. Its sandbox is always removed afterwards."""
     need_hosts()
     shutil.copytree(EXAMPLE, tmp_path, dirs_exist_ok=True)
     made = Fleet(f"e2e-any-{os.getpid()}", tmp_path, tmp_path / "hosts.yml")
@@ -36,7 +36,7 @@ def fleet(tmp_path: Path) -> Iterator[Fleet]:
     made.run("sandbox", "down", "--name", made.name)
 
 
-def test_the_page_leads_from_nothing_to_a_verdict(fleet: Fleet) -> None:
+def test_the_documented_commands_produce_a_verdict(fleet: Fleet) -> None:
     installed = subprocess.run(
         [sys.executable, "-m", *shlex.split(LIBRARY)],
         cwd=fleet.folder,

@@ -1,4 +1,4 @@
-"""A drill restarts nodes with the settings of their deployment, and checks all groups."""
+"""A drill restarts nodes with their deployed settings, and checks all Raft groups."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ ONE_MORE = ("-e", json.dumps({"robustmq_config": {"meta_runtime": {"offset_raft_
 
 
 @only_in_soak
-def test_a_drill_restarts_a_node_with_what_only_up_was_told(cluster: Fleet) -> None:
+def test_a_drill_restarts_a_node_with_variables_that_only_up_was_given(cluster: Fleet) -> None:
     assert cluster.run("up", "-i", cluster.inventory, *BLUE).code == 0
     try:
         output = cluster.run("drill", "fast-restart", "-i", cluster.inventory)
@@ -38,7 +38,7 @@ def test_a_drill_restarts_a_node_with_what_only_up_was_told(cluster: Fleet) -> N
     assert "COLOUR" not in output.text
 
 
-def test_a_start_says_that_the_inventory_has_changed_since(cluster: Fleet) -> None:
+def test_start_warns_if_the_inventory_differs_from_the_deployment(cluster: Fleet) -> None:
     assert cluster.run("down", "-i", cluster.inventory).code == 0
     output = cluster.run("play", REPOSITORY / "playbooks/start.yml", "-i", cluster.inventory, *BLUE)
     assert output.code == 0, output.text
@@ -47,14 +47,14 @@ def test_a_start_says_that_the_inventory_has_changed_since(cluster: Fleet) -> No
 
 
 @only_in_soak
-def test_a_cluster_with_a_group_more_is_drilled_on_all_it_has(cluster: Fleet) -> None:
+def test_an_additional_raft_group_is_included_in_the_drill(cluster: Fleet) -> None:
     clean = ("play", REPOSITORY / "playbooks/clean.yml", "-i", cluster.inventory)
     assert cluster.run(*clean).code == 0
     assert cluster.run("up", "-i", cluster.inventory, *ONE_MORE).code == 0
     try:
         output = cluster.run("drill", "a-remove", "-i", cluster.inventory, "-e", "victim=leader")
         assert output.code == 0, output.text
-        moved = {one["group"] for one in cluster.summary()["failovers"]}
+        moved = {failover["group"] for failover in cluster.summary()["failovers"]}
         assert moved == {"metadata_0", "offset_0", "offset_1", "data_0"}
     finally:
         cluster.run(*clean)

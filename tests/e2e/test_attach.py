@@ -1,4 +1,4 @@
-"""A distribution's own etcd, never deployed by raftfleet, is found and drilled by an ordinary user."""
+"""An unprivileged user discovers and drills an externally managed etcd from Debian's package."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ FILES = "find /etc /home/ops /run/raftfleet /opt -type f -printf '%p %s %T@ %m %
 
 
 def documented_rights(runs_it: str = "unit") -> str:
-    """Return the lines for sudoers that the page shows for a unit, or for a container."""
+    """Return the sudoers lines that docs/attach.md shows for a unit or a container."""
     fixed, broad, container = re.findall(r"```sudoers\n(.*?)```", PAGE.read_text(), re.DOTALL)
     unit = fixed + broad
     if runs_it == "unit":
@@ -57,7 +57,7 @@ def documented_rights(runs_it: str = "unit") -> str:
 
 
 def log_in_as_ops(fleet: Fleet) -> dict[str, str]:
-    """Make an ordinary user, and an ssh_config that names the hosts; return their addresses."""
+    """Create the user `ops` and an ssh_config for the hosts, and return the host addresses."""
     listed = fleet.run("sandbox", "inventory", "--name", fleet.name).text
     addresses = dict(zip(HOSTS, re.findall(r"ansible_host: (\S+)", listed), strict=True))
     (key,) = re.findall(r"private_key_file: (\S+)", listed)
@@ -117,7 +117,7 @@ def members(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
 
 @pytest.fixture
 def attached(members: Fleet) -> Fleet:
-    """The hosts with the documented rights and the inventory that `init` writes."""
+    """The hosts with the documented sudo privileges and the inventory that `init` writes."""
     allow(members, documented_rights())
     if not members.inventory.exists():
         output = members.run("init", *HOSTS)
@@ -143,17 +143,17 @@ def test_init_finds_the_cluster_and_changes_nothing(members: Fleet) -> None:
     allow(members, on_request.text)
     on(members, "n1", "visudo -c")
     assert "No sudoers lines are missing" in members.run("sudoers", "--all", "-i", "found.yml").text
-    said = yaml.safe_load((members.folder / "found.yml").read_text())["all"]["children"]["raft"]
+    group = yaml.safe_load((members.folder / "found.yml").read_text())["all"]["children"]["raft"]
     typed = {"ansible_port": 22, "ansible_user": "ops"}
-    assert said["hosts"] == {"n1": typed, "n2": None, "n3": None}
+    assert group["hosts"] == {"n1": typed, "n2": None, "n3": None}
     needed = {"raft_system": "etcd", "raft_service": "etcd.service", "ansible_become": True}
-    assert said["vars"] == needed
+    assert group["vars"] == needed
     again = members.run("init", *HOSTS, "-o", "found.yml")
     assert again.code == 5
     assert "found.yml exists already" in again.text
 
 
-def test_an_ordinary_user_drills_it_with_the_documented_rights(attached: Fleet) -> None:
+def test_an_unprivileged_user_runs_a_drill_with_the_documented_privileges(attached: Fleet) -> None:
     before = {host: on(attached, host, "find /etc -type f -exec sha256sum {} +") for host in HOSTS}
     drill = ("drill", "crash", "-e", "victim=leader", "-i", attached.inventory)
     plan = attached.run(*drill, "--plan")
@@ -166,23 +166,23 @@ def test_an_ordinary_user_drills_it_with_the_documented_rights(attached: Fleet) 
     }
 
 
-def test_a_missing_right_is_said_by_the_plan_and_refused_by_the_drill(attached: Fleet) -> None:
+def test_a_missing_privilege_is_reported_by_the_plan_and_blocks_the_drill(attached: Fleet) -> None:
     lines = documented_rights().splitlines(keepends=True)
     allow(attached, "".join(line for line in lines if " start " not in line))
     before = on(attached, "n1", "systemctl show -P MainPID etcd")
     drill = ("drill", "a-remove", "-i", attached.inventory)
-    said = (
+    message = (
         "n1: sudo does not allow `systemctl start --no-block etcd.service`: the drill could not "
         "start n1 again"
     )
     for words in ((*drill, "--plan"), (*drill, "--rehearse"), drill):
         output = attached.run(*words)
         assert output.code == 2, output.text
-        assert said in output.text
+        assert message in output.text
     assert on(attached, "n1", "systemctl show -P MainPID etcd") == before
     ping = attached.run("ping", "-i", attached.inventory)
     assert ping.code == 2
-    assert said in ping.text
+    assert message in ping.text
 
 
 EVERY_FAULT = """
@@ -202,7 +202,9 @@ EVERY_FAULT = """
 """
 
 
-def test_an_ordinary_user_injects_every_fault_with_the_documented_rights(attached: Fleet) -> None:
+def test_an_unprivileged_user_injects_every_fault_with_the_documented_privileges(
+    attached: Fleet,
+) -> None:
     drill = attached.write("every-fault.yml", EVERY_FAULT)
     output = attached.run("drill", drill, "-i", attached.inventory)
     assert "changed=6" in output.text, output.text
@@ -212,7 +214,7 @@ def test_an_ordinary_user_injects_every_fault_with_the_documented_rights(attache
     assert [on(attached, host, left) for host in HOSTS] == ["", "", ""]
 
 
-def test_a_fault_without_its_line_is_named_by_the_plan_and_skipped_by_the_drill(
+def test_a_fault_without_its_sudoers_line_is_reported_by_the_plan_and_skipped(
     attached: Fleet,
 ) -> None:
     lines = documented_rights().splitlines(keepends=True)
@@ -240,7 +242,7 @@ def test_a_sudoers_file_with_the_size_before_the_file_name_still_fills_a_disk(
     assert "changed: [n1 -> n2]" in output.text, output.text
 
 
-def test_an_inventory_that_is_there_is_completed(attached: Fleet) -> None:
+def test_init_supplements_an_existing_inventory(attached: Fleet) -> None:
     attached.write("ours.ini", "[db]\nn1\nn2\nn3\n")
     output = attached.run("init", "-i", "ours.ini", "db")
     assert output.code == 0, output.text
@@ -260,14 +262,14 @@ def test_clean_is_refused_before_a_node_is_stopped(attached: Fleet) -> None:
     assert [on(attached, host, "systemctl show -P MainPID etcd") for host in HOSTS] == before
 
 
-def test_a_part_of_a_cluster_is_refused(attached: Fleet) -> None:
+def test_init_refuses_an_incomplete_list_of_members(attached: Fleet) -> None:
     output = attached.run("init", "n1", "n2", "-o", "part.yml")
     assert output.code == 2, output.text
     assert "members that run on none of these hosts: n3-db" in output.text
     assert not (attached.folder / "part.yml").exists()
 
 
-def test_a_setup_that_is_hidden_is_asked_for_by_name(attached: Fleet) -> None:
+def test_an_unreadable_configuration_file_is_reported_with_its_path(attached: Fleet) -> None:
     on(attached, "n2", "chmod 600 /etc/default/etcd")
     plan = ("drill", "a-remove", "--plan", "-i", attached.inventory)
     try:
@@ -284,7 +286,7 @@ def test_a_setup_that_is_hidden_is_asked_for_by_name(attached: Fleet) -> None:
         on(attached, "n2", "chmod 644 /etc/default/etcd")
 
 
-def test_a_node_runs_again_by_itself_after_the_drill_of_an_ordinary_user_was_killed(
+def test_the_host_restarts_its_node_after_an_unprivileged_controller_was_killed(
     attached: Fleet,
 ) -> None:
     run = killed_drill(attached, deadman=True)
@@ -293,7 +295,7 @@ def test_a_node_runs_again_by_itself_after_the_drill_of_an_ordinary_user_was_kil
         "inactive",
         "failed",
     }
-    # The cluster lock is no longer renewed; it need not take its half minute to run out.
+    # Expire the cluster lock now instead of waiting 30 s for it.
     for host in HOSTS:
         on(attached, host, "sed -i 's/^holds .*/holds 0/' /home/ops/.raftfleet/locks/raft/held")
     on(attached, victim, "timeout 20 sh -c 'until systemctl is-active -q etcd; do sleep 0.1; done'")

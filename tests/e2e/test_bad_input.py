@@ -1,4 +1,4 @@
-"""Errors for bad input fit one screen and say what to do, and a second run repairs the cluster."""
+"""Errors for bad input fit on one screen and state the fix, and a second run recovers."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ SCREEN = 40
 
 
 def one_screen(output: Output) -> None:
-    """The output from the error on fits a screen and is no traceback."""
+    """Assert that the error fits on one screen and contains no traceback."""
     assert "Traceback" not in output.text
     lines = output.text.splitlines()
     first = next(i for i, line in enumerate(lines) if line.startswith(("error:", "fatal:")))
@@ -174,9 +174,7 @@ def held_port(fleet: Fleet) -> Iterator[int]:
     fleet.up()
 
 
-def test_a_port_that_somebody_holds_is_refused_before_anything_is_touched(
-    fleet: Fleet, held_port: int
-) -> None:
+def test_a_port_in_use_is_refused_before_anything_is_changed(fleet: Fleet, held_port: int) -> None:
     output = fleet.run("up", "-i", fleet.inventory)
     one_screen(output)
     assert output.code == 2, output.text
@@ -184,7 +182,9 @@ def test_a_port_that_somebody_holds_is_refused_before_anything_is_touched(
     assert "already in use" in output.text, output.text
 
 
-def test_a_node_that_exits_at_once_shows_its_last_lines(fleet: Fleet, held_port: int) -> None:
+def test_a_node_that_exits_immediately_has_its_last_log_lines_shown(
+    fleet: Fleet, held_port: int
+) -> None:
     output = fleet.run("play", REPOSITORY / "playbooks" / "start.yml", "-i", fleet.inventory)
     one_screen(output)
     assert output.code == 2, output.text

@@ -95,7 +95,7 @@ def test_a_user_who_becomes_root_can_do_everything(admins: Fleet) -> None:
     assert "changed=3" in again.text, again.text  # script, command and shell
 
 
-def test_a_cluster_is_deployed_and_driven_by_who_becomes_root(admins: Fleet) -> None:
+def test_a_cluster_is_deployed_and_managed_with_become(admins: Fleet) -> None:
     refused = admins.run("up", "-i", admins.inventory)
     assert refused.code == 2, refused.text
     assert "set ansible_become: true" in refused.text

@@ -1,4 +1,4 @@
-"""Nodes in podman containers that others made: found, drilled by an ordinary user, and left as they were."""
+"""An unprivileged user discovers and drills nodes in externally managed podman containers."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ etcd --data-dir /etcd --heartbeat-interval 50 --election-timeout 500 --initial-c
   --listen-peer-urls http://0.0.0.0:2380 --initial-advertise-peer-urls http://{address}:2380 \
   --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://{address}:2379
 """
-# Of storage drivers, vfs works on any file system: hosts may have theirs on an overlay.
+# The vfs storage driver works on any file system, including the overlay that hosts may use.
 RUN = """\
 set -e
 mkdir -p /etc/containers
@@ -88,9 +88,9 @@ def containers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
 
 def members(fleet: Fleet) -> dict[str, str]:
     """Return the command line of each host's member of an etcd cluster."""
-    found = re.findall(r"(n\d):\n +ansible_host: (\S+)", fleet.inventory.read_text())
-    cluster = ",".join(f"{name}=http://{address}:2380" for name, address in found)
-    return {name: ETCD.format(members=cluster, address=address) for name, address in found}
+    hosts = re.findall(r"(n\d):\n +ansible_host: (\S+)", fleet.inventory.read_text())
+    cluster = ",".join(f"{name}=http://{address}:2380" for name, address in hosts)
+    return {name: ETCD.format(members=cluster, address=address) for name, address in hosts}
 
 
 def on(fleet: Fleet, host: str, line: str) -> str:
@@ -100,7 +100,7 @@ def on(fleet: Fleet, host: str, line: str) -> str:
 
 
 def theirs(fleet: Fleet, host: str) -> dict[str, Any]:
-    """Return everything that belongs to the host's owner and must not change."""
+    """Return the files and container settings that a drill must not change."""
     listed = on(fleet, host, "podman container inspect etcd")
     (container,) = json.loads(listed[listed.index("[\n") :])
     digest = on(fleet, host, "find /etc -type f | sort | xargs sha256sum")
@@ -110,7 +110,9 @@ def theirs(fleet: Fleet, host: str) -> dict[str, Any]:
     }
 
 
-def test_programs_of_a_node_run_in_its_container_and_end_with_us(containers: Fleet) -> None:
+def test_helper_processes_run_in_the_container_and_exit_when_the_connection_closes(
+    containers: Fleet,
+) -> None:
     listed = containers.run("sandbox", "inventory", "--name", containers.name).text
     (address, *_) = re.findall(r"ansible_host: (\S+)", listed)
     (key,) = re.findall(r"private_key_file: (\S+)", listed)
@@ -133,7 +135,7 @@ def test_programs_of_a_node_run_in_its_container_and_end_with_us(containers: Fle
     ("drill", "ends"),
     [pytest.param("a-remove", "graceful", marks=only_in_soak), ("crash", "killed")],
 )
-def test_a_drill_of_the_leader_passes_and_changes_nothing_of_theirs(
+def test_a_leader_drill_passes_and_leaves_the_containers_unchanged(
     containers: Fleet, drill: str, ends: str
 ) -> None:
     before = {host: theirs(containers, host) for host in HOSTS}
@@ -160,18 +162,18 @@ FAULTS = """
 
 
 @only_in_soak
-def test_faults_reach_a_container_with_a_network_of_its_own(containers: Fleet) -> None:
+def test_faults_reach_a_container_with_its_own_network_namespace(containers: Fleet) -> None:
     drill = containers.write("faults.yml", FAULTS)
     output = containers.run("drill", drill, "-i", containers.inventory)
     assert output.code == 0, output.text
 
 
-def test_a_container_whose_drill_was_killed_runs_again_by_itself(containers: Fleet) -> None:
+def test_the_host_restarts_its_container_after_the_controller_was_killed(containers: Fleet) -> None:
     run = killed_drill(containers, deadman=True)
     victim = next(e["node"] for e in events(run) if e["event"] == "node.exited")
     shown = "podman container inspect --format {{.State.Running}} etcd"
     assert on(containers, victim, f"sleep 1; {shown}").endswith("false")
-    # The cluster lock is no longer renewed; it need not take its half minute to run out.
+    # Expire the cluster lock now instead of waiting 30 s for it.
     for host in HOSTS:
         on(containers, host, "sed -i 's/^holds .*/holds 0/' /home/ops/.raftfleet/locks/raft/held")
     on(containers, victim, f"timeout 20 sh -c 'until {shown} | grep true; do sleep 0.1; done'")
@@ -180,7 +182,7 @@ def test_a_container_whose_drill_was_killed_runs_again_by_itself(containers: Fle
     assert "started" not in healed.text
 
 
-def test_init_finds_what_runs_the_nodes(containers: Fleet) -> None:
+def test_init_detects_the_container(containers: Fleet) -> None:
     listed = containers.run("sandbox", "inventory", "--name", containers.name).text
     plain = containers.write("plain.yml", re.sub(r"\n +raft_node_id: .*", "", listed))
     output = containers.run("init", "-i", plain, "-o", "-")
@@ -189,7 +191,7 @@ def test_init_finds_what_runs_the_nodes(containers: Fleet) -> None:
 
 
 @only_in_soak
-def test_an_upgrade_puts_a_new_container_in_the_place_of_the_old_one(containers: Fleet) -> None:
+def test_an_upgrade_replaces_the_container(containers: Fleet) -> None:
     listed = containers.run("sandbox", "inventory", "--name", containers.name).text
     as_root = "ansible_user: root\n    raft_system: etcd\n    raft_container: etcd"
     listed = re.sub(r"\n +raft_node_id: .*", "", listed)
@@ -200,8 +202,20 @@ def test_an_upgrade_puts_a_new_container_in_the_place_of_the_old_one(containers:
     tasks = containers.write("new-container.yml", f"- shell: {line}\n")
     before = theirs(containers, "n3")["Id"]
     output = containers.run(
-        *("drill", "upgrade", "-i", hosts, "-e", f"upgrade={tasks}", "-e", f"downgrade={tasks}"),
-        *("-e", "order=n3", "-e", "same_version=true", "-e", "back=first"),
+        "drill",
+        "upgrade",
+        "-i",
+        hosts,
+        "-e",
+        f"upgrade={tasks}",
+        "-e",
+        f"downgrade={tasks}",
+        "-e",
+        "order=n3",
+        "-e",
+        "same_version=true",
+        "-e",
+        "back=first",
     )
     assert output.code == 0, output.text
     assert theirs(containers, "n3")["Id"] != before

@@ -1,8 +1,8 @@
 """If the controller is killed at any step of a drill or a deploy, the cluster can be repaired.
 
-The controller can be ended at every step of the journal. `make soak` tries all signals at every
-step; the normal tests take every third step, and the signals in turn. What the commands say of
-nodes is held against the processes, seen from outside.
+A step is an event in the journal. `make soak` tries every signal at every step. The normal suite
+tries every third step and rotates through the signals. The node states that commands report are
+compared with the actual processes.
 """
 
 from __future__ import annotations
@@ -36,19 +36,38 @@ ENDINGS = {
     "interrupted twice": [signal.SIGINT, signal.SIGINT],
 }
 DRILL_STEPS = (
-    *("run.started", "host.connected", "cluster.lock.acquired", "cluster.described"),
-    *("node.found", "cluster.wait_began", "cluster.wait_ended", "drill.started"),
-    *("play.started", "node.stop_intent", "node.signalled", "node.exited", "play.ended"),
-    *("node.start_intent", "node.started", "node.ready", "drill.ended"),
+    "run.started",
+    "host.connected",
+    "cluster.lock.acquired",
+    "cluster.described",
+    "node.found",
+    "cluster.wait_began",
+    "cluster.wait_ended",
+    "drill.started",
+    "play.started",
+    "node.stop_intent",
+    "node.signalled",
+    "node.exited",
+    "play.ended",
+    "node.start_intent",
+    "node.started",
+    "node.ready",
+    "drill.ended",
 )
 UP_STEPS = (
-    *("run.started", "play.started", "cluster.lock.acquired", "node.deployed"),
-    *("node.start_intent", "node.started", "node.ready", "play.ended"),
+    "run.started",
+    "play.started",
+    "cluster.lock.acquired",
+    "node.deployed",
+    "node.start_intent",
+    "node.started",
+    "node.ready",
+    "play.ended",
 )
 TOO_LATE = {"check.finding", "verdict.given", "run.ended", "cluster.lock.released"}
-"""When these are written, the command has nothing left to do."""
+"""Events after which the command has no work left to interrupt."""
 BESIDE = ("status.", "write.", "read.", "log.", "task.", "host.clock", "node.cpu")
-"""Events that are written all the time, between steps."""
+"""Prefixes of background events, which are not steps."""
 RELEASED_RUN = Path(__file__).parents[1] / "compatibility/run"
 EVERY_WAY = bool(os.environ.get("RAFTFLEET_SOAK"))
 
@@ -65,14 +84,14 @@ def strikes(steps: tuple[str, ...]) -> list[tuple[str, str]]:
 
 
 def running(fleet: Fleet) -> dict[str, int]:
-    """The nodes that run and the pid of each, seen from the machine."""
+    """Return the pid of each running node, read from this machine's process table."""
     made = state.read(fleet.name)
     assert made is not None
     return {host.name: p.pid for host in made.hosts for p in processes(host) if p.is_node}
 
 
 def strike(fleet: Fleet, step: str, ending: str, *words: str) -> tuple[Path, int, str]:
-    """Start a command, end it in this way at this step; return its run, exit code and words."""
+    """Signal a command at a step, and return its run directory, exit code and output."""
     before = run_names(fleet)
     process = fleet.start(*words, "-i", str(fleet.inventory))
     run = new_run(fleet, before)
@@ -85,11 +104,11 @@ def strike(fleet: Fleet, step: str, ending: str, *words: str) -> tuple[Path, int
 
 
 def healed(fleet: Fleet) -> str:
-    """Heal once, hold every word against what was there, and see that nothing is left to heal."""
+    """Run `heal`, verify its output against the processes, and assert that nothing remains."""
     before = running(fleet)
     output = fleet.run("heal", "-i", fleet.inventory)
     assert output.code == 0, output.text
-    after = running(fleet)  # a node may still have been on its way out before
+    after = running(fleet)  # a node may still have been exiting when `before` was read
     for node in re.findall(r"^(\S+) started$", output.text, re.MULTILINE):
         assert after[node] != before.get(node), output.text
     for node in re.findall(r"^(\S+) was running", output.text, re.MULTILINE):
@@ -100,23 +119,23 @@ def healed(fleet: Fleet) -> str:
 
 
 def true_words(out: str, alive: Iterable[str]) -> None:
-    """What an interrupted command called stopped is stopped."""
+    """Assert that every node that an interrupted command reported as stopped is stopped."""
     for names in re.findall(r"still stopped: ([^;\n]+)", out):
         assert set(alive).isdisjoint(re.findall(r"\bn\d\b", names)), out
 
 
-def test_no_step_of_a_drill_is_left_out() -> None:
+def test_every_step_of_a_drill_is_covered() -> None:
     steps = {kind for kind in kinds(RELEASED_RUN) if not kind.startswith(BESIDE)}
     assert steps == {*DRILL_STEPS, *TOO_LATE}
 
 
 @pytest.mark.parametrize(("step", "ending"), strikes(DRILL_STEPS))
-def test_a_cluster_is_whole_after_a_drill_whose_controller_ended(
+def test_the_cluster_recovers_after_the_controller_of_a_drill_was_signalled(
     cluster: Fleet, step: str, ending: str
 ) -> None:
     run, code, out = strike(cluster, step, ending, "drill", "a-remove", "-e", "victim=leader")
     true_words(out, running(cluster))
-    assert step in kinds(run), "what was gathered is kept"
+    assert step in kinds(run), "recorded events are kept"
     if ending in {"killed", "interrupted twice"}:
         assert code in {-signal.SIGKILL, 130}, out
         healed(cluster)
@@ -131,7 +150,7 @@ def test_a_cluster_is_whole_after_a_drill_whose_controller_ended(
 
 
 @pytest.mark.parametrize(("step", "ending"), strikes(UP_STEPS))
-def test_a_deploy_whose_controller_ended_is_finished_by_the_next(
+def test_an_interrupted_deploy_is_completed_by_the_next_run(
     fleet: Fleet, step: str, ending: str
 ) -> None:
     output = fleet.run("down", "-i", fleet.inventory)

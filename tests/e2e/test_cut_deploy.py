@@ -1,7 +1,7 @@
-"""After a deploy is interrupted anywhere, its journal explains all hosts, and the next run repairs.
+"""An interrupted deploy journals every change to the hosts, and the next run completes it.
 
-Three ways to cut: the server side of every SSH connection is killed (each connection is reset),
-the hosts are unplugged for a moment (packets are lost in silence), and the controller is killed.
+A deploy is interrupted in one of three ways: its SSH connections are reset from the server side,
+its packets are dropped briefly, or the controller is killed.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ def eventually(condition: Callable[[], object], seconds: float) -> bool:
 
 @dataclass(frozen=True)
 class Process:
-    """A process of a host: its number outside and inside, and its command line."""
+    """A process on a sandbox host: its pid on this machine and on the host, and its command line."""
 
     pid: int
     inner: int
@@ -72,7 +72,7 @@ class Process:
 
     @property
     def is_expected(self) -> bool:
-        """Whether it may run without a connection; removing partial files does."""
+        """Whether an idle host may run this process. The cleanup of partial files is allowed."""
         of_host = "raftfleet-host" in self.line or "sshd -D" in self.line
         waits = (
             ".part." in self.line or re.search(r"\bpart\b", self.line) or self.line == "sleep 15"
@@ -83,7 +83,7 @@ class Process:
 def processes(host: SandboxHost) -> list[Process]:
     """All processes of a host, seen from the machine without connecting to the host."""
     space = (Path("/proc") / str(host.init_pid) / "ns/pid").readlink()
-    found = []
+    matches = []
     for entry in Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
             if (entry / "ns/pid").readlink() == space:
@@ -94,12 +94,12 @@ def processes(host: SandboxHost) -> list[Process]:
                     r"^NSpid:.*\t(\d+)$", (entry / "status").read_text(), re.MULTILINE
                 )
                 if line and inner:
-                    found.append(Process(int(entry.name), int(inner[1]), line.strip()))
-    return found
+                    matches.append(Process(int(entry.name), int(inner[1]), line.strip()))
+    return matches
 
 
 def at_rest(host: SandboxHost) -> bool:
-    return all(one.is_expected for one in processes(host))
+    return all(process.is_expected for process in processes(host))
 
 
 def without_parts(host: SandboxHost) -> bool:
@@ -144,17 +144,17 @@ class Cutter:
                 with (host.root / self.chance.choice(FILES[1:])).open("ab") as file:
                     file.write(SPOILT)
             elif what == "node":
-                for one in processes(host):
-                    if one.is_node:
-                        os.kill(one.pid, signal.SIGKILL)
+                for process in processes(host):
+                    if process.is_node:
+                        os.kill(process.pid, signal.SIGKILL)
 
     def cut_connections(self, run: subprocess.Popen[str]) -> None:
         del run
         for host in self.made.hosts:
-            for one in processes(host):
-                if one.line.startswith("sshd:") and "listener" not in one.line:
+            for process in processes(host):
+                if process.line.startswith("sshd:") and "listener" not in process.line:
                     with contextlib.suppress(ProcessLookupError):
-                        os.kill(one.pid, signal.SIGKILL)
+                        os.kill(process.pid, signal.SIGKILL)
 
     def unplug(self, run: subprocess.Popen[str]) -> None:
         del run
@@ -165,7 +165,7 @@ class Cutter:
         run.kill()
 
     def run_and_cut(self) -> tuple[str, int, str, Path | None]:
-        """Start `up` and interrupt it; return how, its exit code, output and run folder."""
+        """Interrupt `up`, and return the method, exit code, output and run directory."""
         kinds = {"reset": self.cut_connections, "kill": self.kill_controller, "unplug": self.unplug}
         kind = self.chance.choices(list(kinds), [4, 4, 1])[0]
         moment = self.chance.uniform(0.3, 3.0)
@@ -184,18 +184,20 @@ class Cutter:
         return set(list_runs(self.fleet.runs))
 
     def examine(self, counters: dict[str, int], run: Path | None) -> None:
-        """The journal of the run must explain everything on every host."""
+        """Assert that the run's journal accounts for the state of every host."""
         events = journal(run)
         intended = {e["node"] for e in events if e["event"] == "node.start_intent"}
         for host in self.made.hosts:
             assert eventually(partial(at_rest, host), 20), [
-                one.line for one in processes(host) if not one.is_expected
+                process.line for process in processes(host) if not process.is_expected
             ]
             self._whole_files(host)
             self._explained_processes(host)
             started = self.counter(host) - counters[host.name]
             assert started <= 1, f"{host.name} was started {started} times"
-            assert not started or host.name in intended, f"{host.name}: nobody meant to start it"
+            assert not started or host.name in intended, (
+                f"{host.name}: started without an intent event"
+            )
 
     def _whole_files(self, host: SandboxHost) -> None:
         for name in FILES:
@@ -207,7 +209,7 @@ class Cutter:
                 assert time.time() - part.stat().st_mtime < PART_TIMEOUT + 10, f"{part} was left"
 
     def _explained_processes(self, host: SandboxHost) -> None:
-        """One node at most, the one of its record, and a waiter for it and for nothing else."""
+        """Assert that at most one node runs, that it matches its record, and that it has a waiter."""
 
         def nodes_and_waiters() -> tuple[list[Process], list[Process]]:
             all_of_it = processes(host)
@@ -223,7 +225,7 @@ class Cutter:
             assert f"pid {node.inner}\n" in life.read_text(), f"{host.name}: {node} has no record"
 
     def needs(self, host: SandboxHost) -> bool:
-        """Whether something is wrong on a host that a run has to change."""
+        """Return whether a host's files differ from the expected ones."""
         right = all((host.root / n).read_bytes() == self.right[host.name, n] for n in FILES)
         return not right
 
@@ -268,15 +270,15 @@ def cutter(tmp_path: Path) -> Iterator[Cutter]:
         made = state.read(name)
         assert made is not None
         fleet.up()
-        one = Cutter(fleet, made, random.Random(seed))
-        one.learn()
-        yield one
+        interrupter = Cutter(fleet, made, random.Random(seed))
+        interrupter.learn()
+        yield interrupter
     finally:
         sandbox.down(name)
 
 
 @only_in_soak
-def test_a_deploy_cut_anywhere_is_explained_and_repaired(cutter: Cutter) -> None:
+def test_a_randomly_interrupted_deploy_is_journalled_and_repaired(cutter: Cutter) -> None:
     ended: dict[str, list[int]] = {}
     for number in range(1, CUTS + 1):
         cutter.history.append(f"-- cut {number}")
@@ -287,8 +289,8 @@ def test_a_deploy_cut_anywhere_is_explained_and_repaired(cutter: Cutter) -> None
         if code not in {0, -signal.SIGKILL}:
             print(cutter.history[-1], output)  # noqa: T201 - shown when it fails
         try:
-            # After a broken connection, commands are retried or fail with a clear error, never a
-            # defect.
+            # After a broken connection, commands are retried or fail with a clear error. They never
+            # cause an internal error.
             assert code in ({0, -signal.SIGKILL} if kind == "kill" else {0, 2, 4}), output
             cutter.examine(counters, run)
             if number % REPAIR_EVERY == 0 or number == CUTS:
@@ -299,6 +301,6 @@ def test_a_deploy_cut_anywhere_is_explained_and_repaired(cutter: Cutter) -> None
     print({kind: {code: codes.count(code) for code in set(codes)} for kind, codes in ended.items()})  # noqa: T201
     assert ended["kill"].count(-signal.SIGKILL) > 0
     resets = ended.get("reset", [0])
-    assert resets.count(0) > len(resets) / 2, "a cut connection was seldom taken up again"
+    assert resets.count(0) > len(resets) / 2, "most runs should survive a reset"
     for host in cutter.made.hosts:
         assert eventually(partial(without_parts, host), PART_TIMEOUT + 10)

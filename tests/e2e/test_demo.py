@@ -27,8 +27,8 @@ pytestmark = pytest.mark.hosts
 
 GROUPS = ("metadata_0", "offset_0", "data_0")
 NOT_IN_A_DEMO = {
-    "Writes: Outages: C",  # no drill of it has a budget for outages
-    "annotation Faults",  # nothing is paused or cut off
+    "Writes: Outages: C",  # the demo's drills set no outage limit
+    "annotation Faults",  # the demo pauses and partitions nothing
 }
 
 
@@ -40,7 +40,7 @@ def folder(tmp_path: Path) -> Iterator[Fleet]:
     sandbox.down(name)
 
 
-def test_the_demo_shows_verdicts_failovers_exits_and_metrics_and_goes_on_by_hand(
+def test_the_demo_reports_its_results_and_leaves_a_usable_cluster_with_keep(
     folder: Fleet, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     output = folder.run("demo", "--keep", "--name", folder.name)
@@ -63,7 +63,7 @@ def test_the_demo_shows_verdicts_failovers_exits_and_metrics_and_goes_on_by_hand
     for failover in summary["failovers"]:
         assert failover["group"] in output.text
         assert None not in failover["seconds_after_exit"]
-    assert [one["class"] for one in summary["exits"]] == ["graceful"] * 15
+    assert [exit_["class"] for exit_ in summary["exits"]] == ["graceful"] * 15
     assert summary["evidence"]["acknowledged_writes"] > 150
     assert len(summary["timelines"]) >= 4
     assert (folder.runs / "latest" / "raftfleet.prom").exists()
@@ -77,12 +77,12 @@ def test_the_demo_shows_verdicts_failovers_exits_and_metrics_and_goes_on_by_hand
 
 
 def panels_without_data(folder: Fleet, monkeypatch: pytest.MonkeyPatch) -> set[str]:
-    """Ask Debian's Prometheus all that the dashboard asks of the latest run."""
+    """Return the dashboard queries for which Prometheus finds no data in the latest run."""
     run = folder.runs / "latest"
     promtool(
         "tsdb", "create-blocks-from", "openmetrics", run / "metrics.om", folder.folder / "data"
     )
-    drills = "|".join(one["drill"] for one in folder.summary()["drills"])
+    drills = "|".join(drill["drill"] for drill in folder.summary()["drills"])
     chosen = {"$cluster": folder.name, "$drill": drills, "$group": "|".join(GROUPS)}
     for name, value in chosen.items():
         monkeypatch.setitem(FILLED, name, value)
@@ -99,7 +99,7 @@ def panels_without_data(folder: Fleet, monkeypatch: pytest.MonkeyPatch) -> set[s
 
 
 @only_in_soak
-def test_a_demo_that_is_interrupted_takes_its_hosts_away(folder: Fleet) -> None:
+def test_an_interrupted_demo_removes_its_hosts(folder: Fleet) -> None:
     process = folder.start("demo", "--name", folder.name)
     run = new_run(folder, set(), seconds=60)
     until_event(run, "node.exited", process)

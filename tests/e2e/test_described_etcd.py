@@ -1,4 +1,4 @@
-"""The description of etcd gives the verdicts of the adapter in Python: both watch the same drills at the same moments."""
+"""The YAML description of etcd and the Python adapter give the same verdicts on the same drills."""
 
 from __future__ import annotations
 
@@ -32,17 +32,17 @@ pytestmark = pytest.mark.hosts
 
 DRILLS = ("crash", "a-remove", *(["quorum-loss"] if SOAK else []))
 VIEWS = (ev.StatusSeen, ev.StatusMissed, ev.CoverageSampled)
-"""What observing nodes writes into a journal."""
+"""The journal events that come from polling nodes."""
 
 
 @pytest.fixture(scope="module")
 def described(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
-    """An etcd that others run, with a description of it beside the inventory."""
+    """An externally managed etcd, with a YAML description next to the inventory."""
     with existing_etcd(tmp_path_factory.mktemp("described")) as made:
         folder = made.folder / "systems"
         folder.mkdir()
         shutil.copy(REPOSITORY / "tests/systems/described/etcd.yml", folder)
-        # The adapter in Python reads them from the running process.
+        # The Python adapter reads these settings from the running process.
         settings = "etcd_heartbeat_interval: 50\n    etcd_election_timeout: 500\n    "
         text = made.inventory.read_text()
         made.inventory.write_text(text.replace("raft_system: etcd", f"{settings}raft_system: etcd"))
@@ -51,15 +51,13 @@ def described(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
 
 @contextmanager
 def watched_by_the_adapter(fleet: Fleet) -> Iterator[Recorder]:
-    """Observe the cluster with the adapter in Python too, while the block lasts."""
+    """Also observe the cluster with the Python adapter during the block."""
     etcd, clock = system_named("etcd"), SystemClock()
     recorder = Recorder(None, clock)
-    hosts = {one.name: {"ansible_host": one.address} for one in sandbox.load(fleet.name).hosts}
+    hosts = {host.name: {"ansible_host": host.address} for host in sandbox.load(fleet.name).hosts}
     with reached(etcd, hosts) as cluster:
         names = {node.identity.id: node.name for node in cluster.nodes}
-        with Observer(
-            *(etcd, cluster.accesses, names, recorder, clock), reconcile=lambda name: name
-        ):
+        with Observer(etcd, cluster.accesses, names, recorder, clock, reconcile=lambda name: name):
             yield recorder
 
 
@@ -77,7 +75,7 @@ def seen_by_the_adapter(run: Journal, seen: Journal) -> Journal:
 
 
 def passes(drill: DrillJudgement) -> bool:
-    """Whether a drill passes, or was not watched whole because this machine was too busy."""
+    """Return whether a drill passed, or only had observation gaps because of machine load."""
     unwatched = any(
         "no status response" in finding.message or "no lock renewal" in finding.message
         for finding in drill.findings
@@ -85,9 +83,9 @@ def passes(drill: DrillJudgement) -> bool:
     return drill.verdict is Verdict.PASS or (drill.verdict is Verdict.INCONCLUSIVE and unwatched)
 
 
-def compare(one: Judgement, other: Judgement) -> None:
-    """Check that every drill passes by both, and that they say the same of its failovers."""
-    for mine, theirs in zip(one.drills, other.drills, strict=True):
+def compare(first: Judgement, second: Judgement) -> None:
+    """Assert that every drill passes in both judgements, with matching failovers."""
+    for mine, theirs in zip(first.drills, second.drills, strict=True):
         assert passes(mine), mine.findings
         assert passes(theirs), theirs.findings
         for failover, same in zip(mine.failovers, theirs.failovers, strict=True):
@@ -102,11 +100,17 @@ def compare(one: Judgement, other: Judgement) -> None:
 
 
 @only_in_soak
-def test_both_judge_the_same_drills_alike(described: Fleet) -> None:
+def test_description_and_adapter_give_the_same_verdicts(described: Fleet) -> None:
     with watched_by_the_adapter(described) as recorder:
         output = described.run(
-            *("drill", *DRILLS, "-i", described.inventory, "-e", "victim=leader"),
-            *("-e", "tries=1"),
+            "drill",
+            *DRILLS,
+            "-i",
+            described.inventory,
+            "-e",
+            "victim=leader",
+            "-e",
+            "tries=1",
         )
     assert output.code in {0, 6}, output.text
     run = read_journal(described.runs / "latest")
@@ -114,7 +118,7 @@ def test_both_judge_the_same_drills_alike(described: Fleet) -> None:
 
 
 @only_in_soak
-def test_both_find_a_store_that_was_changed_while_its_node_was_down(described: Fleet) -> None:
+def test_the_description_detects_data_modified_while_a_node_was_down(described: Fleet) -> None:
     on(described, "n1", "ETCDCTL_API=3 etcdctl put key 'written by others'")
     on(described, "n3", "systemctl stop etcd")
     change = "s/written by others/changed by others/"
@@ -122,5 +126,7 @@ def test_both_find_a_store_that_was_changed_while_its_node_was_down(described: F
     on(described, "n3", "systemctl start etcd")
     output = described.run("drill", "b-rejoin", "-i", described.inventory)
     assert output.code == 3, output.text
-    (found,) = [one for one in described.summary()["findings"] if one["severity"] == "violation"]
-    assert (found["check"], found["node"]) == ("stores-equal", "n3")
+    (violation,) = [
+        finding for finding in described.summary()["findings"] if finding["severity"] == "violation"
+    ]
+    assert (violation["check"], violation["node"]) == ("stores-equal", "n3")

@@ -35,42 +35,42 @@ DRILL = """
 
 
 def events(run: Path) -> list[dict[str, Any]]:
-    found = []
+    parsed = []
     for line in (run / "journal.jsonl").read_bytes().split(b"\n"):
         with suppress(ValueError):  # a line that was cut short
-            found.append(json.loads(line))
-    return found
+            parsed.append(json.loads(line))
+    return parsed
 
 
 def until_event(run: Path, kind: str, process: Popen[str], seconds: float = 60) -> dict[str, Any]:
-    """Wait until the journal of a run that is under way holds an event of this kind."""
+    """Wait until a running command's journal contains an event of this kind, and return it."""
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline and process.poll() is None:
         if (run / "journal.jsonl").exists():
-            found = [e for e in events(run) if e["event"] == kind]
-            if found:
-                return found[0]
+            matches = [e for e in events(run) if e["event"] == kind]
+            if matches:
+                return matches[0]
         time.sleep(0.05)
     process.kill()
     out = process.communicate()[0]
-    pytest.fail(f"no {kind} within {seconds} s; it output:\n{out}")
+    pytest.fail(f"no {kind} within {seconds} s; output:\n{out}")
 
 
 def new_run(fleet: Fleet, before: set[str], seconds: float = 30) -> Path:
-    """Wait for the run folder that a command just made."""
+    """Wait for the run directory of a command that has just started."""
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         if made := run_names(fleet) - before:
             return fleet.runs / made.pop()
         time.sleep(0.02)
-    pytest.fail("no run folder was made")
+    pytest.fail("no run directory was created")
 
 
 def run_names(fleet: Fleet) -> set[str]:
     return {run.name for run in list_runs(fleet.runs)}
 
 
-def test_stopping_the_leader_passes_and_every_group_fails_over_in_the_interval(
+def test_stopping_the_leader_passes_and_every_group_fails_over_within_the_expected_range(
     cluster: Fleet,
 ) -> None:
     output = cluster.run("drill", "a-remove", "-i", cluster.inventory, "-e", "victim=leader")
@@ -116,7 +116,7 @@ def test_a_leader_brought_back_too_early_is_inconclusive(cluster: Fleet) -> None
     for _ in range(5):
         output = cluster.run("play", play, "-i", cluster.inventory)
         if not cluster.summary()["failovers"]:
-            break  # on a busy machine the others may elect one before it is back
+            break  # on a busy machine, a new leader may be elected before the restart
     assert output.code == 6, output.text
     assert "not exercised" in output.text
 
@@ -161,17 +161,17 @@ def test_sigkill_leaves_a_journal_that_is_inconclusive(cluster: Fleet) -> None:
     assert cluster.run("status", "-i", cluster.inventory).code == 0
 
 
-def test_a_drill_is_a_function_of_python(cluster: Fleet, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_drill_can_be_run_from_python(cluster: Fleet, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(cluster.folder)
-    for _ in range(2):  # the first import of a room must not take the function's place
-        found = raftfleet.drill(
+    for _ in range(2):  # importing the package `drills` must not shadow the function
+        result = raftfleet.drill(
             "crash", inventory=cluster.inventory, victim="leader", max_failover="9s"
         )
-    assert found.verdict == "pass", found
-    assert found.slowest is not None
-    assert found.slowest.cause == "kill"
-    assert found.failover_limit is not None
-    assert set(found.lost.values()) == {0}
-    assert (found.folder / "summary.json").exists()
-    assert "start.sh for node" in (found.folder / "debug.log").read_text()
-    assert str(found).strip().startswith("verdict: PASS  crash")
+    assert result.verdict == "pass", result
+    assert result.slowest is not None
+    assert result.slowest.cause == "kill"
+    assert result.failover_limit is not None
+    assert set(result.lost.values()) == {0}
+    assert (result.folder / "summary.json").exists()
+    assert "start.sh for node" in (result.folder / "debug.log").read_text()
+    assert str(result).strip().startswith("verdict: PASS  crash")

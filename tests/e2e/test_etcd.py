@@ -1,4 +1,4 @@
-"""Clusters of the real etcd, in both versions: deployed, drilled, and caught with a changed store."""
+"""Real etcd 3.4 and 3.6 clusters are deployed and drilled, and modified data is detected."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ WRITTEN, CHANGED = "written by others", "changed by others"
 def etcd(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Fleet]:
-    """Three hosts whose etcd runs: 3.4 as installed there, 3.6 brought to them."""
+    """A three-node etcd cluster. Version 3.4 is preinstalled, and version 3.6 is uploaded."""
     version: str = request.param
     path = program(version)
     folder = tmp_path_factory.mktemp("etcd")
@@ -52,7 +52,7 @@ def etcd(
 
 def test_drills_pass(etcd: Fleet) -> None:
     output = etcd.run(
-        *("drill", "a-remove", "crash", "fast-restart", "-i", etcd.inventory, "-e", "victim=leader")
+        "drill", "a-remove", "crash", "fast-restart", "-i", etcd.inventory, "-e", "victim=leader"
     )
     assert output.code == 0, output.text
     stopped, killed, _ = etcd.summary()["failovers"]
@@ -91,8 +91,8 @@ def test_hashing_is_planned_and_can_be_limited_or_switched_off(
     assert not read_journal(etcd.runs / "latest").of(StoreDigested)
 
 
-def test_a_store_that_was_changed_while_its_node_was_down_is_found(etcd: Fleet) -> None:
-    """Nothing that raftfleet wrote is touched, and all indices are equal."""
+def test_data_modified_while_a_node_was_down_is_detected(etcd: Fleet) -> None:
+    """The modified key was not written by raftfleet, and all Raft indexes are equal."""
     hosts = sandbox.load(etcd.name)
     client = http.client.HTTPConnection(hosts.host("n1").address, 2379, timeout=10)
     pair = {
@@ -108,5 +108,7 @@ def test_a_store_that_was_changed_while_its_node_was_down_is_found(etcd: Fleet) 
     etcd.up()
     output = etcd.run("drill", "b-rejoin", "-i", etcd.inventory)
     assert output.code == 3, output.text
-    (found,) = [one for one in etcd.summary()["findings"] if one["severity"] == "violation"]
-    assert (found["check"], found["node"]) == ("stores-equal", "n3")
+    (violation,) = [
+        finding for finding in etcd.summary()["findings"] if finding["severity"] == "violation"
+    ]
+    assert (violation["check"], violation["node"]) == ("stores-equal", "n3")

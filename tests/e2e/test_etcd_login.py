@@ -1,4 +1,4 @@
-"""Both versions of etcd with TLS, certificates for clients, and a user who may touch our keys only."""
+"""Drills on etcd with mutual TLS and a user who is restricted to raftfleet's key prefix."""
 
 from __future__ import annotations
 
@@ -29,8 +29,8 @@ AS_USER = ("-e", "etcd_user=drills", "-e", f"etcd_password={PASSWORD}")
 
 
 def certificate(folder: Path, addresses: list[str]) -> None:
-    """Write one that signs itself, for the nodes and for us; etcd wants clients without a name."""
-    names = ",".join(f"IP:{one}" for one in addresses)
+    """Write a self-signed certificate for nodes and clients. etcd requires it to have no CN."""
+    names = ",".join(f"IP:{address}" for address in addresses)
     made = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes")
     files = ("-out", folder / "cert.pem", "-keyout", folder / "key.pem")
     named = ("-subj", "/O=test", "-addext", f"subjectAltName={names}")
@@ -40,7 +40,7 @@ def certificate(folder: Path, addresses: list[str]) -> None:
 
 
 def settings(folder: Path) -> dict[str, object]:
-    """Return the variables of nodes that speak TLS on both ports, and let in certificates only."""
+    """Return inventory variables that require mutual TLS on the client and peer ports."""
     files = {"cert-file": "cert.pem", "key-file": "key.pem", "trusted-ca-file": "cert.pem"}
     config: dict[str, object] = {
         f"{port}{option}": f"/etc/{name}"
@@ -61,7 +61,7 @@ def settings(folder: Path) -> dict[str, object]:
 
 @pytest.fixture(params=VERSIONS if SOAK else VERSIONS[-1:])
 def secured(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Fleet]:
-    """Three hosts whose etcd runs; its users are `root` and `drills`."""
+    """A three-node etcd cluster with the users `root` and `drills`."""
     version: str = request.param
     path = program(version)
     if shutil.which("etcdctl") is None:
@@ -74,17 +74,21 @@ def secured(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Fleet]:
         hosts["all"]["vars"] |= settings(tmp_path) | binary
         made.inventory.write_text(yaml.safe_dump(hosts))
         files = [
-            {"copy": {"src": str(tmp_path / one), "dest": "/etc/"}}
-            for one in ("cert.pem", "key.pem")
+            {"copy": {"src": str(tmp_path / name), "dest": "/etc/"}}
+            for name in ("cert.pem", "key.pem")
         ]
         play = [{"hosts": "all", "gather_facts": False, "tasks": files}]
         output = made.run("play", made.write("files.yml", json.dumps(play)), "-i", made.inventory)
         assert output.code == 0, output.text
         made.up()
         for words in (
-            *("user add root:r00t", "user grant-role root root", "role add drills"),
+            "user add root:r00t",
+            "user grant-role root root",
+            "role add drills",
             "role grant-permission drills --prefix=true readwrite raftfleet-",
-            *(f"user add drills:{PASSWORD}", "user grant-role drills drills", "auth enable"),
+            f"user add drills:{PASSWORD}",
+            "user grant-role drills drills",
+            "auth enable",
         ):
             etcdctl(tmp_path, addresses[0], words)
         yield made
@@ -108,11 +112,11 @@ def etcdctl(folder: Path, address: str, words: str) -> None:
 
 
 @only_in_soak
-def test_a_user_with_few_rights_can_drill(secured: Fleet) -> None:
+def test_a_restricted_etcd_user_can_run_drills(secured: Fleet) -> None:
     drills = ("drill", "a-remove", "crash", "-i", secured.inventory, "-e", "victim=leader")
     output = secured.run(*drills, *AS_USER, "--debug")
     assert output.code == 0, output.text
-    assert [one["cause"] for one in secured.summary()["failovers"]] == ["stop", "kill"]
+    assert [failover["cause"] for failover in secured.summary()["failovers"]] == ["stop", "kill"]
     written = [path for path in secured.runs.rglob("*") if path.is_file()]
     assert "debug.log" in {path.name for path in written}
     assert PASSWORD not in output.text

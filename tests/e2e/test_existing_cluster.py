@@ -35,7 +35,7 @@ ETCD_HEARTBEAT_INTERVAL=50
 ETCD_ELECTION_TIMEOUT=500
 """
 RESTARTS = "/etc/systemd/system/etcd.service.d"
-"""Most people's units restart a node that crashed; Debian's does so only after some signals."""
+"""Drop-in directory for `Restart=always`. Debian's unit restarts only after some signals."""
 THREE_LINES = "raft_system: etcd\n    raft_service: etcd.service\n    "
 ETC = "find /etc -xdev -printf '%p %m %u %T@ %l\\n' | sort | sha256sum; find /etc -type f -exec cat {} + | sha256sum"
 
@@ -54,7 +54,7 @@ def existing(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
 
 @contextmanager
 def existing_etcd(folder: Path) -> Iterator[Fleet]:
-    """Three hosts on which somebody runs etcd, and the inventory that somebody has, with three lines more."""
+    """Run an externally managed etcd on three hosts, with a minimal inventory for it."""
     need_hosts()
     if shutil.which("etcd") is None:
         pytest.skip("etcd is not installed: apt-get install etcd-server")
@@ -70,7 +70,7 @@ def existing_etcd(folder: Path) -> Iterator[Fleet]:
         made.inventory.write_text(listed)
         hosts = load_inventory([made.inventory]).hosts.values()
         addresses = {host.name: str(host.variables["ansible_host"]) for host in hosts}
-        members = ",".join(f"{name}=http://{one}:2380" for name, one in addresses.items())
+        members = ",".join(f"{name}=http://{address}:2380" for name, address in addresses.items())
         for name, address in addresses.items():
             settings = SETTINGS.format(members=members, address=address)
             on(
@@ -89,7 +89,7 @@ def existing_etcd(folder: Path) -> Iterator[Fleet]:
         assert output.code == 0, output.text
 
 
-def test_its_leader_is_killed_and_held_down_and_no_file_of_theirs_changes(existing: Fleet) -> None:
+def test_the_leader_is_killed_and_kept_down_without_changing_etc(existing: Fleet) -> None:
     before = {host: on(existing, host, ETC) for host in ("n1", "n2", "n3")}
     output = existing.run("drill", "crash", "-e", "victim=leader", "-i", existing.inventory)
     assert output.code == 0, output.text
@@ -115,7 +115,7 @@ def test_a_graceful_stop_shows_that_the_next_leader_was_there_before_the_exit(
     assert soonest == 0, "without a hand-over the others wait for an election timeout"
 
 
-def test_a_unit_held_down_runs_again_by_itself_when_the_controller_is_killed(
+def test_a_stopped_unit_is_restarted_by_its_host_when_the_controller_is_killed(
     existing: Fleet,
 ) -> None:
     before = run_names(existing)
@@ -140,7 +140,7 @@ def test_a_unit_held_down_runs_again_by_itself_when_the_controller_is_killed(
 
 
 @only_in_soak
-def test_a_kill_waits_for_what_journald_hears_of_a_shutdown(existing: Fleet) -> None:
+def test_a_kill_is_triggered_by_a_shutdown_message_in_journald(existing: Fleet) -> None:
     drill = existing.write("in-shutdown.yml", IN_SHUTDOWN.replace("hosts: raft", "hosts: etcd"))
     existing.run("drill", drill, "-i", existing.inventory)
     severity, text = told(existing)
@@ -152,11 +152,13 @@ FAILOVERS = 20 if SOAK else 8
 
 
 @only_in_soak
-def test_failovers_take_as_long_as_a_plain_client_loop_sees(existing: Fleet) -> None:
+def test_failover_times_agree_with_an_independent_client(existing: Fleet) -> None:
     check_many_kills(existing, EtcdMember, FAILOVERS, group="etcd")
 
 
-def test_it_is_started_and_neither_deployed_nor_wiped(existing: Fleet) -> None:
+def test_an_externally_managed_cluster_is_started_but_never_deployed_or_wiped(
+    existing: Fleet,
+) -> None:
     on(existing, "n3", "systemctl stop etcd")
     output = existing.run("up", "-i", existing.inventory)
     assert output.code == 0, output.text

@@ -1,4 +1,4 @@
-"""Facts over real sshd: they are gathered unless a play says no, and override some variables."""
+"""Fact gathering over real sshd: when it happens, and the precedence of facts."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def test_a_play_gathers_unless_it_declines_and_the_recap_counts_it(fleet: Fleet)
     assert re.search(r"^n1 +: ok=1 ", output.text, re.MULTILINE)
 
 
-def test_facts_stand_below_play_variables_and_above_the_inventory(fleet: Fleet) -> None:
+def test_facts_rank_below_play_variables_and_above_the_inventory(fleet: Fleet) -> None:
     inventory = fleet.inventory.read_text()
     try:
         fleet.inventory.write_text(
@@ -67,7 +67,7 @@ def test_facts_stand_below_play_variables_and_above_the_inventory(fleet: Fleet) 
     assert third == "n1"
 
 
-def test_a_play_says_what_to_gather(fleet: Fleet) -> None:
+def test_gather_subset_selects_the_facts(fleet: Fleet) -> None:
     text = (
         "- hosts: n1\n  gather_subset: ['!all', '!min', network]\n  tasks:\n"
         "    - debug: {msg: '{{ ansible_env is defined }} {{ ansible_interfaces | length }}'}\n"
@@ -75,7 +75,7 @@ def test_a_play_says_what_to_gather(fleet: Fleet) -> None:
     assert shown(play(fleet, text)) == ["False 2"]
 
 
-def test_what_was_gathered_is_registered_and_not_written_into_the_journal(fleet: Fleet) -> None:
+def test_facts_can_be_registered_and_are_not_written_to_the_journal(fleet: Fleet) -> None:
     text = (
         "- hosts: n1\n  environment: {TOKEN: s3cret-in-env}\n  tasks:\n"
         "    - {setup: {gather_subset: [min]}, register: found}\n"
@@ -89,7 +89,7 @@ def test_what_was_gathered_is_registered_and_not_written_into_the_journal(fleet:
     assert not any("s3cret-in-env" in p.read_text() for p in runs[-1].rglob("*.jsonl"))
 
 
-def test_a_text_among_the_facts_is_never_a_template(fleet: Fleet) -> None:
+def test_facts_are_never_evaluated_as_templates(fleet: Fleet) -> None:
     sign = "{{ '{{' }}"
     text = f"""\
 - hosts: n1
@@ -121,7 +121,7 @@ SAME = (
 
 @pytest.mark.skipif(shutil.which("ansible") is None, reason="needs ansible in the PATH")
 def test_the_facts_are_those_that_ansible_gathers(fleet: Fleet) -> None:
-    """Those that do not move, side by side on one host."""
+    """Compare the facts that do not change over time, on the same host."""
     argv = ["ansible", "n1", "-i", str(fleet.inventory), "-m", "setup"]
     output = subprocess.run(argv, capture_output=True, text=True, check=True, cwd=fleet.folder)
     theirs: dict[str, Any] = json.loads(output.stdout.partition("=>")[2])["ansible_facts"]

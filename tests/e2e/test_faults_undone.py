@@ -1,7 +1,8 @@
-"""Hosts undo what a dead controller did to them; nothing of others is touched, and nobody is cut off.
+"""Hosts undo the faults of a dead controller, and leave existing firewall rules unchanged.
 
-A controller is killed during and after every step of every fault: many at once, so that they share
-the 15 s until the hosts act. `make soak` does that 20 times, half of them on hosts with systemd.
+The controller is killed during and after every step of every fault. Many faults are injected
+concurrently, so that they share the 15 s wait until the hosts act. `make soak` repeats this 20
+times, half of them on hosts with systemd.
 """
 
 from __future__ import annotations
@@ -41,13 +42,13 @@ pytestmark = pytest.mark.hosts
 HOSTS = 8
 TIMES = 10 if SOAK else 1
 DEADMAN = 15.0 + 2.0
-"""Seconds after which nothing of a dead controller may be left on its hosts."""
+"""Seconds within which hosts must undo the faults of a dead controller."""
 SHAPES = {
     "a node alone": (["n1"], ["n2", "n3"], "both"),
     "halves": (["n1", "n2"], ["n3"], "both"),
     "a bridge": (["n1"], ["n3"], "both"),
-    "it hears nothing": (["n1"], ["n2", "n3"], "in"),
-    "nobody hears it": (["n1"], ["n2", "n3"], "out"),
+    "inbound": (["n1"], ["n2", "n3"], "in"),
+    "outbound": (["n1"], ["n2", "n3"], "out"),
 }
 
 
@@ -64,15 +65,15 @@ def fleet(
 
 @pytest.fixture
 def guarded(cluster: Fleet) -> Iterator[Fleet]:
-    """A cluster on hosts with firewalls of others, which have to be the same at the end."""
-    healed = cluster.run("heal", "-i", cluster.inventory)  # of what earlier tests left
+    """A cluster on hosts with pre-existing firewall rules, which must be unchanged at the end."""
+    healed = cluster.run("heal", "-i", cluster.inventory)  # remove the residue of earlier tests
     assert healed.code == 0, healed.text
     with firewalls_of_others(hosts_of(cluster)):
         yield cluster
 
 
 def changed(fleet: Fleet, controller: str, *words: str) -> tuple[int, str]:
-    """Run a changed controller, one of the programs beside this file."""
+    """Run one of the patched controllers in this directory, and return its exit code and output."""
     done = subprocess.run(
         [sys.executable, "-m", f"tests.e2e.{controller}", *words],
         cwd=fleet.folder,
@@ -87,9 +88,9 @@ def changed(fleet: Fleet, controller: str, *words: str) -> tuple[int, str]:
 
 
 def kills() -> list[list[str]]:
-    """Every fault at every step, as few kills as possible: what each controller is doing then.
+    """Distribute all pairs of fault and step over as few controller kills as possible.
 
-    A host can have one fault of each kind, but of those that stop its node's process only one.
+    A host can have one fault of each kind, but only one fault that affects its node's process.
     """
     steps = {fault: STEPS_OF_STOPS if fault in {"stop", "kill"} else STEPS for fault in FAULTS}
     every = [(f, f"{when} {s}") for f in FAULTS for s in steps[f] for when in ("during", "after")]
@@ -106,10 +107,12 @@ def kills() -> list[list[str]]:
     return rounds
 
 
-def test_no_fault_is_left_out() -> None:
-    """But for four: a removed member waits for `raftfleet heal`, a killed process for its own node.
+def test_every_kind_of_fault_is_covered() -> None:
+    """Four kinds are exempt.
 
-    These nodes have no store to lose; that link is cut as in a partition. And no host of a sandbox can be reset.
+    A removed member is restored by `raftfleet heal`, and a killed subprocess by its own node. The
+    simulated nodes have no DCS to lose, and that fault uses the partition mechanism anyway. A
+    sandbox host cannot be reset.
     """
     kinds = {make("n1", "n2").kind for make in FAULTS.values()}
     others = {"remove-member", "kill-process", "lose-store", "reset-host"}
@@ -117,9 +120,9 @@ def test_no_fault_is_left_out() -> None:
 
 
 def last_undone(host: SandboxHost) -> Interval:
-    """When the host undid its last fault, in Unix time: from its last attempt to its success.
+    """Return the Unix time interval from the start of the host's last undo to its completion.
 
-    A busy machine makes an attempt take longer, but none begin late.
+    Machine load makes an undo take longer, but does not delay its start.
     """
     (records,) = (host.root / "run/raftfleet/clusters/raft").iterdir()
     began, ended = records / "undoing", records / "armed"
@@ -130,7 +133,9 @@ def last_undone(host: SandboxHost) -> Interval:
 
 @pytest.mark.parametrize("_", range(TIMES))
 @pytest.mark.parametrize("faults", kills(), ids=lambda faults: faults[0].partition(":")[0])
-def test_hosts_undo_what_a_killed_controller_did(guarded: Fleet, faults: list[str], _: int) -> None:
+def test_hosts_undo_the_faults_of_a_killed_controller(
+    guarded: Fleet, faults: list[str], _: int
+) -> None:
     code, out = changed(guarded, "killed_controller", str(guarded.inventory), *faults)
     assert code == -signal.SIGKILL, out
     killed = float(out.split()[-1])
@@ -148,7 +153,7 @@ def test_hosts_undo_what_a_killed_controller_did(guarded: Fleet, faults: list[st
     assert did in ([], ["nothing to heal"]), healed.text
 
 
-def test_no_partition_cuts_the_controller_off(
+def test_no_partition_blocks_the_controller(
     guarded: Fleet, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(guarded.folder)
@@ -169,7 +174,7 @@ def test_no_partition_cuts_the_controller_off(
 @pytest.mark.parametrize(
     "drill", ["freeze-leader", pytest.param("isolate-leader", marks=only_in_soak)]
 )
-def test_a_fault_that_silently_does_nothing_leaves_no_verdict(cluster: Fleet, drill: str) -> None:
+def test_a_fault_without_effect_makes_the_drill_inconclusive(cluster: Fleet, drill: str) -> None:
     code, out = changed(
         cluster, "harmless_controller", "drill", drill, "-i", str(cluster.inventory)
     )

@@ -81,7 +81,9 @@ FILLS_THE_CONTROLLER = """
 """
 
 
-def test_a_full_controller_heals_and_says_what_it_lacks(cluster: Fleet, small: Path) -> None:
+def test_a_drill_heals_and_reports_the_error_when_the_controllers_disk_fills(
+    cluster: Fleet, small: Path
+) -> None:
     drill = cluster.write("fills.yml", FILLS_THE_CONTROLLER)
     options = ("-e", f"runs={small}", "--runs", small)
     output = cluster.run("drill", drill, "-i", cluster.inventory, *options)
@@ -90,8 +92,8 @@ def test_a_full_controller_heals_and_says_what_it_lacks(cluster: Fleet, small: P
     assert "No space left on device" in output.unwrapped
     assert set(running(cluster)) == ALL
     assert "started" not in healed(cluster), "it healed by itself"
-    (run,) = (one for one in small.iterdir() if one.is_dir() and not one.is_symlink())
-    assert "node.exited" in kinds(run), "what was gathered is kept"
+    (run,) = (path for path in small.iterdir() if path.is_dir() and not path.is_symlink())
+    assert "node.exited" in kinds(run), "recorded events are kept"
     judged = cluster.run("analyze", run)
     assert judged.code == 6, judged.text
     assert "run cut short: the journal ends at" in judged.text

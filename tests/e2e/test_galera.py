@@ -32,7 +32,7 @@ CHANGED = """
 
 @pytest.fixture(scope="module")
 def galera(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
-    """Three hosts with the settings of the inventory that ships."""
+    """A three-node cluster with the settings of the bundled inventory."""
     need("galera_new_cluster")
     with shipped_fleet(tmp_path_factory.mktemp("galera"), "galera") as made:
         yield made
@@ -63,7 +63,7 @@ def test_drills_pass(galera: Fleet, drill: str) -> None:
 
 @pytest.mark.parametrize("ends", ["stopped in order", "killed"])
 @only_in_soak
-def test_a_cluster_of_which_no_node_runs_begins_with_all_its_data(galera: Fleet, ends: str) -> None:
+def test_a_fully_stopped_cluster_restarts_with_all_its_data(galera: Fleet, ends: str) -> None:
     galera.up()
     on(galera, "n1", "mariadb -e 'CREATE DATABASE kept'")
     if ends == "killed":

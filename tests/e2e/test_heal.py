@@ -1,4 +1,4 @@
-"""Only one controller changes a cluster at a time, and `heal` repairs what a dead one left."""
+"""Only one controller changes a cluster at a time, and `heal` cleans up after a dead one."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ SLOW = (
     - wait_for: {{path: /{ENOUGH}, sleep: 0.1}}
 """
 )
-"""It goes on until there is a file on every host."""
+"""A drill that runs until the file `ENOUGH` exists on every host."""
 
 
 def killed_drill(
@@ -43,9 +43,9 @@ def killed_drill(
     deadman: bool = False,
     target: str = "follower",
 ) -> Path:
-    """Run a drill until it has stopped a node, and kill it there.
+    """Run a drill until it has stopped a node, kill the controller, and return the run directory.
 
-    With ``deadman`` the host will start the node again by itself.
+    With ``deadman``, the host's deadman timer survives and will restart the node.
     """
     before = run_names(cluster)
     text = (
@@ -58,9 +58,9 @@ def killed_drill(
     until_event(run, "node.exited", process)
     os.kill(process.pid, signal.SIGKILL)
     process.communicate()
-    for one in () if deadman else deadmen(cluster):
-        with suppress(ProcessLookupError):  # what it had called has ended
-            os.kill(one.pid, signal.SIGKILL)
+    for timer in () if deadman else deadmen(cluster):
+        with suppress(ProcessLookupError):  # a child of the timer may have exited already
+            os.kill(timer.pid, signal.SIGKILL)
     return run
 
 
@@ -71,19 +71,24 @@ def hosts_of(fleet: Fleet) -> tuple[SandboxHost, ...]:
 
 
 def deadmen(fleet: Fleet) -> list[Process]:
-    """The processes on hosts that wait to undo what a run did."""
-    return [one for host in hosts_of(fleet) for one in processes(host) if "/deadman" in one.line]
+    """Return the deadman timers: host processes that undo faults if the controller dies."""
+    return [
+        process
+        for host in hosts_of(fleet)
+        for process in processes(host)
+        if "/deadman" in process.line
+    ]
 
 
 def expire_lock(cluster: Fleet) -> None:
-    """Change what hosts know of the cluster lock, as if it had not been renewed for long."""
+    """Mark the cluster lock as expired on every host."""
     for host in hosts_of(cluster):
         held = host.root / "run/raftfleet/locks/raft/held"
         held.write_text(re.sub(r"(?m)^holds .*", "holds 0", held.read_text()))
 
 
 def running_drill(cluster: Fleet) -> tuple[Popen[str], Path]:
-    """Start a drill that goes on for a while and has the lock."""
+    """Start a drill that holds the cluster lock until the test ends it."""
     before = run_names(cluster)
     drill = cluster.write("slow.yml", SLOW)
     process = cluster.start("drill", str(drill), "-i", str(cluster.inventory))
@@ -92,7 +97,7 @@ def running_drill(cluster: Fleet) -> tuple[Popen[str], Path]:
     return process, run
 
 
-def test_heal_starts_what_a_killed_drill_had_stopped_and_says_so(cluster: Fleet) -> None:
+def test_heal_restarts_and_reports_the_node_that_a_killed_drill_stopped(cluster: Fleet) -> None:
     run = killed_drill(cluster)
     victim = next(e["node"] for e in events(run) if e["event"] == "node.exited")
     seen = cluster.run("status", "-i", cluster.inventory)
@@ -113,10 +118,10 @@ def test_heal_starts_what_a_killed_drill_had_stopped_and_says_so(cluster: Fleet)
     assert "cluster lock" not in whole.text
 
 
-def test_the_next_drill_gets_in_after_expiry_and_heals_first(cluster: Fleet) -> None:
+def test_the_next_drill_takes_over_an_expired_lock_and_heals_first(cluster: Fleet) -> None:
     run = killed_drill(cluster)
     victim = next(e["node"] for e in events(run) if e["event"] == "node.exited")
-    for host in hosts_of(cluster):  # as if it had run on another machine, where nobody sees it dead
+    for host in hosts_of(cluster):  # pretend that it ran elsewhere, so its pid cannot be checked
         held = host.root / "run/raftfleet/locks/raft/held"
         held.write_text(re.sub(r"(?m)^system .*", "system another", held.read_text()))
     drill = ("drill", "a-remove", "-i", cluster.inventory, "-e", f"victim={victim}")
@@ -162,7 +167,7 @@ def test_a_drill_whose_heal_failed_does_not_pass(cluster: Fleet) -> None:
     assert "n2: partition undone" in healed.text
 
 
-def test_heal_removes_what_a_killed_drill_wrote_and_nothing_kept_on_purpose(
+def test_heal_removes_the_keys_of_a_killed_drill_but_not_those_kept_earlier(
     cluster: Fleet,
 ) -> None:
     kept = cluster.write(
@@ -175,13 +180,13 @@ def test_heal_removes_what_a_killed_drill_wrote_and_nothing_kept_on_purpose(
     assert wrote
     output = cluster.run("heal", "-i", cluster.inventory)
     assert output.code == 0, output.text
-    (line,) = [one for one in output.text.splitlines() if one.startswith("removed ")]
+    (line,) = [entry for entry in output.text.splitlines() if entry.startswith("removed ")]
     assert int(line.split()[1]) >= len(wrote)
     assert line.endswith(f"run {run.name} had written")
     assert cluster.run("heal", "-i", cluster.inventory).text == "nothing to heal\n"
 
 
-def test_heal_leaves_what_a_killed_drill_was_to_keep(cluster: Fleet) -> None:
+def test_heal_keeps_the_keys_of_a_killed_drill_with_keep_data(cluster: Fleet) -> None:
     killed_drill(cluster, "writes-survive", "-e", "keep_data=true")
     output = cluster.run("heal", "-i", cluster.inventory)
     assert output.code == 0, output.text
@@ -190,7 +195,7 @@ def test_heal_leaves_what_a_killed_drill_was_to_keep(cluster: Fleet) -> None:
     assert "not removed" not in output.text
 
 
-def test_what_somebody_started_meanwhile_is_not_started_again(cluster: Fleet) -> None:
+def test_heal_does_not_restart_a_node_that_was_started_in_the_meantime(cluster: Fleet) -> None:
     killed_drill(cluster)
     cluster.up()
     output = cluster.run("heal", "-i", cluster.inventory)
@@ -198,7 +203,7 @@ def test_what_somebody_started_meanwhile_is_not_started_again(cluster: Fleet) ->
     assert output.text == "nothing to heal\n"
 
 
-def test_what_is_down_on_purpose_stays_down(cluster: Fleet) -> None:
+def test_deliberately_stopped_nodes_stay_stopped(cluster: Fleet) -> None:
     killed_drill(cluster, deadman=True)
     assert cluster.run("down", "-i", cluster.inventory).code == 0
     assert eventually(lambda: not deadmen(cluster), 60)
@@ -210,7 +215,7 @@ def test_what_is_down_on_purpose_stays_down(cluster: Fleet) -> None:
     assert output.text == "nothing to heal\n"
 
 
-def test_while_a_drill_runs_nobody_else_changes_the_cluster(cluster: Fleet) -> None:
+def test_a_running_drill_locks_out_other_controllers(cluster: Fleet) -> None:
     process, run = running_drill(cluster)
     for words in (["down"], ["heal"]):
         began = time.monotonic()
@@ -231,25 +236,27 @@ def test_while_a_drill_runs_nobody_else_changes_the_cluster(cluster: Fleet) -> N
     assert cluster.run("status", "-i", cluster.inventory).code == 0
 
 
-def test_commands_that_only_look_need_no_lock(cluster: Fleet) -> None:
+def test_read_only_commands_need_no_lock(cluster: Fleet) -> None:
     process, run = running_drill(cluster)
     seen = cluster.run("status", "-i", cluster.inventory)
     assert seen.code == 0, seen.text
     assert f"run {run.name}" in seen.text
     deployed = cluster.run("up", "-i", cluster.inventory)
-    assert deployed.code == 0, deployed.text  # all is deployed and up: there is nothing to change
+    assert deployed.code == 0, deployed.text  # everything is deployed, so nothing changes
     process.kill()
     process.communicate()
     assert cluster.run("heal", "-i", cluster.inventory).code == 0
 
 
-def test_a_drill_that_slept_past_its_lock_changes_nothing_when_it_wakes(cluster: Fleet) -> None:
+def test_a_controller_suspended_beyond_its_lock_changes_nothing_after_resuming(
+    cluster: Fleet,
+) -> None:
     text = DRILL.format(expects="starts") + (
         "    - pause: {seconds: 1}\n    - raft_stop: {node: n1}\n    - raft_start: {node: n1}\n"
     )
     before = run_names(cluster)
     drill = cluster.write("sleeper.yml", text)
-    # A short lock, as its real expiry is waited for.
+    # Use a short lock TTL, because the test waits for the lock to expire.
     code = (
         "from raftfleet.cluster import Cluster; Cluster.__init__.__kwdefaults__['lock_ttl'] = 6.0"
     )

@@ -1,4 +1,4 @@
-"""A whole host is reset for real, and comes back with what its node had acknowledged."""
+"""A virtual machine is hard-reset, and its node recovers all acknowledged writes."""
 
 from __future__ import annotations
 
@@ -29,14 +29,13 @@ DRILL = """
 """
 
 
-def test_no_host_is_reset_that_is_no_machine_of_its_own(cluster: Fleet) -> None:
-    """A sandbox host shares its kernel with us."""
+def test_a_host_that_shares_the_controllers_kernel_is_never_reset(cluster: Fleet) -> None:
     output = cluster.run("drill", "host-reset", "-i", cluster.inventory, "--plan")
     assert "lacks a machine of its own: raftfleet runs on it, too" in output.unwrapped
 
 
 @only_in_soak
-def test_a_host_is_back_after_its_reset_with_all_that_was_acknowledged(tmp_path: Path) -> None:
+def test_a_reset_host_recovers_all_acknowledged_writes(tmp_path: Path) -> None:
     need_hosts()
     virtual_machine.build(tmp_path)
     fleet = Fleet("reset", tmp_path, tmp_path / "hosts.yml")
@@ -59,4 +58,4 @@ all:
         drill = fleet.write("reset.yml", DRILL)
         output = fleet.run("drill", drill, "-i", fleet.inventory, timeout=600)
     assert output.code == 0, output.text
-    assert [one["class"] for one in fleet.summary()["exits"]] == ["killed"]
+    assert [exit_["class"] for exit_ in fleet.summary()["exits"]] == ["killed"]

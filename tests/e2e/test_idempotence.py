@@ -1,4 +1,4 @@
-"""Every role and every playbook that is no drill, run twice: the second time nothing changes."""
+"""Every role and every playbook other than the drills is idempotent."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ IN_SOAK = {"galera", "nats", "patroni", "zookeeper"}  # with the packages that t
 def hosts(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Fleet]:
-    """Two hosts of each kind; on those with systemd it runs the nodes."""
+    """Two hosts, with or without systemd. If systemd is present, it runs the nodes."""
     need_hosts()
     init: str = request.param
     try:
@@ -94,25 +94,26 @@ def play(fleet: Fleet, playbook: Path, variables: dict[str, str]) -> Output:
     return output
 
 
-def test_every_role_and_every_playbook_that_is_no_drill_is_in_the_list() -> None:
+def test_every_role_and_non_drill_playbook_is_covered() -> None:
     assert {*ORDER, "set-up.yml"} == PLAYBOOKS, "set-up.yml only applies a role"
     assert {*ROLES, *IN_SOAK} == {path.name for path in (REPOSITORY / "roles").iterdir()}
 
 
 @pytest.mark.parametrize("playbook", ORDER)
-def test_a_playbook_changes_something_once(hosts: Fleet, playbook: str) -> None:
+def test_a_playbook_is_idempotent(hosts: Fleet, playbook: str) -> None:
     path, given = REPOSITORY / "playbooks" / playbook, VARIANTS["simulator"]
     first, second = (changed(play(hosts, path, given).text) for _ in range(2))
     assert second
     assert not any(second.values()), second
-    if playbook != "up.yml":  # the ones before it have done its work
+    if playbook != "up.yml":  # deploy.yml and start.yml have already done its work
         assert any(first.values()), "it did nothing at all, so the second run shows nothing"
 
 
 @pytest.mark.parametrize(
-    ("role", "variant"), [(role, one) for role, variants in ROLES.items() for one in variants]
+    ("role", "variant"),
+    [(role, variant) for role, variants in ROLES.items() for variant in variants],
 )
-def test_a_role_changes_something_once(hosts: Fleet, role: str, variant: str) -> None:
+def test_a_role_is_idempotent(hosts: Fleet, role: str, variant: str) -> None:
     need(*{"etcd": ["etcd"], "redis": ["redis-sentinel"]}.get(role, []))
     folder = REPOSITORY / "roles" / role
     book = hosts.write("role.yml", f"- hosts: raft\n  gather_facts: false\n  roles: [{folder}]\n")

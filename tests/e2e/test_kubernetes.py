@@ -1,6 +1,6 @@
-"""The etcd of a control plane, in static pods as kubeadm makes them, with a stand-in for the kubelet.
+"""Drills on a control plane's etcd in kubeadm-style static pods, with a fake kubelet.
 
-`make soak` does the same with the real one.
+`make soak` repeats them with the real kubelet.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ files=$(find /etc/kubernetes /etc/systemd/system -type f 2>/dev/null | sort)
 stat -c '%n %a %u:%g %i %s %Y' $files
 md5sum $files
 """
-"""Everything that belongs to the host's owner and must not change: also no file may come or go."""
+"""A script that lists the host's files, which a drill must not change, add to or remove."""
 
 
 @pytest.fixture(scope="module")
@@ -55,7 +55,7 @@ def theirs(fleet: Fleet) -> list[str]:
     return [on(fleet, host.name, THEIRS) for host in hosts_of(fleet)]
 
 
-def test_init_finds_the_pods_and_leaves_their_keys_where_they_are(planes: Fleet) -> None:
+def test_init_finds_the_pods_and_does_not_copy_their_private_keys(planes: Fleet) -> None:
     written = (planes.inventory / "raftfleet.yml").read_text()
     assert f"\n        raft_static_pod: {MANIFEST}\n" in written
     assert "# api_host_key_file: /etc/kubernetes/pki/etcd/server.key\n" in written
@@ -71,9 +71,7 @@ def test_init_finds_the_pods_and_leaves_their_keys_where_they_are(planes: Fleet)
     ],
     ids=lambda drills: drills[0],
 )
-def test_drills_pass_and_every_manifest_is_back_as_it_was(
-    planes: Fleet, drills: tuple[str, ...]
-) -> None:
+def test_drills_pass_and_every_manifest_is_restored(planes: Fleet, drills: tuple[str, ...]) -> None:
     before = theirs(planes)
     output = planes.run("drill", *drills, "-i", planes.inventory)
     assert output.code == 0, output.text
@@ -84,7 +82,7 @@ def test_drills_pass_and_every_manifest_is_back_as_it_was(
 
 
 @only_in_soak
-def test_a_user_who_becomes_root_can_do_all_of_that(planes: Fleet, tmp_path: Path) -> None:
+def test_init_and_drills_work_with_become(planes: Fleet, tmp_path: Path) -> None:
     for host in hosts_of(planes):
         on(planes, host.name, f"{SETUP}\n{RULE}")
     listed = yaml.safe_load((planes.inventory / "hosts.yml").read_text())
@@ -101,10 +99,10 @@ def test_a_user_who_becomes_root_can_do_all_of_that(planes: Fleet, tmp_path: Pat
 
 @pytest.mark.parametrize("fault", ["stop", pytest.param("kill", marks=only_in_soak)])
 @pytest.mark.parametrize("_", range(5 if SOAK else 1))
-def test_a_host_whose_controller_died_has_its_manifest_back(
+def test_a_host_restores_its_manifest_after_the_controller_was_killed(
     planes: Fleet, fault: str, _: int
 ) -> None:
-    """Each host is at another step when the controller is killed."""
+    """Each host is at a different step when the controller is killed."""
     before = theirs(planes)
     steps = (
         f"{fault}:during stop:n1:n2",
@@ -115,14 +113,14 @@ def test_a_host_whose_controller_died_has_its_manifest_back(
     assert code == -signal.SIGKILL, out
     killed, hosts = float(out.split()[-1]), hosts_of(planes)
     manifests = [host.root / MANIFEST[1:] for host in hosts]
-    assert not all(one.exists() for one in manifests)
+    assert not all(manifest.exists() for manifest in manifests)
     assert eventually(lambda: theirs(planes) == before, 60)
-    assert max(one.stat().st_ctime for one in manifests) - killed < DEADMAN
+    assert max(manifest.stat().st_ctime for manifest in manifests) - killed < DEADMAN
     assert eventually(lambda: planes.run("status", "-i", planes.inventory).code == 0, 60)
-    assert not [one for host in hosts for one in left_on(host) if "armed" in one]
+    assert not [residue for host in hosts for residue in left_on(host) if "armed" in residue]
 
 
-def test_a_wrong_path_gets_the_nearest_one(planes: Fleet) -> None:
+def test_a_wrong_manifest_path_gets_a_suggestion(planes: Fleet) -> None:
     wrong = MANIFEST.replace("etcd", "ectd")
     output = planes.run("status", "-i", planes.inventory, "-e", f"raft_static_pod={wrong}")
     assert output.code == 5

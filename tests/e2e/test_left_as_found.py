@@ -1,4 +1,4 @@
-"""Drills leave a cluster as they found it, and what is missing from it afterwards is noticed."""
+"""Drills leave a cluster's data as they found it, and detect writes that went missing."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ THIEF = """
             print(urllib.request.urlopen(asked, timeout=10).read().decode(), stolen)
 """
 
-# Pauses n3's process for as long as the drill watches, and then continues it.
+# Pauses n3's process for the whole observation period, and then resumes it.
 HANGING = """
     - name: Who is it
       raft_status:
@@ -65,7 +65,7 @@ HANGING = """
 
 @pytest.fixture
 def looking(cluster: Fleet, monkeypatch: pytest.MonkeyPatch) -> Iterator[Session]:
-    """A session for reading every node's own store, like any client."""
+    """A session for reading each node's local data."""
     monkeypatch.chdir(cluster.folder)
     asked = RunOptions(name="look", inventories=[cluster.inventory], runs=cluster.runs, keep=False)
     with Session(asked) as session:
@@ -73,7 +73,7 @@ def looking(cluster: Fleet, monkeypatch: pytest.MonkeyPatch) -> Iterator[Session
 
 
 def tenants(session: Session) -> dict[str, list[str]]:
-    """Return the tenants in every node's own store."""
+    """Return the tenants in each node's local data."""
     control = session.control()
     return {
         node.name: list(
@@ -86,7 +86,7 @@ def tenants(session: Session) -> dict[str, list[str]]:
 def stores_at(
     session: Session, wanted: Callable[[dict[str, list[str]]], bool]
 ) -> dict[str, list[str]]:
-    """Wait until all nodes have applied what one acknowledged; return what their stores hold then."""
+    """Wait until the nodes' tenants satisfy ``wanted`` or 10 s have passed, and return them."""
     deadline = time.monotonic() + 10
     while not wanted(held := tenants(session)) and time.monotonic() < deadline:
         time.sleep(0.05)
@@ -94,31 +94,29 @@ def stores_at(
 
 
 def registers(session: Session, run: Path) -> dict[str, str | None]:
-    """Return what is left of the registers that a run wrote, in any store."""
+    """Return the registers of a run that still exist on any node."""
     keys = {e["key"] for e in events(run) if e["event"] == "write.ended" and "-r-" in e["key"]}
     assert keys
     control = session.control()
-    found: dict[str, str | None] = {}
+    remaining: dict[str, str | None] = {}
     for node in session.fleet.nodes:
         at = control.cluster.access(node.name)
-        found |= {
+        remaining |= {
             k: v
             for k, v in session.fleet.system.writes.read(at, sorted(keys), timeout=20).items()
             if v
         }
-    return found
+    return remaining
 
 
 def with_something_of_somebody_elses(session: Session) -> dict[str, list[str]]:
-    """Create a tenant that is not ours, and return what every store holds."""
+    """Create a tenant that does not belong to raftfleet, and return each node's tenants."""
     at = session.control().cluster.access("n1")
     session.fleet.system.writes.write(at, "create", FOREIGN, "", timeout=10)
     return stores_at(session, lambda held: all(FOREIGN in names for names in held.values()))
 
 
-def test_after_a_drill_every_store_holds_what_it_held_before(
-    cluster: Fleet, looking: Session
-) -> None:
+def test_a_drill_leaves_the_data_of_every_node_unchanged(cluster: Fleet, looking: Session) -> None:
     before = with_something_of_somebody_elses(looking)
     output = cluster.run("drill", "b-rejoin", "-i", cluster.inventory)
     assert output.code == 0, output.text
@@ -126,7 +124,7 @@ def test_after_a_drill_every_store_holds_what_it_held_before(
     assert registers(looking, cluster.runs / "latest") == {}
 
 
-def test_an_interrupted_drill_starts_what_it_stopped_and_removes_what_it_wrote(
+def test_an_interrupted_drill_restarts_nodes_and_removes_its_keys(
     cluster: Fleet, looking: Session
 ) -> None:
     before = with_something_of_somebody_elses(looking)
@@ -169,7 +167,7 @@ def test_a_node_that_hangs_does_not_hang_the_drill(cluster: Fleet) -> None:
     assert "its process was stopped" in gaps[0]["message"]
 
 
-def test_a_rehearsal_looks_at_who_leads_and_changes_nothing(
+def test_a_rehearsal_shows_the_leaders_and_changes_nothing(
     cluster: Fleet, looking: Session
 ) -> None:
     before, known = tenants(looking), run_names(cluster)
@@ -186,9 +184,7 @@ def test_a_rehearsal_looks_at_who_leads_and_changes_nothing(
     assert looking.control().look() == lives
 
 
-def test_a_rehearsal_of_a_cluster_that_is_not_whole_says_so(
-    cluster: Fleet, looking: Session
-) -> None:
+def test_a_rehearsal_reports_an_unhealthy_cluster(cluster: Fleet, looking: Session) -> None:
     assert cluster.run("down", "-i", cluster.inventory, "-l", "n3").code == 0
     output = cluster.run("drill", "b-rejoin", "--rehearse", "-i", cluster.inventory)
     assert output.code == ExitCode.INCONCLUSIVE, output.text
@@ -206,8 +202,8 @@ def test_a_rehearsal_of_a_cluster_that_is_not_whole_says_so(
 
 @contextmanager
 def without_marker(session: Session, node: str) -> Iterator[None]:
-    """Make a node's home look like somebody else's folder."""
-    home = next(one.home for one in session.fleet.nodes if one.name == node)
+    """Hide the marker that identifies a node's home directory as deployed by raftfleet."""
+    home = next(candidate.home for candidate in session.fleet.nodes if candidate.name == node)
     marker, aside = home / MARKER, home / "aside"
     run = session.control().transport(node).run
     assert run(Command(f"mv {marker} {aside}"), timeout=20).ok

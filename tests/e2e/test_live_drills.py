@@ -1,4 +1,4 @@
-"""Every drill that ships, on real SSH hosts, while writers write; a planted defect is caught."""
+"""The bundled drills pass on real SSH hosts under a write workload, and catch a planted defect."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def events(cluster: Fleet, *kinds: str) -> list[dict[str, Any]]:
 
 
 @only_in_soak
-def test_a_rolling_restart_keeps_every_write_and_tells_each_failover_in_full(
+def test_a_rolling_restart_keeps_every_write_and_reports_a_timeline_per_failover(
     cluster: Fleet,
 ) -> None:
     summary = drilled(cluster, "d-rolling")
@@ -38,14 +38,14 @@ def test_a_rolling_restart_keeps_every_write_and_tells_each_failover_in_full(
     assert summary["evidence"]["nodes_read"] == 3
     assert any(outage["via"] is None for outage in summary["outages"])
     assert summary["timelines"]
-    for one in summary["timelines"]:
-        elected = max(group["elected"][1] for group in one["groups"])
-        assert one["signal"][0] <= one["gone"][1] <= elected
-        assert one["last_write"][1] < min(at[0] for at in one["first_writes"].values())
-        assert one["started"][0] < one["ready"][1] <= one["caught_up"][1]
+    for timeline in summary["timelines"]:
+        elected = max(group["elected"][1] for group in timeline["groups"])
+        assert timeline["signal"][0] <= timeline["gone"][1] <= elected
+        assert timeline["last_write"][1] < min(at[0] for at in timeline["first_writes"].values())
+        assert timeline["started"][0] < timeline["ready"][1] <= timeline["caught_up"][1]
 
 
-def test_everything_written_is_read_of_every_store_and_removed(cluster: Fleet) -> None:
+def test_all_writes_are_read_back_from_every_node_and_removed(cluster: Fleet) -> None:
     drilled(cluster, "crash")
     writes = events(cluster, "write.ended")
     assert {write["via"] for write in writes} == {"n1", "n2", "n3"}
@@ -57,7 +57,7 @@ def test_everything_written_is_read_of_every_store_and_removed(cluster: Fleet) -
     assert {event["host"] for event in events(cluster, "host.clock")} == {"n1", "n2", "n3"}
 
 
-def test_a_leader_that_is_back_in_time_leads_on_in_its_term(cluster: Fleet) -> None:
+def test_a_quickly_restarted_leader_keeps_its_term(cluster: Fleet) -> None:
     summary = drilled(cluster, "fast-restart")
     assert summary["failovers"] == []
     assert summary["evidence"]["leader_stops"] == 1
@@ -90,12 +90,12 @@ def test_a_round_of_stress_stops_a_node_while_it_recovers(cluster: Fleet) -> Non
 def test_a_round_of_the_state_machine_drill_stops_the_groups_leader_first(cluster: Fleet) -> None:
     summary = drilled(cluster, "f-state-machine", "--rounds", "1", "-e", "group=offset_0")
     first = summary["exits"][0]["node"]
-    moved = {one["group"] for one in summary["failovers"] if one["victim"] == first}
+    moved = {failover["group"] for failover in summary["failovers"] if failover["victim"] == first}
     assert "offset_0" in moved
     assert len({event["round"] for event in events(cluster, "read.store")}) == 2
 
 
-def test_data_are_kept_when_asked_and_are_in_no_later_drills_way(cluster: Fleet) -> None:
+def test_keep_data_keeps_the_keys_without_disturbing_later_drills(cluster: Fleet) -> None:
     for _ in range(2):
         drilled(cluster, "b-rejoin", "-e", "keep_data=true")
         assert events(cluster, "write.removed") == []
@@ -103,12 +103,12 @@ def test_data_are_kept_when_asked_and_are_in_no_later_drills_way(cluster: Fleet)
 
 @only_in_soak
 @pytest.mark.parametrize("wiped", ["false", "true"])
-def test_a_snapshot_brings_all_that_was_missed(cluster: Fleet, wiped: str) -> None:
+def test_a_snapshot_restores_all_missed_writes(cluster: Fleet, wiped: str) -> None:
     summary = drilled(cluster, "snapshot-rejoin", "-e", f"wiped={wiped}")
     assert summary["evidence"]["acknowledged_writes"] > 1100
 
 
-def test_a_snapshot_that_brings_nothing_is_caught_by_the_stores_themselves(cluster: Fleet) -> None:
+def test_an_empty_snapshot_import_is_detected_by_reading_the_replicas(cluster: Fleet) -> None:
     assert cluster.run("down", "-i", cluster.inventory).code == 0
     assert cluster.run("up", "-i", cluster.inventory, *DEFECT).code == 0
     try:

@@ -51,14 +51,14 @@ def test_a_lost_link_is_never_blamed_on_the_cluster(
     run = new_run(cluster, before)
     until_event(run, "node.signalled", process)
     with cut_links(made, hosts):
-        time.sleep(seconds)  # how long the link is gone
+        time.sleep(seconds)  # the duration of the link failure
     out = process.communicate(timeout=120)[0]
     assert process.returncode in {0, 6}, out
     if seconds > 3:
-        assert "verdict: INCONCLUSIVE" in out, "nobody watched this long"
+        assert "verdict: INCONCLUSIVE" in out, "the observation gap is too long"
         unseen = re.findall(r"n3 gave no status response for (\S+) s", out)
         assert max(map(float, unseen)) >= seconds, out
-    assert "run.ended" in kinds(run), "what was gathered is kept"
+    assert "run.ended" in kinds(run), "recorded events are kept"
     healed(cluster)
     assert set(running(cluster)) == set(ALL)
     seen = cluster.run("status", "-i", cluster.inventory)
@@ -66,7 +66,7 @@ def test_a_lost_link_is_never_blamed_on_the_cluster(
 
 
 @only_in_soak
-def test_what_asks_a_node_on_its_host_is_gone_when_we_are_cut_off(fleet: Fleet) -> None:
+def test_query_helpers_on_a_host_exit_when_the_controller_is_disconnected(fleet: Fleet) -> None:
     made = state.read(fleet.name)
     assert made is not None
     host = made.host("n1")
@@ -78,7 +78,7 @@ def test_what_asks_a_node_on_its_host_is_gone_when_we_are_cut_off(fleet: Fleet) 
     node.latest([question], timeout=TIMEOUT)
     with cut_links(made, ["n1"]):
         until(
-            lambda: not any(one.exists() for one in there), "the end of the process and the shell"
+            lambda: not any(path.exists() for path in there), "the end of the process and the shell"
         )
 
     def answers() -> bool:

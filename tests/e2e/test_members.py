@@ -1,4 +1,4 @@
-"""Members of a real etcd are replaced, and one that a killed drill had removed is put back."""
+"""Members of a real etcd are replaced, and `heal` restores one that a killed drill removed."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
 
 
 def replaced(fleet: Fleet, drill: str) -> str:
-    """Replace the leader; return what its failover was put down to."""
+    """Replace the leader, and return the reported cause of the failover."""
     output = fleet.run("drill", drill, "-i", fleet.inventory, "-e", "victim=leader")
     assert output.code == 0, output.text
     summary = fleet.summary()
@@ -57,7 +57,7 @@ def test_a_running_member_is_removed_and_added_again(etcd: Fleet) -> None:
     assert replaced(etcd, "member-change") == "removal"
 
 
-def test_heal_puts_back_what_a_killed_drill_had_removed(etcd: Fleet) -> None:
+def test_heal_restores_a_member_that_a_killed_drill_removed(etcd: Fleet) -> None:
     before = run_names(etcd)
     drill = etcd.write(
         "killed.yml",

@@ -33,7 +33,7 @@ def values(text: bytes) -> Values:
 
 def of(found: Values, name: str, **labels: str) -> list[float]:
     wanted = set(labels.items())
-    return [value for (own, given), value in found.items() if own == name and wanted <= given]
+    return [value for (metric, given), value in found.items() if metric == name and wanted <= given]
 
 
 def textfile(cluster: Fleet) -> tuple[str, Path]:
@@ -42,7 +42,7 @@ def textfile(cluster: Fleet) -> tuple[str, Path]:
     return str(folder), folder / "raftfleet-raft.prom"
 
 
-def test_a_failover_is_seen_live_and_told_as_the_summary_has_it(cluster: Fleet) -> None:
+def test_a_failover_appears_in_live_metrics_and_matches_the_summary(cluster: Fleet) -> None:
     folder, file = textfile(cluster)
     port = free_ports(1)
     words = ["--metrics-port", str(port), "--textfile-dir", folder, "-e", "victim=leader"]
@@ -64,9 +64,9 @@ def test_a_failover_is_seen_live_and_told_as_the_summary_has_it(cluster: Fleet) 
     written = values(file.read_bytes())
     failovers = cluster.summary()["failovers"]
     assert failovers
-    for one in failovers:
-        lo, hi = one["seconds_after_exit"]
-        labels = {"drill": "a-remove", "group": one["group"], "cause": "stop"}
+    for failover in failovers:
+        lo, hi = failover["seconds_after_exit"]
+        labels = {"drill": "a-remove", "group": failover["group"], "cause": "stop"}
         (last,) = of(written, "raftfleet_failover_last_seconds", **labels)
         assert last == pytest.approx((lo + hi) / 2, abs=1e-5)
     for kind in ("raftfleet.prom", "metrics.om"):
@@ -78,7 +78,7 @@ def test_a_failover_is_seen_live_and_told_as_the_summary_has_it(cluster: Fleet) 
 
 
 @only_in_soak
-def test_runs_add_up_and_one_that_was_killed_is_told_later_until_it_is_healed(
+def test_counters_accumulate_and_a_killed_run_is_reported_until_healed(
     cluster: Fleet,
 ) -> None:
     folder, file = textfile(cluster)

@@ -46,7 +46,7 @@ def nats(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
 
 
 def asked(nats: Fleet, subject: str, question: str = "") -> dict[str, object]:
-    """Return what JetStream's API answers."""
+    """Send a request to the JetStream API and return the response."""
     (host, *_) = load_inventory([nats.inventory]).select("raft")
     lines = (
         "CONNECT {}",
@@ -57,11 +57,11 @@ def asked(nats: Fleet, subject: str, question: str = "") -> dict[str, object]:
     )
     with socket.create_connection((str(host.variables["ansible_host"]), 4222), 5) as connection:
         connection.sendall("\r\n".join(lines).encode())
-        with connection.makefile() as said:
-            answer = next(line for line in said if line.startswith("{"))
-    found: dict[str, object] = json.loads(answer)
-    assert "error" not in found, answer
-    return found
+        with connection.makefile() as stream:
+            answer = next(line for line in stream if line.startswith("{"))
+    response: dict[str, object] = json.loads(answer)
+    assert "error" not in response, answer
+    return response
 
 
 def violations_of(nats: Fleet, drill: str) -> list[dict[str, Any]]:
@@ -86,17 +86,19 @@ def test_graceful_stops_lose_nothing(nats: Fleet, drill: str) -> None:
 
 @pytest.mark.parametrize("drill", ["crash", "freeze-leader", "isolate-leader"])
 @only_in_soak
-def test_nobody_but_the_old_leader_lacks_writes(nats: Fleet, drill: str) -> None:
-    """Version 2.9.10 leaves it what it had taken and not passed on, under numbers that others used again."""
+def test_only_the_old_leader_is_missing_writes(nats: Fleet, drill: str) -> None:
+    """In 2.9.10 the old leader keeps unreplicated messages whose sequence numbers were reused."""
     violations = violations_of(nats, drill)
     judged = nats.summary()
-    assert {one["node"] for one in violations} <= {one["victim"] for one in judged["failovers"]}
+    assert {finding["node"] for finding in violations} <= {
+        failover["victim"] for failover in judged["failovers"]
+    }
     if drill == "isolate-leader" and "v2.9.10" in on(nats, "n1", "nats-server --version"):
-        assert "stores-equal" in {one["check"] for one in violations}
+        assert "stores-equal" in {finding["check"] for finding in violations}
 
 
 @only_in_soak
-def test_failovers_take_as_long_as_a_plain_client_loop_sees(nats: Fleet) -> None:
+def test_failover_times_agree_with_an_independent_client(nats: Fleet) -> None:
     check_many_kills(nats, partial(NatsServer, numbers=count(1)), FAILOVERS)
 
 

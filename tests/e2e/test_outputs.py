@@ -1,4 +1,4 @@
-"""Output for programs, from drills of a real cluster: only JSON, and JUnit XML."""
+"""Machine-readable output of drills on a real cluster: JSON Lines and JUnit XML."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.hosts
 
 
 def lines(fleet: Fleet, *words: str | Path) -> list[dict[str, Any]]:
-    """Run a command with its events on standard output, of which every line must be JSON."""
+    """Run a command with `--output jsonl` and return its events. Every line must be JSON."""
     done = subprocess.run(
         fleet.argv(*words, "-i", fleet.inventory, "--output", "jsonl"),
         cwd=fleet.folder,
@@ -38,7 +38,7 @@ def lines(fleet: Fleet, *words: str | Path) -> list[dict[str, Any]]:
     return events
 
 
-def test_a_drill_in_events_and_as_junit(cluster: Fleet, tmp_path: Path) -> None:
+def test_a_drill_writes_json_events_and_junit(cluster: Fleet, tmp_path: Path) -> None:
     junit = tmp_path / "junit.xml"
     events = lines(cluster, "drill", "a-remove", "-e", "victim=follower", "--junit", junit)
     assert events[0]["event"] == "run.started"
@@ -58,7 +58,7 @@ def test_a_drill_in_events_and_as_junit(cluster: Fleet, tmp_path: Path) -> None:
     assert (tmp_path / "again.xml").read_text() == junit.read_text()
 
 
-def test_up_in_events(cluster: Fleet) -> None:
+def test_up_writes_json_events(cluster: Fleet) -> None:
     recap = lines(cluster, "up")[-1]
     assert recap["exit_code"] == 0
     assert {counters["changed"] for counters in recap["hosts"].values()} == {0}

@@ -1,4 +1,4 @@
-"""Nodes that their owner's own script runs."""
+"""Nodes that are started and stopped with the operator's commands (`raft_commands`)."""
 
 from __future__ import annotations
 
@@ -29,16 +29,16 @@ COMMANDS = (
 )
 
 
-def test_a_drill_of_the_leader_passes_though_nobody_keeps_exit_statuses(tmp_path: Path) -> None:
+def test_a_leader_drill_passes_although_exit_statuses_are_unavailable(tmp_path: Path) -> None:
     need_hosts()
     need("etcd")
     with sandbox_fleet(tmp_path, f"e2e-own-{os.getpid()}") as fleet:
         for host, etcd in members(fleet).items():
             on(fleet, host, RUN.format(etcd=etcd.strip()))
-        # Nothing else is said about the nodes: no id, no port.
+        # The inventory gives neither node ids nor ports.
         text = re.sub(r"\n +(robustmq_era|raft_node_id): .*", "", fleet.inventory.read_text())
-        own = f"raft_system: etcd\n    {COMMANDS}"
-        fleet.inventory.write_text(text.replace("robustmq_binary: simulator", own))
+        settings = f"raft_system: etcd\n    {COMMANDS}"
+        fleet.inventory.write_text(text.replace("robustmq_binary: simulator", settings))
         output = fleet.run("drill", "a-remove", "-i", fleet.inventory, "-e", "victim=leader")
         assert output.code == 0, output.text
         (exit_,) = fleet.summary()["exits"]

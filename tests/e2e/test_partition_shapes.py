@@ -1,4 +1,4 @@
-"""Who hears whom in a partition: on the ports of the system, at every address, and nowhere else."""
+"""A partition blocks the intended directions on the system's ports, over IPv4 and IPv6."""
 
 from __future__ import annotations
 
@@ -26,22 +26,22 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.hosts
 
 OTHERS = 11
-"""A port that is not the system's."""
+"""A port that the system does not use."""
 SHAPES = {
     "a node alone": (["n1"], ["n2", "n3"], "both", {"n2 n3", "n3 n2"}),
     "halves": (["n1", "n2"], ["n3"], "both", {"n1 n2", "n2 n1"}),
     "a bridge": (["n1"], ["n3"], "both", {"n1 n2", "n2 n1", "n2 n3", "n3 n2"}),
-    "it hears nothing": (["n1"], ["n2", "n3"], "in", {"n1 n2", "n1 n3", "n2 n3", "n3 n2"}),
-    "nobody hears it": (["n1"], ["n2", "n3"], "out", {"n2 n1", "n3 n1", "n2 n3", "n3 n2"}),
+    "inbound": (["n1"], ["n2", "n3"], "in", {"n1 n2", "n1 n3", "n2 n3", "n3 n2"}),
+    "outbound": (["n1"], ["n2", "n3"], "out", {"n2 n1", "n3 n1", "n2 n3", "n3 n2"}),
 }
-"""Who is cut off from whom, and which way; and who still reaches whom."""
+"""For each shape: targets, peers, direction, and the "sender receiver" pairs that still work."""
 
 
 def socket_on(host: SandboxHost, port: int) -> socket.socket:
     """Return a UDP socket in a host's network, for IPv4 and IPv6."""
     made = []
 
-    def enter() -> None:  # only this thread does
+    def enter() -> None:  # setns affects only the calling thread
         with open(f"/proc/{host.init_pid}/ns/net") as network:  # noqa: PTH123
             assert ctypes.CDLL(None).setns(network.fileno(), 0) == 0
         made.append(socket.socket(socket.AF_INET6, socket.SOCK_DGRAM))
@@ -49,41 +49,43 @@ def socket_on(host: SandboxHost, port: int) -> socket.socket:
     thread = Thread(target=enter)
     thread.start()
     thread.join()
-    (one,) = made
-    one.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0)
-    one.settimeout(30)
-    one.bind(("::", port))
-    return one
+    (udp_socket,) = made
+    udp_socket.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0)
+    udp_socket.settimeout(30)
+    udp_socket.bind(("::", port))
+    return udp_socket
 
 
 def reached(hosts: tuple[SandboxHost, ...], port: int) -> list[set[str]]:
-    """Return who reaches whom at a port, over IPv4 and over IPv6.
+    """Return the "sender receiver" pairs that can communicate on a port, for IPv4 and IPv6.
 
-    After each word there comes one at a port that nothing cuts: by then the first has come, or never
-    will.
+    Each datagram is followed by a second one on a port that is never blocked. Once the second has
+    arrived, the first has either arrived or been dropped.
     """
     theirs = {host.name: (socket_on(host, port), socket_on(host, OTHERS)) for host in hosts}
-    found: list[set[str]] = []
+    by_family: list[set[str]] = []
     for family in (lambda host: f"::ffff:{host.address}", lambda host: host.address6):
         ways = set()
-        for one, other in permutations(hosts, 2):
-            for sender, number in zip(theirs[one.name], (port, OTHERS), strict=True):
+        for source, other in permutations(hosts, 2):
+            for sender, number in zip(theirs[source.name], (port, OTHERS), strict=True):
                 with suppress(PermissionError):  # dropped on its way out
-                    sender.sendto(one.name.encode(), (family(other), number))
+                    sender.sendto(source.name.encode(), (family(other), number))
             cut, open_ = theirs[other.name]
-            assert open_.recv(99) == one.name.encode()
+            assert open_.recv(99) == source.name.encode()
             cut.setblocking(False)
             with suppress(BlockingIOError):
-                assert cut.recv(99) == one.name.encode()
-                ways.add(f"{one.name} {other.name}")
-        found.append(ways)
+                assert cut.recv(99) == source.name.encode()
+                ways.add(f"{source.name} {other.name}")
+        by_family.append(ways)
     for pair in theirs.values():
-        for one in pair:
-            one.close()
-    return found
+        for udp_socket in pair:
+            udp_socket.close()
+    return by_family
 
 
-def test_each_shape_cuts_what_it_says(cluster: Fleet, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_each_shape_blocks_exactly_the_intended_links(
+    cluster: Fleet, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.chdir(cluster.folder)
     hosts = hosts_of(cluster)
     asked = RunOptions(name="cut", inventories=[cluster.inventory], runs=cluster.runs, keep=False)

@@ -62,14 +62,17 @@ NO_TABLE = """
       register: gone
       failed_when: gone.stdout != 't'
 """
-"""Nothing is left of what drills prepare for their writes."""
+"""A playbook that checks that the drill's table has been dropped."""
 
 
 @contextmanager
 def patroni_fleet(
     folder: Path, nodes: int = 3, stores: int = 0, **variables: object
 ) -> Iterator[Fleet]:
-    """Run the inventory that ships, with so many nodes, and etcd on ``stores`` hosts of its own, or on the same."""
+    """Run the bundled inventory with ``nodes`` Patroni nodes.
+
+    etcd runs on ``stores`` separate hosts, or on the Patroni hosts if ``stores`` is 0.
+    """
     need_hosts()
     need("patroni", "/usr/lib/postgresql/15/bin/postgres", "etcd")
     try:
@@ -85,14 +88,14 @@ def patroni_fleet(
         hosts = yaml.safe_load(text.replace("/sandbox/patroni/", f"/sandbox/{made.name}/"))
         groups = hosts["all"]["children"]
         addresses = [host.address for host in sandbox.load(made.name).hosts]
-        for group, own in (("raft", addresses[:nodes]), ("store", addresses[-stores:])):
+        for group, members in (("raft", addresses[:nodes]), ("store", addresses[-stores:])):
             name = {"raft": "n", "store": "etcd"}[group]
             groups[group]["hosts"] = {
                 f"{name}{number}": {"ansible_host": address}
-                for number, address in enumerate(own, 1)
+                for number, address in enumerate(members, 1)
             }
         groups["raft"]["vars"] |= variables
-        del groups["raft"]["vars"]["patroni_mode"]  # drills ask the cluster
+        del groups["raft"]["vars"]["patroni_mode"]  # drills read the mode from the cluster
         made.inventory.write_text(yaml.safe_dump(hosts, sort_keys=False))
         for more in (["-e", "raft_group=store"], []):
             output = made.run("up", "-i", made.inventory, *more)
@@ -105,14 +108,14 @@ def patroni_fleet(
 
 @pytest.fixture(scope="module")
 def patroni(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
-    """Three hosts with both clusters; the lock of a leader ends sooner than is safe when it is cut off."""
+    """Three hosts with Patroni and etcd. The leader lock's TTL is too short to be partition-safe."""
     folder = tmp_path_factory.mktemp("patroni")
     with patroni_fleet(folder, patroni_ttl=5, patroni_retry_timeout=2) as made:
         yield made
 
 
 def switch(fleet: Fleet, mode: str) -> None:
-    """Change what the leader waits for, and wait until a replica may take over from it."""
+    """Switch the replication mode, and wait until the cluster has applied it."""
     api = f"http://{sandbox.load(fleet.name).hosts[0].address}:8008"
     waits = mode != "asynchronous"
     settings = {"synchronous_mode": waits, "synchronous_mode_strict": mode == "strict"}
@@ -132,7 +135,7 @@ def synchronous(patroni: Fleet, request: pytest.FixtureRequest) -> Iterator[Flee
 
 
 @only_in_soak
-def test_failovers_take_as_long_as_a_plain_client_loop_sees(patroni: Fleet) -> None:
+def test_failover_times_agree_with_an_independent_client(patroni: Fleet) -> None:
     check_many_kills(patroni, PatroniMember, FAILOVERS)
 
 
@@ -145,15 +148,23 @@ def test_a_replica_with_changed_data_is_found(patroni: Fleet) -> None:
     drill = patroni.write("changed.yml", CHANGED_REPLICA)
     output = patroni.run("drill", drill, "-i", patroni.inventory)
     assert output.code == 3, output.text
-    found = [one for one in patroni.summary()["findings"] if one["severity"] == "violation"]
-    assert "stores-equal" in {one["check"] for one in found}, output.text
+    violations = [
+        finding for finding in patroni.summary()["findings"] if finding["severity"] == "violation"
+    ]
+    assert "stores-equal" in {finding["check"] for finding in violations}, output.text
 
 
 @only_in_soak
 def test_two_leaders_are_found_when_patroni_alone_is_killed(patroni: Fleet) -> None:
     output = patroni.run(
-        *("drill", "crash", "-i", patroni.inventory, "-e", "victim=leader"),
-        *("-e", "raft_process=patroni"),
+        "drill",
+        "crash",
+        "-i",
+        patroni.inventory,
+        "-e",
+        "victim=leader",
+        "-e",
+        "raft_process=patroni",
     )
     assert output.code == 3, output.text
     checks = {f["check"] for f in patroni.summary()["findings"] if f["severity"] == "violation"}
@@ -163,47 +174,40 @@ def test_two_leaders_are_found_when_patroni_alone_is_killed(patroni: Fleet) -> N
 def test_postgresql_that_is_killed_alone_is_started_again(patroni: Fleet) -> None:
     output = patroni.run("drill", "crash-process", "-i", patroni.inventory)
     assert output.code == 0, output.text
-    said = patroni.summary()
-    assert said["drills"][0]["evidence"]["process_kills"] == 1
-    assert said["outages"]
+    summary = patroni.summary()
+    assert summary["drills"][0]["evidence"]["process_kills"] == 1
+    assert summary["outages"]
     output = patroni.run("play", patroni.write("gone.yml", NO_TABLE), "-i", patroni.inventory)
     assert output.code == 0, output.text
 
 
 @only_in_soak
-def test_the_store_below_is_a_cluster_of_its_own(patroni: Fleet) -> None:
+def test_the_dcs_can_be_drilled_as_a_separate_cluster(patroni: Fleet) -> None:
     output = patroni.run(
-        *(
-            "drill",
-            "crash",
-            "-i",
-            patroni.inventory,
-            "-e",
-            "victim=leader",
-            "-e",
-            "raft_group=store",
-        )
+        "drill", "crash", "-i", patroni.inventory, "-e", "victim=leader", "-e", "raft_group=store"
     )
     assert output.code == 0, output.text
 
 
 @pytest.mark.parametrize("drill", ["a-remove", "d-rolling", "freeze-leader", "isolate-leader"])
 @only_in_soak
-def test_a_leader_that_waits_for_a_replica_loses_nothing(synchronous: Fleet, drill: str) -> None:
-    """Where etcd is struck too there may be other findings: so short a ttl ends while it elects a leader."""
+def test_synchronous_replication_loses_no_writes(synchronous: Fleet, drill: str) -> None:
+    """Other findings are allowed if the fault also hits etcd: the TTL expires during its election."""
     victim = [] if drill == "d-rolling" else ["-e", "victim=leader"]
     output = synchronous.run("drill", drill, "-i", synchronous.inventory, *victim)
     assert output.code in ({0} if drill == "d-rolling" else {0, 3}), output.text
-    found = [f for f in synchronous.summary()["findings"] if f["severity"] == "violation"]
-    took_back = any("became leader again" in one["message"] for one in found)
-    if drill != "freeze-leader" or not took_back:  # which Patroni 3.0.2 does now and then
-        assert not LOSSES & {one["check"] for one in found}, output.text
+    violations = [f for f in synchronous.summary()["findings"] if f["severity"] == "violation"]
+    took_back = any("became leader again" in finding["message"] for finding in violations)
+    if drill != "freeze-leader" or not took_back:  # a known, occasional bug of Patroni 3.0.2
+        assert not LOSSES & {finding["check"] for finding in violations}, output.text
 
 
 @only_in_soak
-def test_a_leader_that_waits_for_no_replica_though_it_should_is_found(patroni: Fleet) -> None:
+def test_asynchronous_replication_fails_the_drill_if_strict_mode_is_expected(
+    patroni: Fleet,
+) -> None:
     output = patroni.run(
-        *("drill", "isolate-leader", "-i", patroni.inventory, "-e", "patroni_mode=strict")
+        "drill", "isolate-leader", "-i", patroni.inventory, "-e", "patroni_mode=strict"
     )
     assert output.code == 3, output.text
     checks = {f["check"] for f in patroni.summary()["findings"] if f["severity"] == "violation"}
@@ -212,7 +216,7 @@ def test_a_leader_that_waits_for_no_replica_though_it_should_is_found(patroni: F
 
 @only_in_soak
 def test_the_log_files_of_postgresql_itself_are_read(patroni: Fleet) -> None:
-    """With a collector, Patroni prints only what PostgreSQL says before that starts."""
+    """With `logging_collector`, Patroni's output only has PostgreSQL's earliest messages."""
     members = [f"http://{host.address}:8008" for host in sandbox.load(patroni.name).hosts]
 
     def runs(member: str) -> bool:
@@ -222,7 +226,9 @@ def test_the_log_files_of_postgresql_itself_are_read(patroni: Fleet) -> None:
         return "pending_restart" in requests.get(f"{member}/patroni", timeout=10).text
 
     def collect(value: str | None) -> None:
-        until(lambda: all(map(runs, members)), "every server")  # one that starts misses the change
+        until(
+            lambda: all(map(runs, members)), "every server"
+        )  # a starting server misses the change
         settings = {"postgresql": {"parameters": {"logging_collector": value}}}
         requests.patch(f"{members[0]}/config", json=settings, timeout=10).raise_for_status()
         until(lambda: all(map(waits_for_a_restart, members)), "the new setting everywhere")
@@ -234,7 +240,7 @@ def test_the_log_files_of_postgresql_itself_are_read(patroni: Fleet) -> None:
     try:
         output = patroni.run("drill", "a-remove", "-i", patroni.inventory, "-e", "victim=leader")
         assert output.code == 0, output.text
-        ended = [one for one in patroni.summary()["exits"] if one["class"] == "graceful"]
+        ended = [exit_ for exit_ in patroni.summary()["exits"] if exit_["class"] == "graceful"]
         assert ended, output.text
         logs = [file.name for file in (patroni.runs / "latest" / "logs").rglob("postgresql-*")]
         assert logs, "none was kept"

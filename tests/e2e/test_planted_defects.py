@@ -1,4 +1,4 @@
-"""Drills fail by the check that names the defect, on simulated nodes and on a real etcd."""
+"""Each planted defect violates the matching check, on simulated nodes and on a real etcd."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def restarted(fleet: Fleet, *words: str) -> None:
 
 
 def violated(fleet: Fleet, drill: str, words: Sequence[str] = (), timeout: float = 180) -> set[str]:
-    """Return the checks by which a drill fails."""
+    """Run a drill that must fail, and return the violated checks."""
     output = fleet.run("drill", drill, "-i", fleet.inventory, *words, timeout=timeout)
     assert output.code == 3, output.text
     return {f["check"] for f in fleet.summary()["findings"] if f["severity"] == "violation"}
@@ -40,26 +40,26 @@ def violated(fleet: Fleet, drill: str, words: Sequence[str] = (), timeout: float
 
 @pytest.fixture(scope="module")
 def faulty(fleet: Fleet) -> Iterator[Fleet]:
-    """The simulated cluster; its nodes are as before afterwards."""
+    """The simulated cluster. Its nodes are restarted without defects afterwards."""
     fleet.up()
     yield fleet
     restarted(fleet)
 
 
-def test_a_leader_without_followers_that_acknowledges_and_answers_is_named(faulty: Fleet) -> None:
+def test_an_isolated_leader_that_serves_writes_and_reads_is_detected(faulty: Fleet) -> None:
     words = ("-e", f"robustmq_simulator_defects={EARLY_ACKS},{STALE_READS}")
     restarted(faulty, *words)
     assert {ALONE, LOST, OUTDATED} <= violated(faulty, "isolate-leader", words)
 
 
 @only_in_soak
-def test_what_was_acknowledged_before_it_was_synced_is_missed_after_a_power_failure(
+def test_writes_acknowledged_before_fsync_are_reported_lost_after_a_power_failure(
     tmp_path: Path,
 ) -> None:
-    """Killing a node finds nothing of this: the kernel has what it wrote.
+    """Killing a node does not expose this defect, because the page cache keeps the writes.
 
-    Nodes that forget what they agreed on may never agree again, so these are nobody else's, and the drill may wait
-    for them in vain.
+    Nodes that lose committed data may never converge, so the test uses a separate sandbox and
+    allows time for the drill's waits to expire.
     """
     words = ("-e", "robustmq_simulator_defects=late-syncs")
     with sandbox_fleet(tmp_path, f"power-{os.getpid()}") as made:
@@ -80,7 +80,7 @@ def test_what_was_acknowledged_before_it_was_synced_is_missed_after_a_power_fail
         (STALE_READS, "isolate-leader", OUTDATED),
     ],
 )
-def test_each_defect_of_a_simulated_leader_is_named(
+def test_each_defect_of_a_simulated_leader_is_detected(
     faulty: Fleet, defect: str, drill: str, named: str
 ) -> None:
     words = ("-e", f"robustmq_simulator_defects={defect}")
@@ -108,14 +108,14 @@ def etcd(
 
 
 @only_in_soak
-def test_a_real_leader_that_is_cut_off_is_named(etcd: tuple[str, Fleet]) -> None:
+def test_a_defective_etcd_leader_is_detected_when_partitioned(etcd: tuple[str, Fleet]) -> None:
     defect, fleet = etcd
     named = {EARLY_ACKS: ALONE, STALE_READS: OUTDATED}[defect]
     assert named in violated(fleet, "isolate-leader")
 
 
 @only_in_soak
-def test_a_real_leader_that_was_frozen_is_named(etcd: tuple[str, Fleet]) -> None:
+def test_a_defective_etcd_leader_is_detected_after_a_pause(etcd: tuple[str, Fleet]) -> None:
     defect, fleet = etcd
     named = {EARLY_ACKS: LOST, STALE_READS: OUTDATED}[defect]
     assert named in violated(fleet, "freeze-leader")

@@ -1,4 +1,4 @@
-"""APIs behind firewalls and bastions, and several nodes on one host: the same playbooks, the same verdicts."""
+"""Drills work through firewalls, bastions, TLS and IPv6, and with several nodes on one host."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.hosts
 
-# n1 to n3 are the cluster, n4 and n5 the bastions; n4 also is the one host of three nodes.
+# n1 to n3 form the cluster. n4 and n5 are bastions, and n4 also hosts the single-host cluster.
 BASTIONS = """\
 all:
   vars:
@@ -65,7 +65,7 @@ def five(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Sandbox, Fl
 
 
 def inventory(made: Sandbox, fleet: Fleet, via: str, jump: str = "") -> Fleet:
-    """Write an inventory of the cluster; with jumps, ssh asks the bastions' keys of the same files."""
+    """Write an inventory with this `api_via` and these SSH jump options."""
     path = fleet.folder / f"{via}{len(jump)}.yml"
     path.write_text(
         BASTIONS.format(
@@ -98,14 +98,16 @@ def test_three_nodes_on_one_host(five: tuple[Sandbox, Fleet]) -> None:
         "one-host.yml",
         shipped.replace("ansible_user: root", lines).replace("192.0.2.10", made.host("n4").address),
     )
-    one = Fleet(fleet.name, fleet.folder, path)
-    one.up()
-    output = one.run("drill", "d-rolling", "-i", path)
+    single_host = Fleet(fleet.name, fleet.folder, path)
+    single_host.up()
+    output = single_host.run("drill", "d-rolling", "-i", path)
     assert output.code == 0, output.text
-    assert one.run("drill", "c-shutdown", "-i", path).code == 0
-    clean = one.run("play", REPOSITORY / "playbooks" / "clean.yml", "-i", path)
+    assert single_host.run("drill", "c-shutdown", "-i", path).code == 0
+    clean = single_host.run("play", REPOSITORY / "playbooks" / "clean.yml", "-i", path)
     assert clean.code == 0, clean.text
-    left = one.run("sandbox", "ssh", "--name", one.name, "n4", "ls /opt/robustmq/*/data/meta")
+    left = single_host.run(
+        "sandbox", "ssh", "--name", single_host.name, "n4", "ls /opt/robustmq/*/data/meta"
+    )
     assert "_rocksdb" not in left.text
     assert left.text.count("/opt/robustmq/n") == 3, left.text
 
@@ -155,7 +157,7 @@ def http_port(made: Sandbox) -> int:
 
 
 @only_in_soak
-def test_a_node_that_wants_a_token_gets_one_and_nobody_else_sees_the_secret(
+def test_token_authentication_works_and_leaks_no_secret(
     five: tuple[Sandbox, Fleet],
 ) -> None:
     made, fleet = five
@@ -169,7 +171,7 @@ def test_a_node_that_wants_a_token_gets_one_and_nobody_else_sees_the_secret(
     assert output[1].code == 0, output[1].text
     assert right.summary()["evidence"]["acknowledged_writes"] > 0
 
-    # It is asked at its LAN address, so without a token it really refuses.
+    # Confirm that the node really requires a token on its LAN address.
     bare = http.client.HTTPConnection(made.host("n1").address, http_port(made), timeout=10)
     with contextlib.closing(bare):
         bare.request("GET", "/api/cluster/tenant/list")
@@ -179,16 +181,16 @@ def test_a_node_that_wants_a_token_gets_one_and_nobody_else_sees_the_secret(
     assert output[2].code not in {0, 250}, output[2].text
     assert "admin API rejected the password of user 'keeper'" in output[2].text
 
-    for one in output:
-        assert SECRET not in one.text
-        assert "eyJ" not in one.text  # how every token begins
+    for result in output:
+        assert SECRET not in result.text
+        assert "eyJ" not in result.text  # how every token begins
     kept = [path for path in fleet.runs.rglob("*") if path.is_file()]
     assert any(path.name.endswith(".log") for path in kept), kept
     for path in kept:
         data = path.read_bytes()
         assert SECRET.encode() not in data, path
         assert b"eyJ" not in data, path
-    # What runs has its password until it is started anew.
+    # Running nodes keep this password, so stop them before the next test.
     assert right.run("down", "-i", right.inventory).code == 0
 
 
@@ -257,7 +259,7 @@ def test_hosts_are_reached_over_ipv6_and_the_broker_over_ipv4(five: tuple[Sandbo
 
 
 @only_in_soak
-def test_a_drill_through_two_bastions_gives_what_a_direct_one_gives(
+def test_a_drill_through_two_bastions_matches_a_direct_one(
     five: tuple[Sandbox, Fleet],
 ) -> None:
     if shutil.which("nft") is None:
@@ -271,7 +273,7 @@ def test_a_drill_through_two_bastions_gives_what_a_direct_one_gives(
         output = fleet.run("sandbox", "ssh", "--name", fleet.name, name, f"{SETUP}{RULE}")
         assert output.code == 0, output.text
     first, second = made.host("n4").address, made.host("n5").address
-    # From the innermost out: each accepts SSH only from the one before it.
+    # Start with the innermost hosts. Each accepts SSH only from the previous hop.
     allowed = [("n5", first), *((name, second) for name in ("n1", "n2", "n3"))]
     for name, before in allowed:
         rules = FIREWALL.format(before=before, controller=made.gateway)
@@ -280,7 +282,7 @@ def test_a_drill_through_two_bastions_gives_what_a_direct_one_gives(
     shut = direct.run("status", "-i", direct.inventory)
     assert shut.code == 4, shut.text
 
-    # As with ssh, the machines on the way have their keys from ssh_config.
+    # As with ssh, the keys for jump hosts come from ssh_config.
     config = fleet.write(
         "ssh_config",
         f"Host *\n  IdentityFile {made.key_file}\n  UserKnownHostsFile {made.known_hosts}\n",
@@ -296,7 +298,7 @@ def test_a_drill_through_two_bastions_gives_what_a_direct_one_gives(
     pinged = through.run("ping", "-i", through.inventory, "n3")
     assert re.search(rf"n3  connected in \S+ s via {first}, {second},", pinged.text), pinged.text
 
-    # The same as somebody who must become root, on the hosts and not on the bastions.
+    # Repeat with `become`, which applies to the nodes' hosts but not to the bastions.
     text = through.inventory.read_text().replace(
         "ansible_user: root", "ansible_user: admin\n    ansible_become: true"
     )
@@ -312,6 +314,6 @@ def test_a_drill_through_two_bastions_gives_what_a_direct_one_gives(
             assert lo <= high
             assert hi >= low
             assert hi - lo < 1.0
-    assert [one["class"] for one in near["exits"]] == [one["class"] for one in far["exits"]]
+    assert [exit_["class"] for exit_ in near["exits"]] == [exit_["class"] for exit_ in far["exits"]]
     for kind, summary in (("direct", near), ("bastions", far)):
         print(kind, [(f["group"], f["seconds_after_exit"]) for f in summary["failovers"]])  # noqa: T201

@@ -92,13 +92,15 @@ def planes(
 @pytest.mark.parametrize(
     "drill", ["crash", "a-remove", "isolate-leader", "d-rolling", "control-plane"]
 )
-def test_drills_pass_and_say_what_users_of_kubernetes_saw(planes: Fleet, drill: str) -> None:
+def test_drills_pass_and_report_the_availability_of_the_kubernetes_api(
+    planes: Fleet, drill: str
+) -> None:
     before = theirs(planes)
     output = planes.run("drill", drill, "-i", planes.inventory, timeout=400)
     assert output.code == 0, output.text
     assert theirs(planes) == before
     (drilled,) = planes.summary()["drills"]
-    assert {one["server"] for one in drilled["kubectl"]} >= {"n1", "n2", "n3"}
-    assert all(one["recovered"] for one in drilled["kubectl"])
+    assert {probe["server"] for probe in drilled["kubectl"]} >= {"n1", "n2", "n3"}
+    assert all(probe["recovered"] for probe in drilled["kubectl"])
     for host in hosts_of(planes):
         assert on(planes, host.name, MEMBERS).count("started") == 3

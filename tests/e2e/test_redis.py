@@ -1,4 +1,4 @@
-"""Redis with Sentinel, as config/systems/redis.yml describes it: drilled, measured, and caught with two defects."""
+"""Redis with Sentinel (config/systems/redis.yml) is drilled, and two planted defects are caught."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ FOLLOW = """
 - shell: redis-cli REPLICAOF {{ hostvars[raft.leader].ansible_host }} 6379
   when: inventory_hostname == killed.node
 """
-"""What Sentinels tell a leader that came back, but only after some 10 s."""
+"""Tasks that demote a restarted leader immediately. The Sentinels would take about 10 s."""
 CHANGED = """
 - hosts: raft
   gather_facts: false
@@ -47,7 +47,7 @@ CHANGED = """
 
 @pytest.fixture(scope="module")
 def redis(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
-    """Three hosts without systemd, with the settings of the inventory that ships."""
+    """Three hosts without systemd, with the settings of the bundled inventory."""
     need_hosts()
     if shutil.which("redis-sentinel") is None:
         pytest.skip("Redis is not installed: apt-get install redis-server redis-sentinel")
@@ -71,7 +71,9 @@ def test_drills_pass(redis: Fleet, drill: str) -> None:
 
 
 @only_in_soak
-def test_a_leader_is_not_struck_before_the_sentinels_know_its_replicas(redis: Fleet) -> None:
+def test_no_fault_is_injected_before_the_sentinels_have_discovered_the_replicas(
+    redis: Fleet,
+) -> None:
     for host in HOSTS:
         on(redis, host, "redis-cli -p 26379 SENTINEL RESET mymaster")
     output = redis.run("drill", "crash", "-i", redis.inventory)
@@ -79,22 +81,22 @@ def test_a_leader_is_not_struck_before_the_sentinels_know_its_replicas(redis: Fl
 
 
 @only_in_soak
-def test_failovers_take_as_long_as_a_plain_client_loop_sees(redis: Fleet) -> None:
+def test_failover_times_agree_with_an_independent_client(redis: Fleet) -> None:
     check_many_kills(redis, RedisServer, FAILOVERS, started=FOLLOW)
 
 
 @only_in_soak
-def test_a_leader_that_accepts_writes_while_cut_off_is_found(redis: Fleet) -> None:
-    """The inventory promises that it refuses them without a replica."""
+def test_a_leader_that_accepts_writes_while_partitioned_is_detected(redis: Fleet) -> None:
+    """According to the inventory, a leader without replicas rejects writes."""
     for host in HOSTS:
         on(redis, host, "redis-cli CONFIG SET min-replicas-to-write 0")
-    found = violated(redis, "isolate-follower", ("-e", "victim=leader"))
-    assert {"split-brain", ALONE} <= found
+    checks = violated(redis, "isolate-follower", ("-e", "victim=leader"))
+    assert {"split-brain", ALONE} <= checks
 
 
 @only_in_soak
-def test_what_a_leader_without_replicas_may_lose_is_counted_and_allowed(redis: Fleet) -> None:
-    """The servers say so themselves: the inventory is silent."""
+def test_write_loss_that_the_configuration_allows_is_counted_and_passes(redis: Fleet) -> None:
+    """The setting is read from the servers, because the inventory omits it."""
     hosts = yaml.safe_load(redis.inventory.read_text())
     del hosts["all"]["vars"]["redis_min_replicas"]
     silent = redis.write("silent.yml", yaml.safe_dump(hosts))
@@ -103,5 +105,7 @@ def test_what_a_leader_without_replicas_may_lose_is_counted_and_allowed(redis: F
     output = redis.run("drill", "isolate-leader", "-i", silent)
     assert output.code == 0, output.text
     assert re.search(r"yes, as configured: [1-9]\d* of \d+ acknowledged writes", output.unwrapped)
-    (lost,) = [one for one in redis.summary()["findings"] if one["severity"] == "warning"]
+    (lost,) = [
+        finding for finding in redis.summary()["findings"] if finding["severity"] == "warning"
+    ]
     assert "as the configuration allows: min-replicas-to-write is 0" in lost["message"]

@@ -1,4 +1,4 @@
-"""A canary secret on real hosts: nothing that is left or shown holds it, nor does a process table."""
+"""A canary secret never appears in output, run directories, host files or process arguments."""
 
 from __future__ import annotations
 
@@ -16,7 +16,8 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.hosts
 
 CANARY = "canary-51c0e"
-# Counts the processes of the host whose arguments hold the value; none of its own do.
+# Counts the host's processes whose arguments contain the secret. The command itself reads the
+# secret from the environment.
 SEEN = (
     "cat /proc/[0-9]*/cmdline | tr '\\\\0' '\\\\n' | "
     "awk 'index($0, ENVIRON[\"TOKEN\"]) { n++ } END { print n + 0 }'"
@@ -58,7 +59,7 @@ def holders(folder: Path) -> list[str]:
 @pytest.mark.parametrize(
     "words", [("--diff", "-vvv"), ("--output", "jsonl", "--diff", "-vvv"), ("--check", "--diff")]
 )
-def test_nothing_that_is_left_or_shown_holds_the_secret(
+def test_no_output_or_file_contains_the_secret(
     fleet: Fleet, tmp_path: Path, words: tuple[str, ...]
 ) -> None:
     need("sudo")
@@ -80,7 +81,9 @@ def test_nothing_that_is_left_or_shown_holds_the_secret(
     assert checking or "/tmp/secret" in left
 
 
-def test_the_look_at_the_process_table_sees_an_argument(fleet: Fleet, tmp_path: Path) -> None:
+def test_the_process_table_check_detects_a_secret_in_an_argument(
+    fleet: Fleet, tmp_path: Path
+) -> None:
     play = tmp_path / "seen.yml"
     command = SEEN.replace('"', '\\"')
     play.write_text(

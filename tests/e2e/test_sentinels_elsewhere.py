@@ -1,4 +1,4 @@
-"""Two Redis servers, and the three Sentinels that choose their leader on other hosts."""
+"""Two Redis servers whose three Sentinels run on separate hosts."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.hosts
 
 @contextmanager
 def redis_pair(folder: Path) -> Iterator[Fleet]:
-    """Run them with the settings of the inventory that ships, as far as a pair can have them."""
+    """Run the cluster with the bundled inventory's settings, adapted to two servers."""
     if shutil.which("redis-sentinel") is None:
         pytest.skip("Redis is not installed: apt-get install redis-server redis-sentinel")
     name = f"redis-pair-{os.getpid()}"
@@ -30,7 +30,7 @@ def redis_pair(folder: Path) -> Iterator[Fleet]:
         hosts = yaml.safe_load(text)["all"]["vars"]
         shipped = yaml.safe_load((REPOSITORY / "inventory/redis-sandbox.yml").read_text())
         settings = shipped["all"]["children"]["raft"]["vars"]
-        settings["redis_min_replicas"] = 0  # the one that is left has none
+        settings["redis_min_replicas"] = 0  # after a failover the new leader has no replica
         addresses = [host.address for host in sandbox.load(name).hosts]
         sentinels = {
             "raft_system": "redis-sentinel",
@@ -44,9 +44,9 @@ def redis_pair(folder: Path) -> Iterator[Fleet]:
         children = {
             group: {
                 "vars": variables,
-                "hosts": {f"{name}{i}": {"ansible_host": a} for i, a in enumerate(own, 1)},
+                "hosts": {f"{name}{i}": {"ansible_host": a} for i, a in enumerate(members, 1)},
             }
-            for group, (own, name, variables) in groups.items()
+            for group, (members, name, variables) in groups.items()
         }
         inventory = {"all": {"vars": hosts, "children": children}}
         made.inventory.write_text(yaml.safe_dump(inventory, sort_keys=False))
@@ -78,11 +78,11 @@ def test_init_finds_the_sentinels(pair: Fleet) -> None:
     bare = {"all": {"vars": hosts["vars"], "hosts": groups["raft"]["hosts"]}}
     output = pair.run("init", "-i", pair.write("bare.yml", yaml.safe_dump(bare)), "-o", "found.yml")
     assert output.code == 0, output.text
-    found = yaml.safe_load((pair.folder / "found.yml").read_text())["all"]["children"]
-    sentinels = sorted(one["ansible_host"] for one in groups["store"]["hosts"].values())
-    assert found["raft"]["vars"]["redis_sentinels"] == sentinels
-    assert list(found["store"]["hosts"]) == sentinels
-    assert found["store"]["vars"]["raft_system"] == "redis-sentinel"
+    discovered = yaml.safe_load((pair.folder / "found.yml").read_text())["all"]["children"]
+    sentinels = sorted(host["ansible_host"] for host in groups["store"]["hosts"].values())
+    assert discovered["raft"]["vars"]["redis_sentinels"] == sentinels
+    assert list(discovered["store"]["hosts"]) == sentinels
+    assert discovered["store"]["vars"]["raft_system"] == "redis-sentinel"
     status = ("status", "-i", "bare.yml", "-i", "found.yml", "-e", "raft_group=store")
     output = pair.run(*status)
     assert output.code == 0, output.text

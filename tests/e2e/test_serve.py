@@ -1,4 +1,4 @@
-"""The daemon as a user runs it: scraped, probed, drilling on a schedule, ended in the middle."""
+"""`raftfleet serve` is scraped and probed, runs scheduled drills, and handles signals."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def schedule(cluster: Fleet) -> Path:
     return cluster.write("leaders.yml", SCHEDULE)
 
 
-def test_a_node_that_goes_down_shows_and_so_does_its_return(cluster: Fleet) -> None:
+def test_metrics_show_a_node_going_down_and_coming_back(cluster: Fleet) -> None:
     killing = cluster.write("kill.yml", "- hosts: raft\n  tasks:\n    - raft_kill: {node: n3}\n")
     with serving(cluster) as daemon:
         until(lambda: daemon.value("raftfleet_cluster_steady") == 1, "a steady state", daemon.log)
@@ -59,7 +59,7 @@ def test_a_node_that_goes_down_shows_and_so_does_its_return(cluster: Fleet) -> N
         assert daemon.end() == 0
 
 
-def test_a_probe_knows_parts_of_the_cluster_and_other_clusters(cluster: Fleet) -> None:
+def test_a_probe_can_target_a_subgroup_or_another_cluster(cluster: Fleet) -> None:
     text = cluster.inventory.read_text()
     address = re.search(r"n1:\n\s+ansible_host: (\S+)", text)
     assert address
@@ -107,7 +107,7 @@ def test_a_scheduled_drill_ended_in_the_middle_leaves_all_nodes_running(
     with serving(cluster, "--config", schedule) as daemon:
         broken = {"drill": "a-remove", "phase": "broken"}
         until(lambda: daemon.value("raftfleet_drill_phase", **broken) == 1, "a broken cluster")
-        daemon.process.send_signal(signal.SIGHUP)  # a drill under way is not disturbed by it
+        daemon.process.send_signal(signal.SIGHUP)  # a reload does not disturb a running drill
         passed = {"schedule": "leaders", "result": "pass"}
         until(
             lambda: daemon.value("raftfleet_schedule_runs_total", **passed), "a drill", daemon.log
@@ -124,7 +124,7 @@ def test_a_scheduled_drill_ended_in_the_middle_leaves_all_nodes_running(
     output = cluster.run("status", "-i", cluster.inventory)
     assert output.code == 0, output.text
     assert "all agree" in output.text
-    with serving(cluster) as daemon:  # what was counted is kept over restarts
+    with serving(cluster) as daemon:  # counters survive a restart
         assert daemon.value("raftfleet_drills_total", drill="a-remove", verdict="pass")
         (state,) = (cluster.folder / ".raftfleet" / "metrics").glob("*.json")
         kept = state.read_bytes()
@@ -151,7 +151,7 @@ def test_files_are_checked_without_starting_anything(cluster: Fleet, schedule: P
     assert "--web-config" in output.text
 
 
-def test_sighup_has_every_file_read_anew(cluster: Fleet) -> None:
+def test_sighup_reloads_every_file(cluster: Fleet) -> None:
     schedule = cluster.write("reload.yml", SCHEDULE.replace("10s", "6h"))
     inventory = cluster.write("reload-hosts.yml", cluster.inventory.read_text())
     worked = "raftfleet_config_last_reload_successful"
@@ -198,7 +198,7 @@ _LAST = 'raftfleet_failover_last_seconds{{drill="{}",group="{}",cause="{}"}}'
 
 
 @pytest.mark.skipif(not shutil.which("prometheus"), reason="run: apt-get install prometheus")
-def test_prometheus_reads_what_the_journal_says(
+def test_values_scraped_by_prometheus_match_the_journal(
     cluster: Fleet, schedule: Path, tmp_path: Path
 ) -> None:
     with serving(cluster, "--config", schedule) as daemon, prometheus(tmp_path, daemon) as query:
@@ -210,26 +210,30 @@ def test_prometheus_reads_what_the_journal_says(
         )
         first = re.findall(r"result=pass \S+ run=(\S+)", daemon.log())[0]
         failovers = cluster.summary(first)["failovers"]
-        moved = {(one["drill"], one["group"], one["cause"]) for one in failovers}
+        moved = {
+            (failover["drill"], failover["group"], failover["cause"]) for failover in failovers
+        }
         assert moved
 
         def agree(drill: str, group: str, cause: str) -> bool:
-            """Whether the value shown is one of a run that is over: drills go on meanwhile."""
+            """Return whether the scraped value matches any finished run. Drills keep running."""
             value = query(_LAST.format(drill, group, cause))
             return any(
-                sum(one["seconds_after_exit"]) / 2 == pytest.approx(value, abs=0.002)
+                sum(failover["seconds_after_exit"]) / 2 == pytest.approx(value, abs=0.002)
                 for run in re.findall(r"result=\S+ .*run=(\S+)", daemon.log())
-                for one in cluster.summary(run)["failovers"]
-                if one["group"] == group
+                for failover in cluster.summary(run)["failovers"]
+                if failover["group"] == group
             )
 
-        for one in moved:
-            until(partial(agree, *one), f"a run with the latest failover of {one}", daemon.log)
+        for labels in moved:
+            until(
+                partial(agree, *labels), f"a run with the latest failover of {labels}", daemon.log
+            )
 
 
 @contextlib.contextmanager
 def prometheus(folder: Path, daemon: Serving) -> Iterator[Callable[[str], float]]:
-    """Run Debian's Prometheus beside a daemon; yield a way to ask it, which waits for an answer."""
+    """Run Prometheus against a daemon, and yield a query function that waits for a result."""
     address = daemon.url.removeprefix("http://")
     config = folder / "prometheus.yml"
     config.write_text(PROMETHEUS % (address, address))
@@ -263,19 +267,19 @@ def _asking(log: Path) -> Callable[[str], float]:
                 return list(json.load(answer)["data"]["result"])
             return []
 
-        (found, *_) = until(look, what)
-        return float(found["value"][1])
+        (sample, *_) = until(look, what)
+        return float(sample["value"][1])
 
     return query
 
 
-def test_a_drill_beside_it_shows_from_its_first_second(cluster: Fleet) -> None:
-    own = ("-e", "raft_cluster=beside")
+def test_a_drill_in_another_process_is_exported_as_soon_as_it_starts(cluster: Fleet) -> None:
+    variables = ("-e", "raft_cluster=beside")
     count = {"cluster": "beside", "drill": "a-remove", "verdict": "pass"}
-    with serving(cluster, *own) as daemon:
+    with serving(cluster, *variables) as daemon:
         until(lambda: daemon.value("raftfleet_cluster_steady", cluster="beside") == 1, "its name")
         assert daemon.value("raftfleet_drills_total", **count) is None
-        with cluster.start("drill", "a-remove", "-i", cluster.inventory, *own) as drill:
+        with cluster.start("drill", "a-remove", "-i", cluster.inventory, *variables) as drill:
             until(lambda: daemon.value("raftfleet_drills_total", **count) == 0, "0", daemon.log)
             drill.communicate(timeout=TIMEOUT)
         assert drill.returncode == 0

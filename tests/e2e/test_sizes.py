@@ -1,4 +1,4 @@
-"""Clusters of five and seven nodes, and two drills that want the same cluster at once."""
+"""Clusters of five and seven nodes, and two concurrent drills on the same cluster."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.hosts
 
 
 @pytest.mark.parametrize("hosts", [5, pytest.param(7, marks=only_in_soak)])
-def test_a_larger_cluster_is_drilled_whole(tmp_path: Path, hosts: int) -> None:
+def test_a_drill_passes_on_a_larger_cluster(tmp_path: Path, hosts: int) -> None:
     names = {f"n{number}" for number in range(1, hosts + 1)}
     with sandbox_fleet(tmp_path, f"e2e-{os.getpid()}-{hosts}", hosts) as fleet:
         fleet.up()
@@ -35,7 +35,7 @@ def test_a_larger_cluster_is_drilled_whole(tmp_path: Path, hosts: int) -> None:
 
 
 @only_in_soak
-def test_of_two_drills_at_once_the_second_is_refused(cluster: Fleet) -> None:
+def test_the_second_of_two_concurrent_drills_is_refused(cluster: Fleet) -> None:
     before = run_names(cluster)
     first = cluster.start("drill", "d-rolling", "-i", cluster.inventory)
     until_event(new_run(cluster, before), "cluster.lock.acquired", first)

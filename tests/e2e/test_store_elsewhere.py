@@ -1,4 +1,4 @@
-"""PostgreSQL under Patroni whose etcd runs on other hosts, or on the same."""
+"""PostgreSQL under Patroni, with its DCS (etcd) on separate hosts or on the same hosts."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ pytestmark = pytest.mark.hosts
 
 PAIR = (2, 3)
 LAYOUTS = (PAIR, (3, 3), (3, 0))
-"""How many PostgreSQL nodes there are, and how many hosts only for etcd: without any it runs beside them."""
+"""Pairs of PostgreSQL nodes and dedicated etcd hosts. With 0, etcd runs on the PostgreSQL hosts."""
 DRILLS = ("a-remove", "crash", "isolate-leader", "lose-store", "store-quorum-loss")
 AT_ONCE = 30.0
-"""Seconds within which a drill is refused: its writers alone would take longer on a busy machine."""
+"""Seconds within which a drill must be refused. Starting the workload would take longer."""
 DOWN = 60.0
-"""For how many seconds `store-quorum-loss` takes the store away."""
+"""Duration of the DCS outage in `store-quorum-loss`, in seconds."""
 
 
 @pytest.fixture(scope="module")
@@ -44,7 +44,7 @@ on_a_pair = pytest.mark.parametrize("layout", [PAIR], indirect=True, ids=str, sc
 
 
 def configure(fleet: Fleet, **settings: object) -> None:
-    """Change Patroni's dynamic configuration, and wait until both nodes know it."""
+    """Change Patroni's dynamic configuration. For `pause`, wait until both nodes have applied it."""
     first, second, *_ = sandbox.load(fleet.name).hosts
     api = f"http://{first.address}:8008"
     requests.patch(f"{api}/config", json=settings, timeout=10).raise_for_status()
@@ -61,9 +61,9 @@ def configure(fleet: Fleet, **settings: object) -> None:
 
 
 def longest_outage(fleet: Fleet) -> float:
-    """Return for how many seconds no node took a write."""
+    """Return the duration of the longest cluster-wide write outage, in seconds."""
     outages = fleet.summary()["outages"]
-    return max((one["seconds"] or 0 for one in outages if not one["via"]), default=0)
+    return max((outage["seconds"] or 0 for outage in outages if not outage["via"]), default=0)
 
 
 @on_a_pair
@@ -79,28 +79,28 @@ def test_drills_pass(layout: Fleet, drill: str) -> None:
     victim = [] if drill == "store-quorum-loss" else ["-e", "victim=leader"]
     output = layout.run("drill", drill, "-i", layout.inventory, *victim, timeout=400)
     assert output.code == 0, output.text
-    if drill == "store-quorum-loss":  # the leader gives up
+    if drill == "store-quorum-loss":  # the primary demotes itself
         assert longest_outage(layout) > DOWN / 2
         assert "the DCS itself had no leader for" in output.unwrapped
 
 
 @on_a_pair
-def test_init_says_where_etcd_runs(layout: Fleet) -> None:
-    """It is raftfleet's own, so what runs it is not known to others."""
+def test_init_reports_where_etcd_runs(layout: Fleet) -> None:
+    """This etcd was deployed by raftfleet, so `init` finds no service manager for it."""
     hosts = yaml.safe_load(layout.inventory.read_text())["all"]
     groups = hosts["children"]
     bare = {"all": {"vars": hosts["vars"], "hosts": groups["raft"]["hosts"]}}
     path = layout.write("bare.yml", yaml.safe_dump(bare))
     output = layout.run("init", "-i", path, "-o", "found.yml")
     assert output.code == 0, output.text
-    etcd = ", ".join(sorted(one["ansible_host"] for one in groups["store"]["hosts"].values()))
+    etcd = ", ".join(sorted(host["ansible_host"] for host in groups["store"]["hosts"].values()))
     assert f"add etcd on {etcd} as a group `store` with raft_system: etcd" in output.unwrapped
 
 
 @only_in_soak
 @on_a_pair
 @pytest.mark.parametrize("drill", ["store-quorum-loss", "store-outage"])
-def test_with_failsafe_mode_writes_go_on_without_the_store(layout: Fleet, drill: str) -> None:
+def test_with_failsafe_mode_writes_continue_without_the_dcs(layout: Fleet, drill: str) -> None:
     configure(layout, failsafe_mode=True)
     try:
         output = layout.run("drill", drill, "-i", layout.inventory, timeout=400)
@@ -124,7 +124,7 @@ def test_a_demotion_fails_the_drill_if_failsafe_mode_is_expected(layout: Fleet) 
 
 @only_in_soak
 @on_a_pair
-def test_a_paused_cluster_is_not_struck(layout: Fleet) -> None:
+def test_no_fault_is_injected_into_a_paused_cluster(layout: Fleet) -> None:
     configure(layout, pause=True)
     try:
         for command in (["status"], ["drill", "crash", "--plan"]):

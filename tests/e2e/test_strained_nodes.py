@@ -1,4 +1,4 @@
-"""Nodes with full disks, slow links, busy hosts or wrong clocks: drilled, and their hosts left as they were found."""
+"""Disk, network, CPU and clock faults take effect and leave no residue on the hosts."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ pytestmark = pytest.mark.hosts
 FULL = ("-e", "victim=n2", "-e", "seconds=1", "-e", "catch_up=0.1")
 GIVES_BACK = """cd /opt && fallocate -l 50M reserved && setsid -f sh -c '
     until [ "$(stat -f -c %a .)" = 0 ]; do sleep 0.01; done; rm reserved' >/dev/null 2>&1 </dev/null"""
-"""Reserves room, and gives it back when the disk is full, as databases do."""
+"""Reserves disk space and releases it when the disk is full, as some databases do."""
 
 
 def is_clean(cluster: Fleet, node: str) -> bool:
-    """Whether faults leave nothing on a host; a deadman needs a moment to see that it may end."""
+    """Return whether a host is free of residue, allowing its deadman timer time to exit."""
     host = sandbox.load(cluster.name).host(node)
     return eventually(lambda: not left_on(host), 10)
 
@@ -46,7 +46,7 @@ def test_a_node_recovers_from_a_full_disk(cluster: Fleet) -> None:
     assert is_clean(cluster, "n2")
 
 
-def test_the_disk_of_a_whole_host_is_filled_only_when_asked_for(cluster: Fleet) -> None:
+def test_the_root_disk_is_filled_only_on_request(cluster: Fleet) -> None:
     cluster.run("sandbox", "ssh", "--name", cluster.name, "n2", "mkdir -p /srv/data")
     elsewhere = ("-e", '{"robustmq_config": {"data_path": "/srv/data"}}')
     output = cluster.run("drill", "disk-full", "-i", cluster.inventory, *FULL, *elsewhere)
@@ -56,7 +56,7 @@ def test_the_disk_of_a_whole_host_is_filled_only_when_asked_for(cluster: Fleet) 
 
 
 @only_in_soak
-def test_a_disk_that_did_not_fill_proves_nothing(cluster: Fleet) -> None:
+def test_a_disk_that_did_not_fill_is_inconclusive(cluster: Fleet) -> None:
     ssh = ("sandbox", "ssh", "--name", cluster.name, "n2")
     does_nothing = "/usr/local/bin/fallocate"
     cluster.run(*ssh, f"ln -s /bin/true {does_nothing}")
@@ -74,10 +74,10 @@ def test_a_disk_that_did_not_fill_proves_nothing(cluster: Fleet) -> None:
 SLOW = ("-e", "victim=n2", "-e", "seconds=1", "-e", "delay=0.05")
 IDLE = """#!/bin/sh
 [ "$1" = -c ] && exec /usr/bin/python3 -c "$2" "$3" 0 0 0"""
-"""As python3 it runs the program that lets packets wait, without the delay; as tc it fails."""
+"""A stub that, as python3, runs the packet delay script with no delay, and fails as tc."""
 
 
-def test_a_node_that_hears_late_loses_nothing(cluster: Fleet) -> None:
+def test_a_node_behind_a_slow_link_loses_no_writes(cluster: Fleet) -> None:
     with firewalls_of_others(hosts_of(cluster)):
         output = cluster.run("drill", "slow-link", "-i", cluster.inventory, *SLOW, "-e", "loss=1")
         assert output.code == 0, output.text
@@ -86,7 +86,7 @@ def test_a_node_that_hears_late_loses_nothing(cluster: Fleet) -> None:
 
 
 def test_a_host_without_a_firewall_has_none_after_a_slow_link(cluster: Fleet) -> None:
-    """Nor has it the package iptables, so its nft cannot name the rule of the queue."""
+    """The host also has no iptables extensions, so nft cannot decode the queue rule."""
     hide = "for one in /usr/lib/*/xtables; do test ! -d $one || mv $one $one.away; done"
     cluster.run("sandbox", "ssh", "--name", cluster.name, "n2", hide)
     before = [firewall(host) for host in hosts_of(cluster)]
@@ -99,7 +99,7 @@ def test_a_host_without_a_firewall_has_none_after_a_slow_link(cluster: Fleet) ->
     assert "table" not in before[1]
 
 
-def test_a_firewall_of_others_that_changed_is_seen(fleet: Fleet) -> None:
+def test_the_firewall_helper_detects_a_changed_rule(fleet: Fleet) -> None:
     need("iptables")
     host, *_ = hosts_of(fleet)
     with pytest.raises(AssertionError), firewalls_of_others([host]):
@@ -107,7 +107,7 @@ def test_a_firewall_of_others_that_changed_is_seen(fleet: Fleet) -> None:
 
 
 @only_in_soak
-def test_a_link_that_did_not_slow_down_proves_nothing(cluster: Fleet) -> None:
+def test_a_link_that_did_not_slow_down_is_inconclusive(cluster: Fleet) -> None:
     ssh = ("sandbox", "ssh", "--name", cluster.name, "n2")
     idle = "/usr/local/bin/python3 /usr/local/bin/tc"
     cluster.run(*ssh, f"echo {shlex.quote(IDLE)} | tee {idle}; chmod +x {idle}")
@@ -120,7 +120,7 @@ def test_a_link_that_did_not_slow_down_proves_nothing(cluster: Fleet) -> None:
     assert is_clean(cluster, "n2")
 
 
-def test_a_host_that_lacks_what_a_fault_needs_is_named(cluster: Fleet) -> None:
+def test_a_host_without_the_tools_for_a_fault_is_reported(cluster: Fleet) -> None:
     ssh = ("sandbox", "ssh", "--name", cluster.name, "n2")
     cluster.run(*ssh, "cd /usr; mv bin/python3 bin/python3.away; mv sbin/tc sbin/tc.away")
     try:
@@ -133,7 +133,7 @@ def test_a_host_that_lacks_what_a_fault_needs_is_named(cluster: Fleet) -> None:
     assert "verdict: INCONCLUSIVE" in output.text
 
 
-def test_a_busy_host_and_a_wrong_clock_are_left_right(cluster: Fleet) -> None:
+def test_cpu_load_and_clock_jump_leave_no_residue(cluster: Fleet) -> None:
     load, jump = "{node: n2, percent: 30, cores: 1}", "{node: n2, ahead: 3600}"
     tasks = f"[{{raft_cpu_load: {load}}}, {{raft_clock_jump: {jump}}}, {{raft_heal: }}]"
     play = cluster.write("busy.yml", f"- {{hosts: raft, gather_facts: false, tasks: {tasks}}}\n")
@@ -147,7 +147,7 @@ BUSY = ("-e", "victim=n2", "-e", "seconds=1", "-e", "percent=30", "-e", "cores=1
 IDLE_CHRT = """#!/bin/sh
 [ "$3" = sh ] || exit 0
 exec sleep 60"""
-"""It starts a process, which takes no time from anybody."""
+"""A stub for chrt that starts a process which uses no CPU time."""
 
 
 @only_in_soak
@@ -159,7 +159,7 @@ def test_a_node_on_a_busy_host_loses_nothing(cluster: Fleet) -> None:
 
 
 @only_in_soak
-def test_a_load_that_takes_no_time_proves_nothing(cluster: Fleet) -> None:
+def test_cpu_load_without_effect_is_inconclusive(cluster: Fleet) -> None:
     ssh = ("sandbox", "ssh", "--name", cluster.name, "n2")
     idle = "/usr/local/bin/chrt"
     cluster.run(*ssh, f"echo {shlex.quote(IDLE_CHRT)} >{idle}; chmod +x {idle}")
@@ -199,7 +199,7 @@ def test_a_node_loses_its_power_while_its_disk_hangs(cluster: Fleet) -> None:
     drill = cluster.write("cut-while-it-hangs.yml", CUT_WHILE_IT_HANGS)
     output = cluster.run("drill", drill, "-i", cluster.inventory)
     assert output.code == 0, output.text
-    assert [one["class"] for one in cluster.summary()["exits"]] == ["killed"]
+    assert [exit_["class"] for exit_ in cluster.summary()["exits"]] == ["killed"]
     assert is_clean(cluster, "n2")
 
 
@@ -212,7 +212,7 @@ def test_a_node_with_a_bad_disk_loses_nothing(cluster: Fleet, drill: str) -> Non
     assert is_clean(cluster, "n2")
 
 
-def test_a_disk_that_nobody_needs_shows_no_effect(cluster: Fleet) -> None:
+def test_a_disk_fault_on_an_idle_node_is_reported_as_having_no_effect(cluster: Fleet) -> None:
     """Outside of a drill nothing is written."""
     need("strace")
     tasks = "[{raft_disk: {node: n2, seconds: 1}}]"

@@ -1,4 +1,4 @@
-"""The same cluster with its nodes as units of systemd: started, stopped, drilled, healed."""
+"""Nodes that run as systemd units are started, stopped, drilled and healed."""
 
 from __future__ import annotations
 
@@ -69,22 +69,20 @@ def test_a_second_up_changes_nothing_and_the_nodes_are_units(running: Fleet) -> 
 
 
 @pytest.mark.parametrize("drill", ["a-remove", pytest.param("c-shutdown", marks=only_in_soak)])
-def test_a_drill_comes_to_the_verdict_it_comes_to_without_systemd(
-    running: Fleet, drill: str
-) -> None:
+def test_a_drill_gives_the_same_verdict_as_without_systemd(running: Fleet, drill: str) -> None:
     output = running.run("drill", drill, "-i", running.inventory)
     assert output.code == 0, output.text
     summary = running.summary()
     assert summary["verdict"] == "pass"
     exits = summary["exits"]
-    assert {one["class"] for one in exits} == {"graceful"}
+    assert {exit_["class"] for exit_ in exits} == {"graceful"}
     assert len(exits) == {"a-remove": 1, "c-shutdown": 3}[drill]
     for one in exits:
         low, high = one["seconds"]
         assert high - low < 0.1
 
 
-def test_systemd_stamps_an_exit_that_nobody_watched(running: Fleet) -> None:
+def test_an_unobserved_exit_gets_its_timestamp_from_systemd(running: Fleet) -> None:
     """After a kill from outside, the record on the host has systemd's time and the signal."""
     on(running, "n2", "systemctl kill --signal=KILL robustmq-n2")
     until_state(running, "n2", "failed")
@@ -103,7 +101,7 @@ def test_systemd_stamps_an_exit_that_nobody_watched(running: Fleet) -> None:
     assert state(running, "n2") == "active"
 
 
-def test_a_stop_of_ours_is_not_undone_by_a_restart_of_systemds(running: Fleet) -> None:
+def test_restart_always_does_not_undo_an_injected_kill(running: Fleet) -> None:
     drop = "/etc/systemd/system/robustmq-n3.service.d"
     on(
         running,
@@ -120,10 +118,10 @@ def test_a_stop_of_ours_is_not_undone_by_a_restart_of_systemds(running: Fleet) -
         assert output.code == 0, output.text
         until_state(running, "n3", "inactive")
         began = time.monotonic()
-        on(running, "n3", "sleep 1")  # twenty times what it waits before it starts one again
+        on(running, "n3", "sleep 1")  # 20 times RestartSec
         assert time.monotonic() - began >= 1
         assert state(running, "n3") == "inactive"
-        # Somebody else's kill it does undo, and the new life is on record.
+        # systemd does restart the node after an external kill, and the new process is recorded.
         running.up()
         on(running, "n3", "systemctl kill --signal=KILL robustmq-n3")
         until_state(running, "n3", "active")
@@ -153,8 +151,8 @@ def dropped_in(fleet: Fleet, host: str, *lines: str) -> Iterator[None]:
         on(fleet, host, f"rm -r {folder}; systemctl daemon-reload")
 
 
-def test_the_exit_on_record_is_the_nodes_own(running: Fleet) -> None:
-    """Commands around the node fail, and systemd's own restart is turned away: neither is an exit."""
+def test_the_recorded_exit_status_is_that_of_the_node_process(running: Fleet) -> None:
+    """Neither a failing ExecStopPost nor a blocked automatic restart counts as an exit."""
     more = ("Restart=always", "RestartSec=50ms", 'ExecStopPost=/bin/sh -c "exit 7"')
     play = running.write(
         "kill.yml",
@@ -169,7 +167,7 @@ def test_the_exit_on_record_is_the_nodes_own(running: Fleet) -> None:
     running.up()
 
 
-def test_a_start_that_systemd_turns_away_is_none(running: Fleet) -> None:
+def test_a_start_that_systemd_skips_is_not_recorded_as_a_start(running: Fleet) -> None:
     assert running.run("down", "-i", running.inventory).code == 0
     known = "cd /run/raftfleet/clusters/raft/n1 && tail -n +1 life-* exit-* counter"
     before = on(running, "n1", known)
@@ -224,7 +222,7 @@ def test_a_unit_that_is_bound_to_the_node_is_listed_and_restarted(running: Fleet
         on(running, "n2", "systemctl stop sidecar")
 
 
-def test_what_is_stopped_and_started_by_hand_is_seen(running: Fleet) -> None:
+def test_a_manual_stop_and_start_are_detected(running: Fleet) -> None:
     on(running, "n1", "systemctl stop robustmq-n1")
     assert running.run("status", "-i", running.inventory).code == 2
     on(running, "n1", "systemctl start robustmq-n1")
@@ -243,7 +241,7 @@ def test_a_node_that_came_up_with_its_host_is_found(running: Fleet) -> None:
     assert running.run("status", "-i", running.inventory).code == 0
 
 
-def test_a_unit_of_somebody_elses_is_refused(running: Fleet) -> None:
+def test_deploy_refuses_to_overwrite_an_externally_managed_unit(running: Fleet) -> None:
     unit = "/etc/systemd/system/robustmq-n1.service"
     on(running, "n1", f"cp {unit} /root/kept; printf '[Service]\\nExecStart=/bin/true\\n' >{unit}")
     try:

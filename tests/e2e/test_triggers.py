@@ -1,4 +1,4 @@
-"""Faults strike while a node does what they waited for; one that comes too late is no evidence."""
+"""A fault with `while:` is injected during that activity. A late fault is not evidence."""
 
 from __future__ import annotations
 
@@ -35,10 +35,10 @@ IN_SHUTDOWN = """
 
 
 def told(fleet: Fleet) -> tuple[str, str]:
-    """Return severity and text of what the verdict says of the kill that waited."""
+    """Return the severity and message of the finding about the triggered kill."""
     findings = fleet.summary()["findings"]
-    (found,) = [one for one in findings if one["message"].startswith("raft_kill of ")]
-    return found["severity"], found["message"]
+    (kill,) = [finding for finding in findings if finding["message"].startswith("raft_kill of ")]
+    return kill["severity"], kill["message"]
 
 
 def test_a_node_is_killed_while_it_receives_a_snapshot(cluster: Fleet) -> None:
@@ -50,7 +50,7 @@ def test_a_node_is_killed_while_it_receives_a_snapshot(cluster: Fleet) -> None:
 
 
 def test_a_node_is_killed_while_another_task_stops_it(cluster: Fleet) -> None:
-    """The exit takes 0.1 s, so the kill may come too late on a busy machine, and says so then."""
+    """The shutdown takes 0.1 s. On a busy machine the kill may be late, which must be reported."""
     drill = cluster.write("in-shutdown.yml", IN_SHUTDOWN)
     output = cluster.run("drill", drill, "-i", cluster.inventory)
     severity, text = told(cluster)
@@ -59,7 +59,7 @@ def test_a_node_is_killed_while_another_task_stops_it(cluster: Fleet) -> None:
 
 
 @only_in_soak
-def test_a_snapshot_that_was_there_before_the_kill_is_no_evidence(tmp_path: Path) -> None:
+def test_a_snapshot_that_finished_before_the_kill_is_not_evidence(tmp_path: Path) -> None:
     with sandbox_fleet(tmp_path, f"quick-{os.getpid()}") as fleet:
         hosts = yaml.safe_load(fleet.inventory.read_text())
         quick = {"RAFTFLEET_SIMULATOR_INSTALL": "0"}

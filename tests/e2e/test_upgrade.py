@@ -1,4 +1,4 @@
-"""Upgrades of single nodes: with other settings, with a program that does not start, and of a real etcd."""
+"""Rolling upgrades: changed settings, a binary that does not start, and real etcd versions."""
 
 from __future__ import annotations
 
@@ -30,25 +30,34 @@ ETCD = "v3.5.21"
 
 
 def upgrades(fleet: Fleet) -> list[tuple[str, bool, bool]]:
-    """Return which nodes were upgraded or went back, and whether they came up."""
+    """Return the node, whether it was a rollback, and whether it succeeded, for each step."""
     drills: list[dict[str, Any]] = fleet.summary()["drills"]
     return [
-        (one["node"], one["back"], one["done"]) for drill in drills for one in drill["upgrades"]
+        (step["node"], step["back"], step["done"]) for drill in drills for step in drill["upgrades"]
     ]
 
 
-def test_a_node_gets_other_settings_and_goes_back(cluster: Fleet) -> None:
+def test_a_node_is_upgraded_to_new_settings_and_rolled_back(cluster: Fleet) -> None:
     output = cluster.run(
-        *("drill", "upgrade", "-i", cluster.inventory, "-e", "same_version=true"),
-        *("-e", "order=n3", "-e", "back=true"),
-        *("-e", '{"robustmq_environment": {"RUST_BACKTRACE": "1"}}'),
+        "drill",
+        "upgrade",
+        "-i",
+        cluster.inventory,
+        "-e",
+        "same_version=true",
+        "-e",
+        "order=n3",
+        "-e",
+        "back=true",
+        "-e",
+        '{"robustmq_environment": {"RUST_BACKTRACE": "1"}}',
     )
     assert output.code == 0, output.text
     assert upgrades(cluster) == [("n3", False, True), ("n3", True, True)]
 
 
 def with_a_broken_program(fleet: Fleet) -> list[str]:
-    """Return the drill that brings n2 first a program that does not start."""
+    """Return an upgrade command that starts by giving n2 a binary that does not start."""
     broken = fleet.write("broken", "#!/bin/sh\necho 'planted: no such option' >&2\nexit 1\n")
     nodes = {"n2": {"robustmq_binary": str(broken)}}
     changed = {"all": {"children": {"raft": {"hosts": nodes}}}}
@@ -57,20 +66,22 @@ def with_a_broken_program(fleet: Fleet) -> list[str]:
     return ["drill", "upgrade", *inventories, "-e", "order=n2,n3,n1"]
 
 
-def test_a_program_that_does_not_start_is_taken_back_and_nothing_more_is_touched(
+def test_a_binary_that_does_not_start_is_rolled_back_and_the_upgrade_stops(
     cluster: Fleet,
 ) -> None:
     output = cluster.run(*with_a_broken_program(cluster))
     assert output.code == 3, output.text
     assert upgrades(cluster) == [("n2", False, False), ("n2", True, True)]
-    (found,) = [one for one in cluster.summary()["findings"] if one["check"] == "upgraded"]
-    assert "n2 could not be upgraded in step 1" in found["message"]
-    assert "planted: no such option" in found["message"]
+    (failure,) = [
+        finding for finding in cluster.summary()["findings"] if finding["check"] == "upgraded"
+    ]
+    assert "n2 could not be upgraded in step 1" in failure["message"]
+    assert "planted: no such option" in failure["message"]
     assert cluster.run("status", "-i", cluster.inventory).code == 0
 
 
 def end_after_a_failed_start(fleet: Fleet, how: signal.Signals) -> int:
-    """Run an upgrade whose controller gets a signal when n2 did not start; return its exit code."""
+    """Signal the controller just after n2 has failed to start, and return its exit code."""
     ends = f"lambda *_: os.kill(os.getpid(), {how.value})"
     first = f"import os, raftfleet.cluster.upgrades as u; u.Upgrades.go_back = {ends}"
     drill = fleet.start(*with_a_broken_program(fleet), first=first)
@@ -79,7 +90,7 @@ def end_after_a_failed_start(fleet: Fleet, how: signal.Signals) -> int:
     return drill.returncode
 
 
-def test_an_interrupted_upgrade_leaves_the_old_program_where_the_new_one_did_not_start(
+def test_an_interrupted_upgrade_restores_the_old_binary_if_the_new_one_did_not_start(
     cluster: Fleet,
 ) -> None:
     assert end_after_a_failed_start(cluster, signal.SIGINT) == ExitCode.INTERRUPTED
@@ -88,13 +99,13 @@ def test_an_interrupted_upgrade_leaves_the_old_program_where_the_new_one_did_not
 
 
 @pytest.mark.parametrize("by", ["its host", "heal"])
-def test_a_node_gets_its_old_program_back_when_the_controller_was_killed(
+def test_the_old_binary_is_restored_after_the_controller_was_killed(
     cluster: Fleet, by: str
 ) -> None:
     assert end_after_a_failed_start(cluster, signal.SIGKILL) == -signal.SIGKILL
-    for one in deadmen(cluster) if by == "heal" else ():
-        with suppress(ProcessLookupError):  # what it had called has ended
-            os.kill(one.pid, signal.SIGKILL)
+    for timer in deadmen(cluster) if by == "heal" else ():
+        with suppress(ProcessLookupError):  # a child of the timer may have exited already
+            os.kill(timer.pid, signal.SIGKILL)
     assert set(running(cluster)) == {"n1", "n3"}
     if by == "its host":
         expire_lock(cluster)
@@ -106,19 +117,22 @@ def test_a_node_gets_its_old_program_back_when_the_controller_was_killed(
     assert whole.code == 0, whole.text
 
 
-def test_a_node_that_cannot_go_back_goes_forward_again(cluster: Fleet) -> None:
+def test_a_node_that_cannot_be_rolled_back_is_upgraded_again(cluster: Fleet) -> None:
     program = "/opt/robustmq/bin/broker-server"
     broken = f"- copy: {{content: 'exit 1', dest: {program}, mode: '0755'}}\n"
     output = cluster.run(
-        *("drill", "upgrade", "-i", cluster.inventory, "-e", "same_version=true"),
-        *(
-            "-e",
-            f"downgrade={cluster.write('old.yml', broken)}",
-            "-e",
-            "order=n3,n2",
-            "-e",
-            "back=all",
-        ),
+        "drill",
+        "upgrade",
+        "-i",
+        cluster.inventory,
+        "-e",
+        "same_version=true",
+        "-e",
+        f"downgrade={cluster.write('old.yml', broken)}",
+        "-e",
+        "order=n3,n2",
+        "-e",
+        "back=all",
     )
     assert output.code == 3, output.text
     again = ("n2", False, True)
@@ -127,7 +141,7 @@ def test_a_node_that_cannot_go_back_goes_forward_again(cluster: Fleet) -> None:
     assert cluster.run("status", "-i", cluster.inventory).code == 0
 
 
-def test_a_command_that_fails_is_an_upgrade_that_failed(cluster: Fleet) -> None:
+def test_a_failing_upgrade_command_fails_the_upgrade(cluster: Fleet) -> None:
     script = cluster.write("one.sh", "echo planted on $1\nexit 1\n")
     way = f"upgrade='sh {script} {{{{ inventory_hostname }}}}'"
     output = cluster.run("drill", "upgrade", "-i", cluster.inventory, "-e", way, "-e", "order=n3")
@@ -147,9 +161,9 @@ def test_etcd_goes_through_its_minor_versions_and_back(tmp_path: Path) -> None:
         made.up()
 
         def upgrade(binary: Path, *variables: str) -> tuple[int, str]:
-            words = [word for one in variables for word in ("-e", one)]
+            words = [word for variable in variables for word in ("-e", variable)]
             output = made.run(
-                *("drill", "upgrade", "-i", made.inventory, "-e", f"etcd_binary={binary}", *words)
+                "drill", "upgrade", "-i", made.inventory, "-e", f"etcd_binary={binary}", *words
             )
             return output.code, output.text
 

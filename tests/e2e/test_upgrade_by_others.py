@@ -1,4 +1,4 @@
-"""Nodes that others deployed are upgraded in the ways that the manual shows: by a package, and by other settings."""
+"""Externally managed nodes are upgraded as documented: with a package or with new settings."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ def pack(folder: Path, version: str, program: Path) -> None:
 
 @pytest.fixture(scope="module")
 def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
-    """Three hosts with Debian's etcd, and with packages of that one and a newer one."""
+    """Three hosts with Debian's etcd, and an APT repository with that version and a newer one."""
     need("dpkg-scanpackages", "etcd")
     source = (SOURCES / "main.go").read_text()
     newer = go_program("etcd", source, {"go.etcd.io/etcd/server/v3": f"v{NEWER}"})
@@ -99,13 +99,13 @@ def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
 
 def upgrade(fleet: Fleet, new: str, old: str, *variables: str) -> tuple[int, str]:
     there, back = fleet.write("new.yml", new), fleet.write("old.yml", old)
-    said = (f"upgrade={there}", f"downgrade={back}", *variables)
-    words = [word for one in said for word in ("-e", one)]
+    assignments = (f"upgrade={there}", f"downgrade={back}", *variables)
+    words = [word for assignment in assignments for word in ("-e", assignment)]
     output = fleet.run("drill", "upgrade", "-i", fleet.inventory, *words, timeout=450)
     return output.code, output.unwrapped
 
 
-def test_a_package_without_a_way_back_is_taken_back_in_time(etcd: Fleet) -> None:
+def test_an_irreversible_package_upgrade_is_rolled_back_before_the_last_node(etcd: Fleet) -> None:
     code, text = upgrade(etcd, NEW_PACKAGE, OLD_PACKAGE)
     assert code == 2, text
     assert f"once every node runs {NEWER}" in text
@@ -113,7 +113,7 @@ def test_a_package_without_a_way_back_is_taken_back_in_time(etcd: Fleet) -> None
         assert "3.4.23" in on(etcd, host, "etcd --version")
 
 
-def test_settings_are_changed_and_taken_back(etcd: Fleet) -> None:
+def test_settings_are_changed_and_rolled_back(etcd: Fleet) -> None:
     old = NEW_SETTINGS.replace("20000", "10000")
     code, text = upgrade(etcd, NEW_SETTINGS, old, "same_version=true", "back=all")
     assert code == 0, text
@@ -126,12 +126,12 @@ def test_a_package_upgrades_all_nodes(etcd: Fleet) -> None:
     assert f"mixed versions (3.4.23 and {NEWER}) ran for" in text
 
 
-def test_patroni_gets_its_next_major_version_and_goes_back(tmp_path: Path) -> None:
+def test_patroni_is_upgraded_to_the_next_major_version_and_rolled_back(tmp_path: Path) -> None:
     packages = ["patroni[etcd3]==4.1.*", "psycopg[binary]"]
-    said = {"wheels_folder": str(wheels(*packages)), "python_packages": packages}
+    variables = {"wheels_folder": str(wheels(*packages)), "python_packages": packages}
     with patroni_fleet(tmp_path) as fleet:
         play = fleet.write("new.yml", VIRTUAL_ENVIRONMENT)
-        output = fleet.run("play", play, "-i", fleet.inventory, "-e", json.dumps(said))
+        output = fleet.run("play", play, "-i", fleet.inventory, "-e", json.dumps(variables))
         assert output.code == 0, output.text
         code, text = upgrade(fleet, NEW_PATRONI, OLD_PATRONI, "back=all")
     assert code == 0, text

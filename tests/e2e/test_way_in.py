@@ -39,17 +39,17 @@ def files_run() -> Iterator[set[Path]]:
         profiles.append(cProfile.Profile())
         profiles[-1].enable()
 
-    found: set[Path] = set()
+    files: set[Path] = set()
     threading.setprofile(start)
     start()
     try:
-        yield found
+        yield files
     finally:
         profiles[0].disable()
         threading.setprofile(None)
         for profile in profiles:
             codes = (entry.code for entry in profile.getstats())
-            found |= {Path(code.co_filename) for code in codes if not isinstance(code, str)}
+            files |= {Path(code.co_filename) for code in codes if not isinstance(code, str)}
 
 
 @pytest.mark.parametrize("title", ["Follow a drill", "Where is ..."])
@@ -71,5 +71,7 @@ def test_a_drill_passes_through_every_file_of_the_list(
         assert run(["drill", "a-remove", "-i", str(cluster.inventory)]) == 0
     tasks = read_journal(find_run("latest", cluster.runs)).of(TaskStarted)
     files |= {Path(task.where.partition(":")[0]) for task in tasks}
-    seen_here = [file for file in listed if not file.endswith(".sh")]  # those run on the hosts
+    seen_here = [
+        file for file in listed if not file.endswith(".sh")
+    ]  # shell scripts run on the hosts
     assert [file for file in seen_here if REPOSITORY / file not in files] == []

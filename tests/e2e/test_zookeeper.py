@@ -27,7 +27,7 @@ FAILOVERS = 10
 
 @pytest.fixture(scope="module")
 def zookeeper(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
-    """Three hosts with the settings of the inventory that ships, and shorter ticks."""
+    """A three-node cluster with the settings of the bundled inventory and a shorter tick time."""
     need(str(CLIENT))
     folder = tmp_path_factory.mktemp("zookeeper")
     with shipped_fleet(folder, "zookeeper", zookeeper_tick_time=200) as made:
@@ -43,12 +43,12 @@ def test_drills_pass(zookeeper: Fleet, drill: str) -> None:
 
 
 @only_in_soak
-def test_failovers_take_as_long_as_a_plain_client_loop_sees(zookeeper: Fleet) -> None:
+def test_failover_times_agree_with_an_independent_client(zookeeper: Fleet) -> None:
     check_many_kills(zookeeper, ZooKeeperServer, FAILOVERS)
 
 
 def test_a_server_with_changed_data_is_found(zookeeper: Fleet) -> None:
-    """What it changes is nothing that raftfleet wrote."""
+    """The modified znode was not written by raftfleet."""
     written, changed = "written-by-others", "changed-by-others"
     lines = f"create /other\nset /other {written}\n"
     on(zookeeper, "n1", f"(printf '{lines}'; sleep 1) | {CLIENT} 127.0.0.1:2181 2>&1")

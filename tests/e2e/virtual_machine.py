@@ -1,7 +1,7 @@
-"""A virtual machine with Debian and an etcd of its own: a host that can be reset.
+"""A Debian virtual machine that runs etcd, for tests that reset a host.
 
-Made of Debian's packages by debootstrap, and run by QEMU without the processor's help, so it is slow. It reaches
-nobody, and is reached by SSH on a port of 127.0.0.1.
+It is built with debootstrap and run by QEMU without hardware acceleration, so it is slow. It has no
+outbound network access, and accepts SSH on a port of 127.0.0.1.
 """
 
 from __future__ import annotations
@@ -20,12 +20,19 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 _PACKAGES = (
-    *("systemd-sysv", "dbus", "udev", "openssh-server", "iproute2", "procps", "etcd-server"),
-    *("linux-image-cloud-amd64", "initramfs-tools"),
+    "systemd-sysv",
+    "dbus",
+    "udev",
+    "openssh-server",
+    "iproute2",
+    "procps",
+    "etcd-server",
+    "linux-image-cloud-amd64",
+    "initramfs-tools",
 )
 _NETWORK = "[Match]\nName=e*\n[Network]\nDHCP=yes\n"
 _BOOTED = 300
-"""Seconds that it may take to boot."""
+"""Boot timeout in seconds."""
 
 
 def build(folder: Path) -> None:
@@ -60,12 +67,31 @@ def running(folder: Path) -> Iterator[int]:
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
     command = [
-        *("qemu-system-x86_64", "-accel", "tcg,thread=multi", "-smp", "2", "-m", "1024"),
-        *("-kernel", "kernel", "-initrd", "initrd", "-append", "root=/dev/vda rw console=ttyS0"),
-        *("-drive", "file=disk.img,format=raw,if=virtio"),
-        *("-netdev", f"user,id=net,restrict=on,hostfwd=tcp:127.0.0.1:{port}-:22"),
-        *("-device", "virtio-net-pci,netdev=net"),
-        *("-display", "none", "-monitor", "none", "-serial", "file:console"),
+        "qemu-system-x86_64",
+        "-accel",
+        "tcg,thread=multi",
+        "-smp",
+        "2",
+        "-m",
+        "1024",
+        "-kernel",
+        "kernel",
+        "-initrd",
+        "initrd",
+        "-append",
+        "root=/dev/vda rw console=ttyS0",
+        "-drive",
+        "file=disk.img,format=raw,if=virtio",
+        "-netdev",
+        f"user,id=net,restrict=on,hostfwd=tcp:127.0.0.1:{port}-:22",
+        "-device",
+        "virtio-net-pci,netdev=net",
+        "-display",
+        "none",
+        "-monitor",
+        "none",
+        "-serial",
+        "file:console",
     ]
     machine = subprocess.Popen(command, cwd=folder)
     try:
@@ -75,7 +101,8 @@ def running(folder: Path) -> Iterator[int]:
         unknown = ("-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null")
         login = ("ssh", *unknown, "-i", folder / "key", "-p", port, "root@127.0.0.1")
         _run(*login, "systemctl is-system-running --wait || true")
-        # A host that has just booted gives nobody the cluster lock: an older one may still be held.
+        # A freshly booted host refuses the cluster lock for 30 s, because an earlier holder may
+        # still be active.
         _run(*login, "while read -r up _ </proc/uptime && [ ${up%.*} -le 30 ]; do sleep 1; done")
         yield port
     finally:
@@ -84,7 +111,7 @@ def running(folder: Path) -> Iterator[int]:
 
 
 def _answers(port: int) -> bool:
-    """Whether its SSH server says who it is; QEMU itself accepts connections from the beginning."""
+    """Return whether sshd sends its banner. QEMU accepts connections before the guest has booted."""
     try:
         with socket.create_connection(("127.0.0.1", port), timeout=2) as connection:
             return connection.recv(4) == b"SSH-"
