@@ -47,20 +47,20 @@ ELSEWHERE = {
     ],
     "S5": ["tests/cluster/test_logs.py::test_a_log_that_shrank_is_a_gap_and_its_rest_is_read"],
     "S7": [
-        "tests/e2e/test_live_drills.py::test_everything_written_is_read_of_every_store_and_removed"
+        "tests/e2e/test_live_drills.py::test_all_writes_are_read_back_from_every_node_and_removed"
     ],
     "S8": ["tests/cluster/test_processes.py::test_a_recycled_pid_is_no_node"],
     "S9": [
-        "tests/e2e/test_heal.py::test_while_a_drill_runs_nobody_else_changes_the_cluster",
+        "tests/e2e/test_heal.py::test_a_running_drill_locks_out_other_controllers",
         "tests/cluster/test_quorum_guard.py::test_it_refuses_exactly_what_costs_a_quorum",
         "tests/e2e/test_left_as_found.py::test_a_node_that_hangs_does_not_hang_the_drill",
     ],
     "S10": [
-        "tests/e2e/test_live_drills.py::test_data_are_kept_when_asked_and_are_in_no_later_drills_way"
+        "tests/e2e/test_live_drills.py::test_keep_data_keeps_the_keys_without_disturbing_later_drills"
     ],
     "U1": ["tests/e2e/test_drills.py::test_a_missing_log_is_inconclusive_and_named"],
     "U6": [
-        "tests/e2e/test_reaching.py::test_a_drill_through_two_bastions_gives_what_a_direct_one_gives",
+        "tests/e2e/test_reaching.py::test_a_drill_through_two_bastions_matches_a_direct_one",
         "tests/cluster/test_host_clocks.py::test_hosts_with_clocks_months_away_are_placed_right",
     ],
 }

@@ -77,8 +77,8 @@ def test_a_drill_gives_the_same_verdict_as_without_systemd(running: Fleet, drill
     exits = summary["exits"]
     assert {exit_["class"] for exit_ in exits} == {"graceful"}
     assert len(exits) == {"a-remove": 1, "c-shutdown": 3}[drill]
-    for one in exits:
-        low, high = one["seconds"]
+    for exit_ in exits:
+        low, high = exit_["seconds"]
         assert high - low < 0.1
 
 
