@@ -57,10 +57,10 @@ _CREDENTIALS: Final = tuple(
     for pattern in (
         r"(?s)(-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----).*",
         r"(://)[^\s/]+(?=@)",  # the user and password of a URL
-        r"(://[^\s/:@]+:)[^\s@]+(?=@)",  # a password that contains a slash
+        r"(://[^\s/:@]+:)[^\s@]{1,200}(?=@)",  # a password with a slash; bounded for speed
         r"""((?<!\S)(?:-u|--user)[ =]?["']?[^\s:]+:)\S+""",  # curl -u user:password
         r"(\b(?:Bearer|Basic) )\S+",
-        r"()\beyJ[\w\-]+\.[\w.\-]+",  # a JSON Web Token
+        r"()(?<![\w\-])eyJ[\w\-]+\.[\w.\-]+",  # a JSON Web Token
         r"(?i)(\b(?:identified by|password) +(?=['\"])).*",  # SQL
     )
 )

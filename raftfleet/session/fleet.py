@@ -140,6 +140,8 @@ class Fleet:
             name: values for name, values in variables.items() if is_externally_managed(values)
         }:
             variables |= self._find_setups(self, foreign)
+            for node_variables in variables.values():
+                register_secrets(node_variables)
         nodes = make_nodes(self.system, variables)
         self.system.check(nodes)
         for warning in check_api_settings(self.system, nodes):
