@@ -76,7 +76,7 @@ def test_the_readme_links_every_page() -> None:
 
 def test_every_folder_of_the_package_has_its_job() -> None:
     text = (REPOSITORY / "docs" / "contributing.md").read_text()
-    table = text.partition("| folder |")[2].partition("\n\n")[0]
+    table = text.partition("| package |")[2].partition("\n\n")[0]
     folders = {path.parent.name for path in (REPOSITORY / "raftfleet").glob("*/__init__.py")}
     assert set(re.findall(r"`(\w+)/`", table)) == folders
 
