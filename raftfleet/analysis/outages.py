@@ -68,12 +68,13 @@ class Outage(Record, frozen=True):
     Attributes:
         via: The node to which the writes were sent, or an empty string for the whole cluster.
         failed: The number of writes that failed or were skipped.
-        lasted: The range of the time for which the service was unavailable. The lower bound is the
-            period in which writes failed through every node. The upper bound runs from the sending
+        lasted: The lower and upper bound of the service's unavailability. The lower bound is the
+            time during which every attempted write failed. The upper bound runs from the sending
             of the last successful write to the next acknowledgement.
-        cause: The most recent absence or fault, to which the outage is attributed.
+        cause: The most recent fault or node failure, to which the outage is attributed.
         ended: False if the writers stopped before another write was acknowledged.
-        storeless: The seconds of the outage in which the DCS had no leader.
+        dcs_leaderless: The seconds of the outage in which the external coordinator (such as
+            Patroni's DCS) had no leader.
     """
 
     via: str
@@ -157,11 +158,14 @@ def outages(window: Window, observation_gaps: ObservationGaps) -> list[Outage]:
         via: _ThroughNode.of(_arrived(node_writes, unsent[via]))
         for via, node_writes in writes.items()
     }
+    brief = observation_gaps.stalls(SHORTEST_SEEN)
     detected: list[Outage] = []
     for via in [*sorted({*vias, *writes}), ""]:
         tried = _Attempts({name: node for name, node in nodes.items() if via in {"", name}})
         seen = _seen_writing(window, via, unsent)
-        observed = list(_through(window, via, tried, seen))
+        observed = [
+            _allow_late_start(outage, brief) for outage in _through(window, via, tried, seen)
+        ]
         gaps = without(
             [(span.lo, span.hi) for span in writing(window, via)],
             [(span.lo, span.hi) for span in seen],
@@ -274,6 +278,16 @@ def _through(
                 lasted = tried.lasted(start, end if ended else math.inf)
                 dcs_leaderless = total(within(window.dcs_leaderless, start, end))
                 yield Outage(via, start, end, failed, lasted, cause, ended, dcs_leaderless)
+
+
+def _allow_late_start(outage: Outage, stalls: Sequence[TimeSpan]) -> Outage:
+    """Raise the upper bound if a controller stall delayed the acknowledgement before the outage.
+
+    This covers stalls that are too brief to count as an observation gap.
+    """
+    if outage.ended and within(stalls, outage.start - _SHORTEST, outage.start):
+        return replace(outage, hidden=outage.lasted.hi - outage.seconds)
+    return outage
 
 
 def _widened(

@@ -111,6 +111,7 @@ CASES = [
     ("e-stress-rounds-1", link_cut, 12),
     ("f-state-machine-rounds-1", link_cut, 44),
     ("fast-restart", link_cut, 20),
+    ("fast-restart", stalled, 82),
     ("isolate-leader", link_cut, 20),
     ("one-way-partition", damaged, 1),
     ("one-way-partition", damaged, 12),
