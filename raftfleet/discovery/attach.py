@@ -42,14 +42,14 @@ _GROUP: Final = "raft"
 
 
 class Attached(Record, frozen=True):
-    """The result of `attach`.
+    """The result of `raftfleet init`: the discovered cluster, its inventory and any access problems.
 
     Attributes:
         text: The new inventory, or empty if the existing inventory is complete.
         options: The command-line options that select the inventory.
         missing: The privileges that the login user is missing.
         refused: The errors with which the nodes would reject a drill's requests.
-        store: The coordinator (a DCS or Sentinels), if the nodes do not elect their own leader.
+        store: The coordinator that elects the leader (Patroni's DCS or Redis Sentinels), if any.
     """
 
     cluster: FoundCluster
@@ -115,7 +115,10 @@ def _inventory_options(inventories: Sequence[Path]) -> str:
 
 @contextmanager
 def _inventories(options: RunOptions, names: Sequence[str]) -> Iterator[Sequence[Path]]:
-    """Provide the given inventories, or a temporary inventory of the hosts on the command line."""
+    """Yield the paths of the inventories given with `-i`, or else of a temporary inventory.
+
+    The temporary inventory lists the SSH destinations in ``names``.
+    """
     if options.inventories:
         yield options.inventories
         return
@@ -136,7 +139,11 @@ def _with_variables(
     cluster: FoundCluster,
     inventory: Inventory,
 ) -> FoundCluster:
-    """Add the non-secret ``extra`` variables to each node, and any ``given`` variable that is unset."""
+    """Return the cluster with command-line variables added to each node's inventory entry.
+
+    ``extra`` holds the `-e` variables, of which secrets are left out. ``given`` holds connection
+    variables, which are added only if the host does not set them already.
+    """
     public = {
         name: _absolute_if_file(name, value)
         for name, value in extra.items()
@@ -159,14 +166,14 @@ def _absolute_if_file(name: str, value: Any) -> Any:
 
 
 def _free_group(inventory: Inventory, options: RunOptions) -> str:
-    """Return a name for the cluster's group that the inventory does not use yet."""
+    """Return an inventory group name for the cluster that is not taken, such as raft or raft2."""
     wanted = str(options.extra_vars.get("raft_group") or _GROUP)
     names = (wanted, *(f"{wanted}{number}" for number in range(2, 100)))
     return next(name for name in names if name not in inventory.groups)
 
 
 def _check(options: RunOptions, cluster: FoundCluster, group: str, text: str) -> None:
-    """Load the new inventory as the next command will. Raises `UsageError` if it is invalid."""
+    """Validate the generated inventory ``text`` by loading it. Raises `UsageError` if it is invalid."""
     setups = {member.name: member.setup for member in cluster.nodes}
 
     def known(_: Fleet, variables: Variables) -> Variables:

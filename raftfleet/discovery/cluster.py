@@ -1,4 +1,4 @@
-"""Discovers a running cluster: its nodes, their supervisors and their configuration."""
+"""Discovers a running cluster: its nodes, their configuration and how they are started."""
 
 from __future__ import annotations
 
@@ -69,7 +69,11 @@ class FoundNode(Record, frozen=True):
 
 
 class FoundCluster(Record, frozen=True):
-    """A discovered cluster: its nodes, the hosts ``without`` a node, and errors of unreachable hosts."""
+    """The result of searching a set of hosts for a running cluster.
+
+    ``without`` names the hosts on which no node runs. ``silent`` holds the connection error of each
+    unreachable host.
+    """
 
     system: System
     nodes: tuple[FoundNode, ...]
@@ -137,14 +141,21 @@ def find_cluster(
 
 
 def _named(host: Host, processes: Sequence[RunningNode]) -> list[tuple[str, RunningNode]]:
-    """Name the nodes on a host. If the inventory specifies the supervisor, only one node is used."""
+    """Pair each node process on a host with the name that it gets in the inventory.
+
+    A single node is named after its host, and several nodes are named HOST-NAME. If the inventory
+    already specifies how the host's node is started, only the first process is used.
+    """
     if len(processes) == 1 or (processes and is_externally_managed(host.variables)):
         return [(host.name, processes[0])]
     return [(f"{host.name}-{process.name}", process) for process in processes]
 
 
 def _programs(fleet: Fleet, wanted: object) -> dict[str, System]:
-    """Map the names of node binaries to their systems, for the ``wanted`` system or else for all."""
+    """Return the process names to search for on the hosts, each mapped to its product's adapter.
+
+    If ``wanted`` (the value of `raft_system`) is set, only that product is included.
+    """
     if not wanted:
         systems: dict[str, System] = {}
         for name in system_names(fleet.system_folders):
@@ -187,7 +198,11 @@ def _raise_if_unreachable(result: Found | UnreachableError) -> Found:
 
 
 def _only_system(running: Collection[System]) -> System:
-    """Return the single system that runs on the hosts, ignoring its coordinator (DCS or Sentinels)."""
+    """Return the adapter of the product to drill, out of those that were found on the hosts.
+
+    A product that only elects another product's leader, such as etcd for Patroni, is ignored.
+    Raises `TaskError` if several products remain.
+    """
     systems = {system.name: system for system in running}
     beside = {name for system in systems.values() for name in system.choosers}
     systems = {name: system for name, system in systems.items() if name not in beside} or systems
@@ -257,7 +272,11 @@ def query_node(system: System, member: FoundNode) -> FoundNode:
 
 
 def _with_settings(system: System, member: FoundNode) -> FoundNode:
-    """Add the settings that a node reports. This can succeed even if status requests are refused."""
+    """Return a copy of ``member`` that includes the settings which the running node reports.
+
+    Variables that are already set take precedence. The query can succeed even if the node refuses
+    status requests. If it fails, the copy has ``unsure`` set.
+    """
     node = member.node
     access = access_to(node, system.ports(node), member.transport)
     try:
@@ -277,7 +296,7 @@ def _unreachable(silent: Sequence[UnreachableError]) -> UnreachableError:
 
 
 def check_one_cluster(cluster: FoundCluster) -> None:
-    """Raise an error unless the nodes' reported memberships describe one complete cluster."""
+    """Raise an error unless all nodes report the same voters and every voter was discovered."""
     nodes, silent = cluster.nodes, cluster.silent
     clusters: dict[frozenset[str], list[str]] = {}
     for member in nodes:

@@ -1,4 +1,7 @@
-"""Discovers the coordinator that elects a cluster's leader, either a DCS or Sentinels."""
+"""Discovers a cluster's coordinator: the external service that elects its leader.
+
+Examples are Patroni's DCS (its distributed configuration store, such as etcd) and Redis Sentinels.
+"""
 
 from __future__ import annotations
 
@@ -33,17 +36,21 @@ _TIMEOUT: Final = 5.0
 
 
 class FoundCoordinator(Record, frozen=True):
-    """The discovered coordinator ``cluster``, or one line of ``advice`` if it could not be added."""
+    """The result of searching for the service that elects the leader, such as Patroni's etcd.
+
+    ``cluster`` holds the nodes of that service. If they could not be discovered, ``advice`` is a
+    one-line explanation for the user.
+    """
 
     cluster: FoundCluster | None = None
     advice: str = ""
 
 
 def find_coordinator(session: Session, cluster: FoundCluster) -> FoundCoordinator:
-    """Discover a cluster's coordinator.
+    """Discover the external service that elects a cluster's leader, such as Patroni's etcd.
 
-    The result is empty if the nodes elect their own leader, or if the inventory has a `store`
-    group.
+    The result is empty if the nodes elect their own leader, or if the inventory already lists that
+    service in a group named `store`.
     """
     if not cluster.system.choosers or STORE in session.inventory.groups:
         return FoundCoordinator()
@@ -74,7 +81,10 @@ def find_coordinator(session: Session, cluster: FoundCluster) -> FoundCoordinato
 
 
 def _chosen_on(cluster: FoundCluster) -> tuple[str, tuple[str, ...]]:
-    """Return the coordinator's system name and addresses, from the first node that reports them."""
+    """Query the nodes for the product name and addresses of the service that elects their leader.
+
+    The first node that reports them is used. Returns ``("", ())`` if no node does.
+    """
     for access, _ in cluster.accesses().values():
         reported: Mapping[str, Sequence[str]] = {}
         with suppress(AccessError, RaftfleetError):
@@ -85,7 +95,10 @@ def _chosen_on(cluster: FoundCluster) -> tuple[str, tuple[str, ...]]:
 
 
 def _host(session: Session, cluster: FoundCluster, address: str, system: str) -> Host:
-    """Return the inventory host with this address, or a new host with the first node's login."""
+    """Return the inventory host with this address, or create a host if there is none.
+
+    A new host gets the SSH settings of the cluster's first node.
+    """
     for host in session.inventory.hosts.values():
         known = session.fleet.variables(host)
         if address in {host.name, known.get("ansible_host")}:
@@ -99,7 +112,11 @@ def _host(session: Session, cluster: FoundCluster, address: str, system: str) ->
 
 
 def _with_connections(session: Session, store: FoundCluster, like: Host) -> FoundCluster:
-    """Add `raft_system` to the coordinator's nodes, and connection variables for new hosts."""
+    """Return the coordinator's nodes with the inventory variables needed to reach them.
+
+    Every node gets `raft_system`. A host that is not in the inventory yet also gets the SSH
+    settings of the host ``like``.
+    """
     configured = session.inventory.hosts[like.name].variables
     how = {
         name: like.variables[name]
@@ -115,7 +132,10 @@ def _with_connections(session: Session, store: FoundCluster, like: Host) -> Foun
 
 
 def with_watchers(cluster: FoundCluster, store: FoundCluster) -> FoundCluster:
-    """Add the Sentinels' addresses to each node's variables, if they run on other hosts."""
+    """Return the cluster with the addresses of its Redis Sentinels added to each node's variables.
+
+    ``store`` holds the Sentinels. Nothing is added if every node has a Sentinel on its own host.
+    """
     variable = cluster.system.watchers_in
     hosts = [member.node.identity.address for member in store.nodes]
     if not variable or all(member.node.identity.address in hosts for member in cluster.nodes):

@@ -42,10 +42,12 @@ def inventory_text(
     with_hosts: bool,
     store: FoundCluster | None = None,
 ) -> str:
-    """Return the YAML inventory for a cluster. ``options`` appears in its example command.
+    """Return the text of a YAML inventory for a discovered cluster.
 
-    With ``with_hosts``, the connection variables are included, because no other inventory has them.
-    ``store`` is the coordinator (a DCS or Sentinels), if there is one.
+    ``options`` are the command-line options to show in the example command at the top of the file.
+    Set ``with_hosts`` to include each host's SSH settings, which is needed if no other inventory
+    defines the hosts. ``store`` is the external service that elects the leader (such as Patroni's
+    etcd), if there is one.
     """
     versions = sorted({member.version for member in cluster.nodes if member.version})
     system = " ".join([cluster.system.name, " and ".join(versions)]).rstrip()
@@ -106,7 +108,10 @@ def _rest(variables: Mapping[str, Any], common: Mapping[str, Any]) -> dict[str, 
 
 
 def _timing_comment(cluster: FoundCluster) -> str:
-    """Return a comment with the expected failover range, or with the reason why it is unknown."""
+    """Return a YAML comment on how long a failover should take with the nodes' settings.
+
+    If that time is unknown, the comment gives the reason.
+    """
     timing = cluster.system.timing
     node = next((member.node for member in cluster.nodes if not member.unsure), None)
     if node is None:
