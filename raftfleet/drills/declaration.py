@@ -43,7 +43,12 @@ _CHECKS_OF_WRITES = frozenset(
 
 
 class Declaration(Record, frozen=True):
-    """The settings of one drill: its checks, minimum evidence, limits and workload."""
+    """The settings of one drill, parsed from a play's `drill:` keyword.
+
+    They include the checks to evaluate, the time limits and the write workload. ``evidence`` is the
+    minimum that a run must record (such as 10 acknowledged writes) for its verdict to be
+    conclusive.
+    """
 
     id: str
     expects: tuple[str, ...]
@@ -68,7 +73,7 @@ class Declaration(Record, frozen=True):
 
     @property
     def writes(self) -> bool:
-        """Whether the drill needs a write workload for its checks, evidence or limits."""
+        """Whether the drill has to send writes, because a check, minimum count or limit depends on them."""
         needed = any(name.startswith("acknowledged") for name in self.evidence)
         needed = needed or "outage" in self.budget
         return needed or bool(_CHECKS_OF_WRITES.intersection((*self.expects, *self.forbids)))
@@ -143,11 +148,11 @@ def _budget(value: Mapping[str, Any]) -> dict[str, float]:
 def resolved(
     declaration: Declaration, template: Callable[[Any], Any], variables: Mapping[str, Any]
 ) -> Declaration:
-    """Return the declaration with its evidence templates rendered and its workload settings.
+    """Return the drill's settings, completed with values from the play's variables.
 
-    An evidence count that renders to 0 is dropped. The workload settings come from the variables
-    ``write_rate`` and ``create_rate`` (per second), ``write_budget`` (log entries while a node is
-    down) and ``keep_data``.
+    Templates in the minimum counts under `evidence:` are rendered, and a count of 0 is dropped. The
+    workload settings come from the variables ``write_rate`` and ``create_rate`` (per second),
+    ``write_budget`` (the most log entries to write while a node is down) and ``keep_data``.
 
     Raises `SourceError` for an invalid count and `UsageError` for an invalid variable.
     """

@@ -49,7 +49,10 @@ class DrillExtension:
         return parse_declaration(value, mark)
 
     def wrap(self, parsed: Declaration, play: PlayInfo, proceed: Callable[[], None]) -> None:
-        """Run the play's tasks as a drill. In check mode, run only the tasks."""
+        """Run the play's tasks as a drill, with a workload, monitoring and cleanup around them.
+
+        In Ansible's check mode (`--check`), the tasks are run as an ordinary play.
+        """
         if play.check_mode:
             proceed()
             return

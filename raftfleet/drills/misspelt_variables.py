@@ -92,10 +92,10 @@ def refuse_misspelt(
     folders: Iterable[Path],
     others: Iterable[str],
 ) -> Iterator[str]:
-    """Raise `UsageError` for a misspelt extra variable, and yield warnings for doubtful cases.
+    """Raise `UsageError` if the name of a `-e` variable looks like a typo of a drill variable.
 
-    A variable only produces a warning if it belongs to another built-in drill, or if it comes from
-    `-e @FILE`, because such a file can serve several purposes.
+    A warning is yielded instead in two cases: the variable belongs to another built-in drill, or it
+    comes from `-e @FILE`, which can serve several purposes.
 
     A variable is accepted if its name occurs in a file under ``folders`` or next to a user's
     playbook, or in one of the texts in ``others``. Variables prefixed with the name of ``system``
@@ -136,11 +136,12 @@ def check_settings(
     playbooks: Iterable[Playbook],
     folders: Iterable[Path],
 ) -> Iterator[str]:
-    """Check the hosts' ``inventory`` variables and ``given`` extra variables for misspelt settings.
+    """Detect typos of raftfleet's variable names in the inventory and in `-e` variables (``given``).
 
-    Raise `UsageError` for a misspelt limit, because the drill would pass without checking it, and for a
-    misspelt cluster variable on the command line. Yield warnings for the rest, which may belong to
-    another tool. A name is accepted if a template or a file of the user's playbooks or roles reads it.
+    A misspelt time limit such as `max_outage` raises `UsageError`, because the drill would pass
+    without checking it. So does a misspelt `raft_*` variable on the command line. Other suspected
+    typos only yield warnings, because the variable may belong to another tool. A name is accepted
+    if a template or a file of the user's playbooks or roles reads it.
     """
     known = (*_COMMON, *_CLUSTER)
     extra = {name: value for name, value in given.items() if name.startswith("raft_")}

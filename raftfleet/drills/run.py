@@ -26,9 +26,9 @@ def run_drill(
     run_tasks: Callable[[], None],
     foresee: Callable[[RaftView], None] | None = None,
 ) -> None:
-    """Run a drill: start the workload, run the tasks, undo the faults and collect the evidence.
+    """Run a drill: start the workload, run the tasks, undo the faults and collect the logs.
 
-    Before it injects a fault, the drill undoes the residue of interrupted runs and waits until the
+    Before it injects a fault, the drill undoes faults left by interrupted runs and waits until the
     cluster is healthy and converged. It raises an error if a node rejects the credentials, or if
     ``foresee`` rejects the cluster state. If the cluster does not become healthy, or the first
     writes are not acknowledged, no task runs. The drill is then recorded as aborted, which makes
@@ -131,7 +131,11 @@ def _watch_seconds(declaration: Declaration, control: Control) -> float:
 
 
 def _heal(declaration: Declaration, control: Control, before: Collection[tuple[str, str]]) -> str:
-    """Undo all faults except those in ``before``. Return an error message, or "" on success."""
+    """Undo the faults that this drill injected. Return an error message, or "" on success.
+
+    ``before`` holds the faults that were already active when the drill started, which are kept.
+    Nothing is undone if the drill declares ``leaves: down``.
+    """
     if declaration.leaves == "down":
         return ""
     try:
@@ -143,7 +147,7 @@ def _heal(declaration: Declaration, control: Control, before: Collection[tuple[s
 
 
 def _read_back(control: Control, *, at_rest: bool) -> str:
-    """Stop the workload and, if ``at_rest`` is set, read back the acknowledged writes.
+    """Stop the write workload and, if ``at_rest`` is set, read the written keys from every node.
 
     The nodes are read even if they do not converge in time, because the journal records the time of
     each read. Returns an error message, or "" on success.

@@ -1,4 +1,4 @@
-"""Raise the write rate so that the workload can detect an outage as short as the drill's limit."""
+"""Increase a drill's write rate if writes are too infrequent to verify its `max_outage` limit."""
 
 from __future__ import annotations
 
@@ -24,10 +24,11 @@ __all__ = ["see_short_outages"]
 def see_short_outages(
     drill: Declaration, system: System, nodes: int, variables: Mapping[str, Any]
 ) -> Declaration:
-    """Return the declaration with a write rate that is high enough to check its outage limit.
+    """Return the drill's settings with a write rate high enough to verify its write outage limit.
 
-    Raises `UsageError` if the limit is too short to measure at any rate, or if the user has set a
-    ``write_rate`` that is too low for it.
+    An outage is detected as a gap between acknowledged writes, so a short limit needs frequent
+    writes. Raises `UsageError` if the limit is too short to measure at any rate, or if the user has
+    set a ``write_rate`` that is too low for it.
     """
     limit = drill.budget.get("outage")
     if limit is None or system.writes is None:
