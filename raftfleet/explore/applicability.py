@@ -1,4 +1,4 @@
-"""Determines which faults an exploration can inject into a cluster, and how many at a time."""
+"""Determines which faults `raftfleet explore` can inject into a cluster, and how many at a time."""
 
 from __future__ import annotations
 
@@ -29,10 +29,11 @@ _ELECTIONS = 2
 def exploration_limits(
     control: Control, kinds: Sequence[str], *, beyond_quorum: bool
 ) -> tuple[Limits, list[str]]:
-    """Return the limits for fault sequences on this cluster, and a warning per skipped kind.
+    """Return the constraints on random fault sequences for this cluster, and a list of warnings.
 
-    A fault kind is skipped if any node does not support it. Raises `UsageError` if no kind is left,
-    if the cluster is too large, or if it tolerates no node failure and ``beyond_quorum`` is false.
+    A fault kind in ``kinds`` is skipped, with a warning, if any node does not support it. Raises
+    `UsageError` if no kind is left, if the cluster is too large, or if it tolerates no node failure
+    and ``beyond_quorum`` is false.
     """
     view = control.look()
     nodes = len(view.nodes)

@@ -27,9 +27,10 @@ _ELECTION = 5
 
 
 def expected_states(sequence: Sequence[Step], nodes: int) -> dict[str, float]:
-    """Return the probability of each state that a sequence can reach.
+    """Predict the cluster states that a fault sequence can reach, with the probability of each.
 
-    The cluster has ``nodes`` nodes, and node A is its leader at the start.
+    A state is a short text such as "the old leader is restarted". The cluster has ``nodes`` nodes,
+    and node A is its leader at the start.
     """
     clusters = [
         _Cluster(nodes, successor, is_quick=is_quick)
@@ -44,8 +45,7 @@ class _Cluster:
     """A model of a cluster that tracks its leader, its active faults and each node's history.
 
     Time is counted in steps. ``successor`` is the index, among the available nodes, of the node
-    that
-    wins elections. If ``is_quick`` is true, a leader that goes down is replaced immediately.
+    that wins elections. If ``is_quick`` is true, a leader that goes down is replaced immediately.
     Otherwise it is replaced only when a later step waits or needs a leader.
     """
 
@@ -70,7 +70,7 @@ class _Cluster:
         self._states: set[str] = set()
 
     def simulate(self, sequence: Sequence[Step]) -> set[str]:
-        """Simulate the steps and a final heal, and return the states that were reached."""
+        """Simulate a fault sequence, then undo all faults, and return the cluster states reached."""
         for step in (*sequence, Step("heal")):
             self._now += 1
             self._do(step)
@@ -143,7 +143,11 @@ class _Cluster:
         self._past_leaders.add(node)
 
     def _record_states(self, node: str, happens: str) -> None:
-        """Record the states that result from an event on a node, given its and the leader's history."""
+        """Add the states that describe an event on a node, such as "the old leader goes down".
+
+        ``happens`` is the event. A state is added for each relevant fact about the node, for
+        example that it was leader before or needs a snapshot.
+        """
         if node == self._leader:
             self._states.add(f"{self._leader_history} {happens}")
             return

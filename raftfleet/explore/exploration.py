@@ -52,13 +52,16 @@ class Exploration:
 
     @property
     def exit_code(self) -> ExitCode:
-        """The exit code: failed if a sequence failed, inconclusive if every run was, else passed."""
+        """The command's exit code, which reports a failure if any fault sequence violated a check.
+
+        Otherwise it is INCONCLUSIVE if no run had a conclusive verdict, and PASSED if any run had.
+        """
         if self.failures:
             return ExitCode.DRILL_FAILED
         return ExitCode.PASSED if self.conclusive_runs else ExitCode.INCONCLUSIVE
 
     def find_failure(self) -> Counterexample:
-        """Search until a new sequence fails, shrink it and return it.
+        """Run random fault sequences until one fails, and return it reduced to its essential steps.
 
         Raises `OutOfTime` if the time limit is reached first.
         """

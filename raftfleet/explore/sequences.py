@@ -81,8 +81,8 @@ class Step(Record, frozen=True, omit_defaults=True):
     """One step of a fault sequence. It is stored in `tried.jsonl`.
 
     Attributes:
-        what: A fault kind, or ``start``, ``heal``, ``wait``, ``write`` or ``failover`` (wait for
-    one).
+        what: A fault kind, or ``start``, ``heal``, ``wait``, ``write`` or ``failover``.
+            A ``failover`` step waits until a new leader is elected.
         node: A node's letter or `LEADER`. A ``heal`` step without a node heals all nodes.
         amount: The seconds to wait, the timeout of the failover, or the number of keys to write.
     """
@@ -93,7 +93,7 @@ class Step(Record, frozen=True, omit_defaults=True):
 
 
 class Limits(Record, frozen=True):
-    """The constraints on the sequences of an exploration. They are stored in `exploration.json`.
+    """The constraints on randomly generated fault sequences, as stored in `exploration.json`.
 
     Attributes:
         nodes: The size of the cluster.
@@ -112,7 +112,7 @@ class Limits(Record, frozen=True):
     failover: int = 60
 
     def allowed(self, steps: Iterable[Step]) -> tuple[Step, ...]:
-        """Return the steps without those that are invalid or have no effect at their position."""
+        """Return ``steps`` without the invalid ones, such as starting a node that is already running."""
         kept: list[Step] = []
         for step in steps:
             if self.allow(kept, step):
@@ -196,7 +196,10 @@ def random_sequence(
 
 
 def _rolling(limits: Limits, before: Sequence[Step]) -> Iterator[Step]:
-    """Yield a rolling restart of all healthy nodes except A, so that A's successor was restarted."""
+    """Yield steps that restart each healthy node in turn, except the initial leader (node A).
+
+    Whichever node is elected after A has then been restarted before.
+    """
     kind = next(fault for fault in limits.faults if fault in DOWN)
     faulty = active_faults(before)
     for node in ascii_uppercase[1 : limits.nodes]:
@@ -262,15 +265,18 @@ def shrink(
 
 
 def _simpler_kinds(sequence: Sequence[Step], limits: Limits) -> Iterator[Sequence[Step]]:
-    """Yield the sequence with simpler fault kinds, which are faster and easier to reproduce."""
+    """Yield a copy of the sequence with simpler faults, such as a kill instead of a power failure.
+
+    Simpler faults are faster and easier to reproduce.
+    """
     plain = {kind: other for kind, other in _SIMPLER_KIND.items() if other in limits.faults}
     yield [replace(step, what=plain.get(step.what, step.what)) for step in sequence]
 
 
 def parts(sequence: Sequence[Step], _: Limits) -> Iterator[Sequence[Step]]:
-    """Yield the sequence without its first half, last half, first quarter and last quarter.
+    """Yield shorter versions of a fault sequence, each with a half or a quarter cut from one end.
 
-    When the beginning is removed, the faults that were still active at the cut are kept.
+    If steps are cut from the beginning, the faults that they left active are still injected.
     """
     for cut in (len(sequence) // 2, len(sequence) // 4):
         if cut > 1:

@@ -57,7 +57,7 @@ class _PersistentViolationError(Exception):
 
 
 class Shrinker:
-    """Shrinks the most recently run sequence, which violated ``checks``.
+    """Reduces the fault sequence that just violated ``checks`` to the fewest steps that still fail.
 
     ``shortest`` is the shortest failing sequence so far. Its playbook is written to ``file``, and
     ``on_found`` is called whenever it changes. ``persistent_checks`` are the checks that were also
@@ -81,7 +81,7 @@ class Shrinker:
         on_found(self.shortest)
 
     def run(self) -> None:
-        """Remove steps while the sequence still fails, and measure the result's failure rate."""
+        """Remove steps while the sequence still fails, then rerun it to measure how often it fails."""
         try:
             self._begin()
             self._shorten(
@@ -96,11 +96,10 @@ class Shrinker:
             self._on_found(self.shortest)
 
     def _begin(self) -> None:
-        """Choose the check to shrink for, and a starting sequence that reproduces its violation.
+        """Choose which violated check to reproduce, and the fault sequence to start shrinking from.
 
-        The check has to pass in a run without faults. If the sequence does not fail again on its
-        own,
-        it is tried together with the sequence that ran before it.
+        The chosen check must pass in a run without faults. If the failing sequence does not fail
+        again by itself, it is tried together with the sequence that ran before it.
         """
         *before, first = (trial.sequence for trial in self._trials.tried[-2:])
         self.persistent_checks = self._trials.run(()).violated
@@ -125,7 +124,7 @@ class Shrinker:
             self._keep(sequence)
 
     def _repeated(self) -> Counterexample:
-        """Rerun the shortest sequence until it has `_RUNS` runs, and return the updated counts."""
+        """Rerun the shortest failing sequence up to `_RUNS` times in total, to count how often it fails."""
         self._keep(self.shortest.sequence)
         while self.shortest.runs < _RUNS:
             self._fails(self.shortest.sequence)
@@ -177,10 +176,11 @@ class Shrinker:
 
 
 def _evidence(sequence: Sequence[Step], failed: Sequence[Trial]) -> dict[str, int]:
-    """Return the minimum evidence that the saved drill needs in order to pass.
+    """Return the `evidence:` section for the playbook that reproduces a failure.
 
-    It requires some acknowledged writes, all faults, and the failovers that the sequence waits for
-    and that occurred in every failing run.
+    A run of that playbook is inconclusive unless it records these minimum counts: 10 acknowledged
+    writes, every fault of the sequence, and the awaited failovers that occurred in all failing
+    runs.
     """
     waited_for = sum(step.what == "failover" for step in sequence)
     counts = {
@@ -192,12 +192,18 @@ def _evidence(sequence: Sequence[Step], failed: Sequence[Trial]) -> dict[str, in
 
 
 def _most_severe_first(check: str) -> tuple[bool, bool]:
-    """Sort key for checks: lost writes make the strongest bug report, and log errors the weakest."""
+    """Return a sort key that puts `writes-survive` first and `logs-clean` last among failed checks.
+
+    Lost writes make the strongest bug report, and log errors the weakest.
+    """
     return check != "writes-survive", check == "logs-clean"
 
 
 def _tries_needed(failure: Counterexample) -> int:
-    """Return how many times a shorter candidate has to pass before it is discarded."""
+    """Return how many passing runs are needed to conclude that a shorter sequence does not fail.
+
+    The less often ``failure`` was reproduced, the more runs are needed.
+    """
     if failure.failed == failure.runs:
         return 1
     rate = failure.failed / (

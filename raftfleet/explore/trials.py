@@ -1,8 +1,9 @@
-"""Runs the sequences of an exploration as drills, and stores their results.
+"""Runs the fault sequences of `raftfleet explore` as drills, and stores their results.
 
-An exploration's directory is a series directory with one run per drill. `exploration.json` holds
-its parameters, and `tried.jsonl` has one line per sequence. `--continue` replays the search from
-the start, and takes results from `tried.jsonl` until no stored line is left.
+The results directory has the same layout as that of `drill --repeat`, with one run per drill.
+`exploration.json` holds the search's parameters, and `tried.jsonl` has one line per sequence.
+`--continue` replays the search from the start, and takes results from `tried.jsonl` until no stored
+line is left.
 """
 
 from __future__ import annotations
@@ -38,10 +39,9 @@ _ATTEMPTS = 2
 
 
 class Plan(msgspec.Struct, frozen=True):
-    """The parameters of an exploration, as stored in `exploration.json`.
+    """The parameters of a `raftfleet explore` search, as stored in `exploration.json`.
 
-    ``command`` is the command line that repeats the exploration. ``settings`` describes the
-    cluster's
+    ``command`` is the command line that repeats the search. ``settings`` describes the cluster's
     configuration. ``forbids`` lists the checks whose warnings count as failures.
     """
 
@@ -73,12 +73,12 @@ class OutOfTime(Exception):  # noqa: N818 - it is no error
 
 
 def begin_exploration(folder: Path, plan: Plan) -> None:
-    """Store the parameters of a new exploration in its directory."""
+    """Write the parameters of a new `raftfleet explore` search to `exploration.json` in ``folder``."""
     write_file(folder / PLAN, msgspec.json.encode(plan))
 
 
 def read_plan(folder: Path) -> Plan:
-    """Read the parameters of an exploration from its directory."""
+    """Read the parameters of an earlier `raftfleet explore` search from `exploration.json`."""
     if not (folder / PLAN).exists():
         raise UsageError(
             f"cannot resume the exploration {folder.name}: its {PLAN} is missing",
@@ -97,7 +97,7 @@ def _drill_of_mix() -> dict[str, Any]:
 
 
 class Runs:
-    """Runs playbooks and adds each run to the series in an exploration's directory."""
+    """Runs the playbooks that `raftfleet explore` generates, and stores each run under ``folder``."""
 
     def __init__(self, folder: Path, run: Callable[[Path], RunResult], snapshot_after: int) -> None:
         self.series = read_series(folder, brief=True)  # An overnight series has 1,000 runs.
@@ -106,9 +106,10 @@ class Runs:
         self._snapshot_after = snapshot_after
 
     def __call__(self, playbook: Path) -> tuple[SeriesRun, frozenset[str]]:
-        """Run a playbook, and return the judged run and the cluster states that it reached.
+        """Run a playbook, and return the run with its verdict and the cluster states that it reached.
 
-        Raises `TaskError` if the cluster is not healthy enough for a drill in two attempts.
+        The run is retried once if the cluster is not healthy. Raises `TaskError` if it is still
+        unhealthy.
         """
         results: list[RunResult] = []
 
@@ -117,7 +118,7 @@ class Runs:
             return results[-1]
 
         def latest() -> SeriesRun:
-            """Return the last run with its full judgement, which the series does not keep."""
+            """Return the latest run with its full check results, which ``self.series`` omits."""
             return replace(self.series.runs[-1], judgement=results[-1].judgement)
 
         for _ in range(_ATTEMPTS):
