@@ -42,7 +42,7 @@ __all__ = ["DryRun", "dry_run", "inspect_cluster", "query_timing"]
 
 
 class Step(Protocol):
-    """A playbook with its extra variables, such as a `raftfleet.session.Step`."""
+    """A playbook to dry-run, with its extra variables. `raftfleet.session.Step` implements this."""
 
     @property
     def path(self) -> Path: ...
@@ -52,7 +52,7 @@ class Step(Protocol):
 
 
 class Fleet(Protocol):
-    """The part of a session's `Fleet` that a dry run uses."""
+    """The inventory information that a dry run needs: the product's adapter and the nodes."""
 
     @property
     def system(self) -> System: ...
@@ -105,7 +105,7 @@ class DryRun(Record, frozen=True):
     Attributes:
         failures: The messages of the tasks that would fail.
         skipped: The reason for each task that would be skipped as unsupported, by task name.
-        refused: The first fault that the quorum guard or the watchdog check would refuse.
+        refused: The error for the first fault that would break the quorum or reset a host.
         one_way: The reason why an upgrade could not be rolled back.
         given_up: The reasons why the drill would be inconclusive.
         side_effects: What the nodes' supervisors, such as systemd, would do in response.
@@ -127,9 +127,10 @@ class DryRun(Record, frozen=True):
 def inspect_cluster(
     session: Session, report: Callable[[str], None]
 ) -> tuple[RaftView, list[ExitCode]]:
-    """Query every node, and ``report`` its state and anything that would block a drill.
+    """Query the real cluster, and print each node's state and any obstacle to running a drill.
 
-    Returns the observed cluster state and an exit code for each problem.
+    Each line is passed to ``report``. Returns the observed cluster state and an exit code for each
+    obstacle.
     """
     codes = []
     control = session.control()
@@ -175,12 +176,12 @@ def dry_run(
     *,
     supervised: bool = False,
 ) -> Iterator[DryRun]:
-    """Dry-run playbooks in sequence, and yield the prediction for each. Nothing is changed.
+    """Simulate playbooks one after another without changing any host, and yield each prediction.
 
     ``view`` is the initial cluster state. By default all nodes are up and the first node leads
-    every Raft group. ``lacks`` is the result of `Session.unsupported_faults`, and ``seen`` is the
-    nodes' observed status, if available. Hosts are queried only with ``supervised``, for their
-    supervisors' settings.
+    every Raft group. ``lacks`` gives the reason for each (fault kind, node) pair that is
+    unsupported. ``seen`` is the nodes' observed status, if available. If ``supervised`` is set, the
+    nodes' systemd or container settings are read from the hosts. Otherwise no host is contacted.
     """
     system, nodes = session.fleet.system, session.nodes_as_started
     view = view or fresh_view(system, nodes)
@@ -193,7 +194,10 @@ def dry_run(
 
 
 def _add_supervision(cluster: DryRunCluster, control: Control) -> None:
-    """Give a dry run the supervisors' settings. The related cluster is queried only on demand."""
+    """Read the nodes' systemd or container settings from the hosts into the simulated cluster.
+
+    A related cluster, such as the etcd that Patroni uses, is queried only when a step needs it.
+    """
 
     @cache
     def neighbour() -> DryRunCluster | None:

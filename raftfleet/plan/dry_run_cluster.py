@@ -189,7 +189,7 @@ class DryRunCluster:
         usual: float = USUAL,
         **more: Any,
     ) -> None:
-        """Record a step. ``more`` holds further fields of `PlanStep`."""
+        """Append a step to the dry run's plan. The arguments become the fields of a `PlanStep`."""
         if self.moment and more.get("harm"):
             node, condition = self.moment
             more["harm"] += f" while {condition if host == node else f'{node} is {condition}'}"
@@ -207,7 +207,7 @@ class DryRunCluster:
         return {name for name, state in self._members.items() if state is MemberState.VOTER}
 
     def begin(self, drill: Declaration) -> None:
-        """Add the steps that come before a drill's tasks."""
+        """Add a drill's setup to the plan: waiting for a healthy cluster and starting the workload."""
         self.guarded = not drill.allow_quorum_loss
         self._verification = drill.verification
         self.heals = drill.leaves == "running"
@@ -220,7 +220,7 @@ class DryRunCluster:
             self.note("all", does, _FIRST_WRITES, "removed at the end, unless keep_data is set")
 
     def finish(self, drill: Declaration) -> None:
-        """Add the steps that come after a drill's tasks."""
+        """Add a drill's cleanup to the plan: undoing faults, verifying writes and collecting logs."""
         self.triggers.cancel()
         for kind, nodes in tuple(self._isolated.items()):
             self.undo(kind, nodes)
@@ -250,7 +250,7 @@ class DryRunCluster:
         return tuple(name for name in self._members if name in self._removed)
 
     def variables(self) -> dict[str, Any]:
-        """Return the value of the template variable ``raft``."""
+        """Return the predicted cluster state as the value of the playbook variable ``raft``."""
         return {**self.view.variables(), "imagined": True}
 
     def look(self) -> RaftView:
@@ -266,7 +266,7 @@ class DryRunCluster:
         return next(node for node in self.nodes if node.name == name)
 
     def data_folder(self, name: str) -> str:
-        """Return the node's configured data directory. A real drill also queries the node."""
+        """Return the node's configured data directory, or the placeholder "its data" if it has none."""
         return self.system.data_folder(self.node(name)) or "its data"
 
     def transport(self, name: str) -> Transport:
@@ -281,13 +281,16 @@ class DryRunCluster:
         return {}
 
     def check_quorum(self, nodes: Sequence[str]) -> None:
-        """Raise `TaskError` if the drill protects the quorum and losing these nodes would break it."""
+        """Raise `TaskError` if losing these nodes would break the quorum and the drill forbids that."""
         if self.guarded:
             with self._noting_refusal():
                 self.require_quorum(nodes)
 
     def require_quorum(self, nodes: Sequence[str]) -> None:
-        """Like `check_quorum`, but also outside a guarded drill."""
+        """Raise `TaskError` if losing these nodes would break the predicted quorum.
+
+        The check applies even if the drill sets `allow_quorum_loss`.
+        """
         check_fault_allowed(predict_state(self._seen, self.view, self._voters), nodes)
 
     @contextmanager
@@ -313,7 +316,11 @@ class DryRunCluster:
     def stop(
         self, name: str, signal: str, grace: float, *, heals: bool, with_all: bool = False
     ) -> Stopped:
-        """Record stopping a node. ``with_all`` also stops the Kubernetes control plane on its host."""
+        """Add stopping a node to the plan, and mark the node as down.
+
+        ``heals`` is true if the node is restarted at the end of the drill. ``with_all`` also stops
+        the Kubernetes control plane on its host.
+        """
         with self._noting_refusal():
             units = self.supervision.before_stop(name, signal, heals=heals)
         outage = self.take_away(name)
@@ -333,7 +340,10 @@ class DryRunCluster:
         return Stopped(name, Ending.EXITED)
 
     def stop_store(self, members: int | None, seconds: float) -> tuple[str, ...]:
-        """Record stopping DCS members. Without a DCS quorum, writes fail for the whole duration."""
+        """Add stopping members of the DCS (Patroni's configuration store) to the plan.
+
+        By default a majority is stopped, and writes are then predicted to fail for all ``seconds``.
+        """
         who = f"{members} members" if members else "a majority of the members"
         harm, outage = "stop", 0.0 if members else seconds + self.reaction
         undo = f"{who} are {_HEAL}"
@@ -351,7 +361,11 @@ class DryRunCluster:
         return False
 
     def take_away(self, name: str) -> float:
-        """Mark a node as unavailable, and return the expected election time, or 0 if none is needed."""
+        """Mark a node as unavailable, and return the predicted write outage in seconds.
+
+        The outage is the time of an election. It is 0 if the node is a follower and the quorum
+        survives.
+        """
         led = self.view.led_by(name)
         self._led |= dict.fromkeys(led, name)
         leaders = {g: None if n == name else n for g, n in self.view.leaders.items()}
@@ -365,7 +379,7 @@ class DryRunCluster:
         return "; ".join(filter(None, reasons))
 
     def inject(self, plan: FaultPlan) -> bool:
-        """Record a fault. A target that it pauses or partitions is marked as unavailable."""
+        """Add a fault to the plan, and mark its target nodes as unavailable if it isolates them."""
         others = f" from {', '.join(plan.peers)}" if plan.peers else ""
         self.supervision.before_fault(plan.targets)
         for name in plan.targets:
@@ -383,14 +397,14 @@ class DryRunCluster:
         return self._isolated.get(kind, ())
 
     def undo(self, kind: str, nodes: Sequence[str]) -> None:
-        """Record undoing a fault on these nodes."""
+        """Add undoing a fault of this kind to the plan, and mark the nodes as available again."""
         for name in set(self._isolated.get(kind, ())).intersection(nodes):
             self.bring_up(name)
             self.note(name, f"undo the {kind}", _MARGIN, restores=True)
         self._isolated.pop(kind, None)
 
     def start(self, names: Sequence[str], *, timeout: float | None = None) -> tuple[str, ...]:
-        """Record starting nodes one at a time."""
+        """Add a step to the plan for starting each of these nodes, and mark them as up."""
         for name in names:
             self.bring_up(name)
             self.supervision.after_start(name)
@@ -399,7 +413,7 @@ class DryRunCluster:
         return tuple(names)
 
     def launch(self, name: str) -> None:
-        """Record starting a node without waiting until it is ready."""
+        """Add starting a node to the plan, without a wait until it is ready."""
         self.start([name], timeout=_MARGIN)
 
     def bring_up(self, name: str) -> None:
@@ -413,7 +427,10 @@ class DryRunCluster:
         self.elect()
 
     def elect(self) -> None:
-        """Fill vacant leaderships if there is a quorum. The node that leads the most Raft groups wins."""
+        """Predict a new leader for each Raft group that has none, provided that there is a quorum.
+
+        The running node that already leads the most Raft groups is assumed to win.
+        """
         if self.margin < 0:
             return
         terms = dict(self.view.terms)
@@ -440,7 +457,7 @@ class DryRunCluster:
         return supervisor.planned(use)
 
     def wipe(self, names: Sequence[str]) -> None:
-        """Record emptying the nodes' data directories."""
+        """Add a step to the plan for emptying each node's data directories."""
         for name in names:
             deploy = needed(self.system.deploy, "deploy", self.system)
             paths = ", ".join(map(str, deploy.data_paths(self.node(name))))
@@ -449,7 +466,10 @@ class DryRunCluster:
             self.note(name, does, _WIPE, undo, harm="empty its data")
 
     def state(self, name: str) -> MemberState | None:
-        """Return a node's membership state, or None if the cluster has no leader."""
+        """Return whether a node is predicted to be a voter, a learner or absent from the cluster.
+
+        Returns None if the cluster has no leader.
+        """
         return self._members[name] if self.view.leader else None
 
     def may_wipe(self, name: str) -> bool:
@@ -475,7 +495,7 @@ class DryRunCluster:
         return ""
 
     def change_member(self, name: str, to: MemberState, timeout: float | None) -> None:
-        """Record a membership change: removing a node, or adding it as a learner or a voter."""
+        """Add a membership change to the plan: removing a node, or making it a learner or a voter."""
         self._members[name] = to
         if to is MemberState.ABSENT:
             self._removed.add(name)
@@ -494,20 +514,23 @@ class DryRunCluster:
         self.note(name, _REQUESTS[to].format(name), worst, undo, harm=harm, restores=restores)
 
     def rejoin(self, name: str) -> None:
-        """Record the steps that make a removed node a voter again."""
+        """Add steps to the plan that wipe a removed node, start it and make it a voter again."""
         self.wipe([name])
         self.start([name])
         self.change_member(name, MemberState.VOTER, None)
 
     def recovery(self, node: str, timeout: float | None) -> None:
-        """Record a wait until a node accepts writes again."""
+        """Add a step to the plan that waits until a node accepts writes again."""
         self.waits.until(f"{node} has recovered", timeout)
 
     def await_writes_without(self, victim: str, timeout: float | None) -> None:
         """Do nothing: a dry run assumes that writes continue without the target node."""
 
     def burst(self, kind: str, count: int, names: Sequence[str]) -> int:
-        """Record a burst of writes, and return how many succeed: all with a quorum, otherwise none."""
+        """Add ``count`` writes through the nodes ``names`` to the plan, and return how many succeed.
+
+        All writes are predicted to succeed if the cluster has a quorum, and none otherwise.
+        """
         worst = _WRITE * -(-count // len(names))
         through = ", ".join(names)
         room = self.traffic.budget.room
@@ -518,7 +541,7 @@ class DryRunCluster:
         return count if self.margin >= 0 else 0
 
     def read_back(self, timeout: float | None) -> tuple[dict[str, int], str | None]:
-        """Add the steps that read the writes back and compare the nodes' data."""
+        """Add steps to the plan that read back the acknowledged writes and compare the nodes' data."""
         rest = 2 * (self.wait_timeout if timeout is None else timeout)
         settings = self._verification
         does = f"wait for convergence, and read the writes back {settings.describe_timeout()}"
@@ -530,7 +553,7 @@ class DryRunCluster:
         return dict.fromkeys(self.view.up, 0), None
 
     def without_quorum(self) -> list[str]:
-        """Return the nodes that are up if they are too few for a quorum, and otherwise no nodes."""
+        """Return the running nodes if the cluster has lost its quorum, and an empty list otherwise."""
         return list(self.view.up) if self.margin < 0 else []
 
     def give_up(self, reason: str) -> bool:
@@ -548,7 +571,11 @@ _COMPUTING = frozenset(
 
 
 def is_predictable(modules: Collection[str]) -> bool:
-    """Return whether a dry run predicts these modules exactly, as none depends on a host's output."""
+    """Return whether a dry run can reliably predict a playbook that uses these modules.
+
+    It cannot if a module, such as `shell`, returns output from a host that later tasks could depend
+    on.
+    """
     return all(
         name.startswith("raft_") or name in {*_COMPUTING, "pause", "wait_for"} for name in modules
     )
@@ -567,7 +594,7 @@ class DryRunExtension(DrillExtension):
         self._cluster = cluster
 
     def wrap(self, parsed: Declaration, play: PlayInfo, proceed: Callable[[], None]) -> None:
-        """Record the drill's setup steps, run its tasks, and record its cleanup steps."""
+        """Simulate a drill: add its setup, its tasks and its cleanup to the dry run's plan."""
         declaration = self._completed(parsed, play)
         self._cluster.begin(declaration)
         proceed()
@@ -575,7 +602,10 @@ class DryRunExtension(DrillExtension):
 
 
 class DryRunModules(Mapping[str, "Module"]):
-    """Replaces each module that would act on a host with a stub that only records a step."""
+    """The playbook modules of a dry run, by name. Modules that act on hosts are replaced by stubs.
+
+    A stub only adds its task to the plan.
+    """
 
     def __init__(self, modules: Mapping[str, Module], cluster: DryRunCluster) -> None:
         self._modules = modules
@@ -610,7 +640,7 @@ class _DryRunModule:
         self._cluster = cluster
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Record the task as a step and return success."""
+        """Add the task to the dry run's plan instead of running it, and return success."""
         given = {
             name: value
             for name, value in arguments.items()

@@ -18,7 +18,8 @@ __all__ = ["Impact", "PlannedFault", "impact_of"]
 class PlannedFault(Record, frozen=True):
     """A fault on one node, with its start and end in seconds from the beginning of the plan.
 
-    ``until`` is None if no step of the plan undoes the fault. ``undo`` then describes what happens.
+    ``until`` is None if no step of the plan undoes the fault. ``undo`` is the text that explains to
+    the user whether and how the fault is undone.
     """
 
     node: str
@@ -58,7 +59,11 @@ def impact_of(steps: Sequence[PlanStep]) -> Impact:
 
 
 def _outage(steps: Sequence[PlanStep], began: Sequence[float]) -> float:
-    """Return the longest write outage: an election, or a loss of quorum followed by an election."""
+    """Return the longest write outage that the plan predicts, in seconds.
+
+    An outage lasts for one election, plus any time without a quorum before it. The result is
+    infinite if the plan ends without a quorum.
+    """
     worst = max((step.outage for step in steps), default=0.0)
     lost = None
     for step, at in zip(steps, began, strict=True):

@@ -1,4 +1,4 @@
-"""Builds the predicted `ClusterState` that the quorum guard evaluates in a dry run."""
+"""Predicts the `ClusterState` in a dry run, to check whether a fault would break the quorum."""
 
 from __future__ import annotations
 
@@ -20,7 +20,10 @@ __all__ = ["healthy", "predict_state"]
 
 
 def healthy(system: System, nodes: Sequence[Node]) -> ClusterState:
-    """Return a cluster state that contains only the nodes and voting rules, and no observations."""
+    """Return the initial `ClusterState` for a dry run that has not queried the real nodes.
+
+    It lists the nodes and their quorum rules, but contains no node status.
+    """
     return ClusterState(
         cluster=ClusterDescribed(
             system=system.name,
@@ -38,10 +41,11 @@ def healthy(system: System, nodes: Sequence[Node]) -> ClusterState:
 
 
 def predict_state(seen: ClusterState, view: RaftView, voters: Collection[str]) -> ClusterState:
-    """Return the cluster state that would be observed for ``view`` with these ``voters``.
+    """Convert a dry run's predicted leaders, down nodes and voters into a full `ClusterState`.
 
-    Other details of each node are copied from ``seen``, such as a reason why it cannot become
-    leader. A node that was down in ``seen`` is assumed to have caught up with the leader.
+    Other details of each node are copied from ``seen``, the state of the real cluster. An example
+    is a reason why the node cannot become leader. A node that was down in ``seen`` is assumed to
+    have caught up with the leader.
     """
     were_down = {name for name in view.nodes if seen.node(name).process is ProcessState.DOWN}
     nodes = {}

@@ -1,4 +1,7 @@
-"""Predicts the side effects of supervisors in a plan: dependent units, watchdogs and start limits."""
+"""Predicts how process supervisors such as systemd would react to the steps of a dry run.
+
+A supervisor can stop dependent units, kill an unresponsive node or limit how often it is started.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,7 @@ __all__ = ["DryRunSupervision"]
 
 
 class _Cluster(Protocol):
-    """The part of `DryRunCluster` that is used here."""
+    """The attributes of `DryRunCluster` that `DryRunSupervision` needs."""
 
     view: RaftView
     guarded: bool
@@ -33,9 +36,10 @@ class _Cluster(Protocol):
 
 
 class DryRunSupervision:
-    """Follows the steps of a dry run and collects what the nodes' supervisors would do.
+    """Collects the side effects that systemd or another supervisor would add to a dry run's steps.
 
-    ``neighbour`` returns the dry run of the related cluster (see `DependentNodes`), or None.
+    ``neighbour`` returns the simulation of a related cluster, such as the etcd that Patroni uses,
+    or None if there is none.
     """
 
     def __init__(self, cluster: _Cluster) -> None:
@@ -48,14 +52,21 @@ class DryRunSupervision:
         self._stopped_with: dict[str, list[tuple[_Cluster, str]]] = {}
 
     def before_stop(self, name: str, signal: str, *, heals: bool) -> tuple[str, ...]:
-        """Return the units that stop with a node; raise `TaskError` where a drill would refuse."""
+        """Return the systemd units that would stop along with a node, and mark their nodes as down.
+
+        Raises `TaskError` if a real drill would refuse to stop the node, for example because the
+        dependent units include enough nodes to break a quorum.
+        """
         units = self.note_stop(name, signal, heals=heals)
         if units:
             self._stop_dependent_nodes(name, signal)
         return units
 
     def note_stop(self, name: str, signal: str, *, heals: bool) -> tuple[str, ...]:
-        """Like `before_stop`, but without any effect on the predicted state."""
+        """Return the systemd units that would stop along with a node, and list them as a side effect.
+
+        No node is marked as down.
+        """
         if name not in self.nodes:
             return ()
         target = self.nodes[name]
@@ -83,9 +94,10 @@ class DryRunSupervision:
 
     @contextmanager
     def stopping_store(self, members: int | None) -> Iterator[bool]:
-        """Stop this many DCS members for the duration of the block; by default a majority.
+        """Simulate that members of the DCS (Patroni's configuration store) are down during the block.
 
-        Yields whether nodes of the cluster stop with them.
+        ``members`` is their number. By default, enough are stopped to break the DCS's quorum.
+        Yields whether systemd would also stop any of the drilled cluster's nodes as a result.
         """
         store = self.neighbour()
         if store is None:
@@ -106,20 +118,26 @@ class DryRunSupervision:
             self._store_effects += store.supervision.take_effects()
 
     def after_start(self, name: str) -> None:
-        """Count a start, and bring back the nodes that stopped with this one."""
+        """Simulate a node's start, which also restarts the nodes that systemd had stopped with it.
+
+        The start is counted so that the plan can mention the unit's start rate limit.
+        """
         self._starts[name] += 1
         for cluster, dependent in self._stopped_with.pop(name, ()):
             cluster.bring_up(dependent)
 
     def before_fault(self, names: Sequence[str]) -> None:
-        """Note the supervisors that kill a node which a fault makes unresponsive."""
+        """List as a side effect that a health check may kill these nodes if a fault makes them hang.
+
+        This applies only to nodes whose supervisor has such a check, such as a systemd watchdog.
+        """
         for name in names:
             if (node := self.nodes.get(name)) and node.killer:
                 after = f"{node.kills_after:g} s"
                 self._add(name, f"{node.killer} may kill it after {after} without a response")
 
     def take_effects(self) -> list[str]:
-        """Return one line for each effect since the last call, with the nodes that it concerns."""
+        """Return and clear the collected side effects, as one line per effect with the affected nodes."""
         for name, text in self._start_limits():
             self._add(name, text)
         lines = [f"{', '.join(sorted(names))}: {text}" for text, names in self._effects.items()]

@@ -15,7 +15,7 @@ __all__ = ["DryRunTriggers"]
 
 
 class _Cluster(Protocol):
-    """The part of `DryRunCluster` that is used here."""
+    """The attributes of `DryRunCluster` that `DryRunTriggers` needs."""
 
     view: RaftView
     wait_timeout: float
@@ -37,7 +37,10 @@ class _Trigger:
         self.missed = f"no running node can meet the condition: {self.what}"
 
     def wait(self) -> str:
-        """Record the wait, and return a node that could meet the condition."""
+        """Add a wait for the fault's `while:` condition to the plan, and return a node that could meet it.
+
+        Returns "" if no running node could.
+        """
         self._cluster.note("all", f"wait until {self.what}", self._within)
         self._cluster.elect()
         view = self._cluster.view
@@ -47,13 +50,16 @@ class _Trigger:
         return node
 
     def record_outcome(self, nodes: Collection[str], reason: str = "") -> None:
-        """Mark the triggered fault as injected, so that later steps do not mention its condition."""
+        """Clear the `while:` condition, so that the plan does not attach it to later faults."""
         del nodes, reason
         self._cluster.moment = None
 
 
 class DryRunTriggers:
-    """Replaces `raftfleet.cluster.triggers.Triggers` in a dry run."""
+    """Simulates faults that wait for a `while:` condition, such as a node being a candidate.
+
+    It replaces `raftfleet.cluster.triggers.Triggers` in a dry run.
+    """
 
     def __init__(self, cluster: _Cluster) -> None:
         self._cluster = cluster
@@ -62,13 +68,20 @@ class DryRunTriggers:
 
     @property
     def armed(self) -> bool:
-        """Whether a conditional fault was armed. Its target and timing are known only in a real run."""
+        """Whether the playbook has set up a fault with a `while:` condition so far.
+
+        A dry run cannot predict the target or timing of such a fault.
+        """
         return bool(self._armed)
 
     def arm(
         self, fault: str, condition: str, who: str | Sequence[str], within: float | None
     ) -> _Trigger:
-        """Return a trigger for a condition. Raises `TaskError` for an unknown node name."""
+        """Set up a fault that is injected once one of the nodes ``who`` meets a `while:` condition.
+
+        Returns an object whose `wait` method simulates waiting for the condition. Raises
+        `TaskError` for an unknown node name.
+        """
         possible(self._cluster.view, who)
         seconds = self._cluster.wait_timeout if within is None else within
         trigger = _Trigger(self._cluster, condition, who, seconds)
@@ -76,17 +89,20 @@ class DryRunTriggers:
         return trigger
 
     def beside(self, work: Callable[[], Any]) -> None:
-        """Record a background fault, and defer it until `results` is called."""
+        """Add a fault that runs in the background to the plan. ``work`` simulates its injection.
+
+        ``work`` is not called until `results` is.
+        """
         self._cluster.note("all", self._armed)
         self._beside.append(work)
 
     def results(self) -> list[Any]:
-        """Perform the deferred background faults and return their results."""
+        """Simulate the pending background faults, and return the task result of each."""
         waiting, self._beside = self._beside, []
         return [work() for work in waiting]
 
     def cancel(self) -> None:
-        """Record that the remaining background faults are cancelled."""
+        """Discard the pending background faults, and add their cancellation to the plan."""
         if self._beside:
             does = "cancel the background faults that no raft_wait task waited for"
             self._cluster.note("all", does)

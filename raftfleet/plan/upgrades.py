@@ -24,7 +24,7 @@ _INSTALL_USUAL = 2.0
 
 
 class _Cluster(Protocol):
-    """The part of `DryRunCluster` that is used here."""
+    """The attributes of `DryRunCluster` that `DryRunUpgrades` needs."""
 
     system: System
     nodes: tuple[Node, ...]
@@ -37,10 +37,10 @@ class _Cluster(Protocol):
 
 
 class DryRunUpgrades:
-    """Replaces `raftfleet.cluster.upgrades.Upgrades` in a dry run.
+    """Simulates node upgrades and rollbacks in a dry run, in place of `cluster.upgrades.Upgrades`.
 
-    If the upgrade cannot be rolled back, ``one_way`` gives the reason and the variable that allows
-    it.
+    If the upgrade cannot be rolled back, ``one_way`` is a message with the reason, which also asks
+    for `-e one_way=true` if that is missing.
     """
 
     def __init__(self, cluster: _Cluster, versions: dict[str, str]) -> None:
@@ -51,7 +51,11 @@ class DryRunUpgrades:
         self.one_way = ""
 
     def foresee(self, names: Collection[str], *, one_way: bool, same_version: bool) -> None:
-        """Set ``one_way`` if the upgrade cannot be rolled back. The steps are still planned."""
+        """Store a warning in ``self.one_way`` if upgrading these nodes could not be rolled back.
+
+        The dry run continues either way. The argument ``one_way`` is true if the user has accepted
+        an irreversible upgrade.
+        """
         del same_version
         nodes = self._cluster.nodes
         new = self._cluster.system.version_to_deploy(nodes[0])
@@ -69,14 +73,17 @@ class DryRunUpgrades:
         self._under_way[name] = self._before.get(name, "")
 
     def harm(self, name: str) -> str:
-        """Describe the upgrade for which a node is being stopped, or return "" if there is none."""
+        """Return a label such as "upgrade 3.5 to 3.6" for a node, or "" if it is not being upgraded."""
         if name not in self._under_way:
             return ""
         old, new = self._versions.get(name, ""), self._under_way[name]
         return " ".join(["upgrade", *([old] if old else []), *(["to", new] if new else [])])
 
     def end(self, name: str, *, back: bool) -> str:
-        """Record installing and starting the node's target version, and return that version."""
+        """Add steps to the plan that install a node's new version and start it. Return that version.
+
+        ``back`` is true for a rollback.
+        """
         cluster = self._cluster
         what = "the previous binary or settings" if back else "the new binary or settings"
         cluster.note(name, f"install {what}", _INSTALL_WORST, usual=_INSTALL_USUAL)

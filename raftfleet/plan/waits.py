@@ -16,7 +16,7 @@ USUAL = 0.5
 
 
 class _Cluster(Protocol):
-    """The part of `DryRunCluster` that is used here."""
+    """The attributes of `DryRunCluster` that `DryRunWaits` needs."""
 
     view: RaftView
     wait_timeout: float
@@ -27,22 +27,25 @@ class _Cluster(Protocol):
 
 
 class DryRunWaits:
-    """Replaces `raftfleet.cluster.waits.Waits` in a dry run."""
+    """Adds waits to a dry run's plan instead of waiting. It replaces `raftfleet.cluster.waits.Waits`."""
 
     def __init__(self, cluster: _Cluster) -> None:
         self._cluster = cluster
 
     def until(self, what: str, timeout: float | None, *, usual: float = USUAL) -> None:
-        """Record a wait for the condition that ``what`` describes."""
+        """Add the step "wait until ``what``" to the dry run's plan."""
         worst = self._cluster.wait_timeout if timeout is None else timeout
         self._cluster.note("all", f"wait until {what}", worst, usual=usual)
 
     def let_pass(self, seconds: float, what: str) -> None:
-        """Record a wait of fixed length, during which a fault stays active."""
+        """Add a step to the plan that waits for a fixed time, during which a fault stays active."""
         self._cluster.note("all", f"wait for {what}", seconds, usual=seconds)
 
     def failover(self, victim: str, timeout: float | None = None) -> None:
-        """Record a wait for a failover from the target node. The new leaders are only an assumption."""
+        """Add a step to the plan that waits until another node replaces ``victim`` as leader.
+
+        The dry run cannot predict the winner of the election, so it assumes one.
+        """
         cluster = self._cluster
         moving = [group for group, leader in cluster.view.leaders.items() if leader is None]
         cluster.elect()
@@ -52,22 +55,25 @@ class DryRunWaits:
         self.until(what, timeout, usual=cluster.reaction if new else USUAL)
 
     def agreement(self, timeout: float | None = None) -> None:
-        """Record a wait until all nodes agree on the leader."""
+        """Add a step to the plan that waits until all nodes agree on the leader."""
         self.until("all agree", timeout)
 
     def converged(self, timeout: float | None = None, names: Sequence[str] | None = None) -> None:
-        """Record a wait until the nodes have caught up."""
+        """Add a step to the plan that waits until the nodes have caught up with the leader."""
         self.until(f"{', '.join(names) if names else 'every node'} has caught up", timeout)
 
     def leaders(self, timeout: float | None = None) -> None:
-        """Record a wait until every Raft group has a leader. The winners are only an assumption."""
+        """Add a step to the plan that waits until every Raft group has a leader.
+
+        The dry run cannot predict the winners of the elections, so it assumes them.
+        """
         self._cluster.elect()
         self.until("every group has a leader", timeout)
 
     def answers(self, names: Sequence[str], timeout: float | None = None) -> None:
-        """Record a wait until the nodes respond to status requests."""
+        """Add a step to the plan that waits until the nodes respond to status requests."""
         self.until(f"{', '.join(names)} responds", timeout)
 
     def ready(self, timeout: float | None = None) -> None:
-        """Record a wait until every node is ready."""
+        """Add a step to the plan that waits until every node has started and is ready."""
         self.until("every node is up", timeout)
