@@ -28,14 +28,14 @@ __all__ = ["Absence", "FaultSpan", "absences", "cause_of_loss", "downtimes", "fa
 
 
 class FaultSpan(Record, frozen=True):
-    """The lifetime of a fault, from its recorded intent until it was undone.
+    """One injected fault, from just before its injection until it was undone.
 
     Attributes:
-        index: The position of the intent event in the journal.
+        index: The position of its `FaultIntent` event in the journal.
         confirmed: When the fault took effect, or None if that was not confirmed.
         undone: When the fault was undone, or None if that was not recorded.
         undone_index: The position of the undo event in the journal.
-        undone_by: ``deadman`` if the host's timer undid the fault instead of the controller.
+        undone_by: ``deadman`` if the safety timer on the host undid the fault before raftfleet did.
         clock_ahead: The offset of a clock jump, in seconds.
         settings: The parameters of the fault, such as a delay.
     """
@@ -56,12 +56,15 @@ class FaultSpan(Record, frozen=True):
 
     @property
     def isolates(self) -> bool:
-        """Whether the fault prevents its targets from taking part in the cluster."""
+        """Whether the fault pauses or partitions its targets, so that they drop out of the cluster."""
         return self.kind in ISOLATING and not self.failed
 
     @property
     def strains(self) -> bool:
-        """Whether the fault only degrades its targets, which may still lose leadership or crash."""
+        """Whether the fault degrades its targets without isolating them, as a slow disk does.
+
+        A degraded node may still lose leadership or crash.
+        """
         return self.kind not in ISOLATING and not self.failed
 
     @property
@@ -76,7 +79,7 @@ class FaultSpan(Record, frozen=True):
 
 
 class Absence(Record, frozen=True):
-    """A period from ``lo`` to ``hi`` in which a node did not take part in the cluster.
+    """A period from ``lo`` to ``hi`` in which a node was down, paused or partitioned.
 
     Attributes:
         hi: When the node had certainly returned, or infinity if it never did.
@@ -101,16 +104,19 @@ class Absence(Record, frozen=True):
 
     @property
     def known(self) -> bool:
-        """Whether the start of the absence was observed."""
+        """Whether the time at which the node became unavailable is known.
+
+        It is unknown if, for example, the node was already down when the run began.
+        """
         return self.lo > -math.inf
 
     def concerns(self, other: str) -> bool:
-        """Return whether the node was absent from the point of view of the node ``other``."""
+        """Return whether the node ``other`` was among the nodes that lost contact with this node."""
         return other != self.node and (not self.peers or other in self.peers)
 
 
 def fault_spans(events: Iterable[tuple[int, ev.Event]]) -> list[FaultSpan]:
-    """Return the faults in a sequence of (journal index, event) pairs, in order."""
+    """Return the injected faults, in order, that these (journal index, event) pairs record."""
     faults: dict[str, dict[str, object]] = {}
     for index, event in events:
         if isinstance(event, ev.FaultIntent):
@@ -144,7 +150,7 @@ def downtimes(processes: Mapping[str, list[NodeProcess]]) -> list[Absence]:
 
 
 def absences(down: Sequence[Absence], faults: Iterable[FaultSpan]) -> Sequence[Absence]:
-    """Return the downtimes and the absences caused by faults, sorted by their start."""
+    """Return the periods in ``down`` plus the pauses and partitions in ``faults``, sorted by start."""
     isolated = [absence for fault in faults for absence in _isolated(fault)]
     return sorted([*down, *isolated], key=lambda absence: absence.lo) if isolated else down
 
@@ -163,7 +169,7 @@ def _down(node: str, processes: Sequence[NodeProcess]) -> Iterator[Absence]:
 
 
 def _end(process: NodeProcess) -> tuple[float, str] | None:
-    """Return when a process began to exit and the kind of absence, or None if it still runs."""
+    """Return when a process began to exit and why (such as "kill"), or None if it still runs."""
     if process.exited is not None:
         signalled = process.ending_signal
         if signalled is None:
@@ -176,7 +182,10 @@ def _end(process: NodeProcess) -> tuple[float, str] | None:
 
 
 def cause_of_loss(process: NodeProcess) -> str:
-    """Return the kind of absence for a process whose exit was not observed."""
+    """Return the probable reason why a process disappeared without an observed exit.
+
+    The result is "host loss" (a reboot), "kill", "stop", or "gone" if the reason is unknown.
+    """
     if process.rebooted:
         return "host loss"
     if process.stop_intent is not None:

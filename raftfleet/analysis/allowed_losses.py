@@ -34,7 +34,8 @@ class AllowedLosses:
         limit: The maximum age of a lost write when the old leader failed, in seconds.
         configured: The limit comes from the system's settings instead of a default.
         why_forgotten: The reason why a power failure may lose writes.
-        power_cuts: The drill's power failures, as takeovers without a new leader.
+        power_cuts: The drill's power failures, each represented as a `Takeover` that has no new
+            leader.
     """
 
     def __init__(
@@ -56,9 +57,10 @@ class AllowedLosses:
         self._forgets = math.inf if forgets is None else forgets
 
     def lost_with(self, write: WriteEnded) -> Takeover | None:
-        """Return the takeover or power failure that explains the loss of a write, if any.
+        """Return the leader change or power failure that explains why a write was lost, or None.
 
-        A takeover is returned even if the loss exceeds the limit. A power failure is not.
+        A leader change is returned even if the write is older than the configuration allows a lost
+        write to be. A power failure is returned only if the write is recent enough.
         """
         for takeover in self.power_cuts:
             if takeover.lost.lo - self._forgets <= write.t <= takeover.lost.hi:
@@ -69,7 +71,7 @@ class AllowedLosses:
         return None
 
     def until(self, takeover: Takeover) -> float:
-        """Return until when a replaced leader is allowed to acknowledge writes."""
+        """Return the last time at which a replaced leader may acknowledge writes that are then lost."""
         return max(takeover.lost.hi, takeover.alone) + self._after
 
     def _earliest(self, takeover: Takeover) -> float:

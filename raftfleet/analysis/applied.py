@@ -17,7 +17,7 @@ _NOWHERE: _Position = (-1, -1)
 
 
 class _TimeSeries:
-    """A time series of (term, applied index) positions."""
+    """The (term, applied index) pairs of one Raft group over time."""
 
     def __init__(self) -> None:
         self._times: list[float] = []
@@ -28,7 +28,7 @@ class _TimeSeries:
         self._positions.append(position)
 
     def at(self, t: float) -> _Position:
-        """Return the position at time ``t``, or `_NOWHERE` before the first sample."""
+        """Return the (term, applied index) at time ``t``, or (-1, -1) before the first sample."""
         before = bisect_right(self._times, t)
         return self._positions[before - 1] if before else _NOWHERE
 
@@ -51,7 +51,11 @@ class AppliedEntries:
             most.add(view.t, max(position, most.at(view.t)))
 
     def has(self, node: str, by: float, at: float) -> bool:
-        """Return whether, at time ``at``, a node had applied all that any node had at ``by``."""
+        """Return whether ``node`` had caught up, at time ``at``, with the cluster as of time ``by``.
+
+        This means that, in every Raft group, it had reached the highest applied index that any node
+        had reported by ``by``.
+        """
         return bool(self._most) and all(
             self._own[node, group].at(at) >= most.at(by) for group, most in self._most.items()
         )

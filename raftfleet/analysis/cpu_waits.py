@@ -17,7 +17,7 @@ __all__ = ["describe_cpu_wait"]
 def describe_cpu_wait(
     window: Window, nodes: Iterable[str], since: float, until: float, *, least: float
 ) -> str:
-    """Describe the node that waited longest for a CPU in a period.
+    """Return a phrase that names the node whose threads waited longest for a CPU in a period.
 
     Return an empty string if it waited for less than ``least`` seconds.
     """

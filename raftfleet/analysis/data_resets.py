@@ -68,7 +68,7 @@ def emptied(window: Window) -> Iterator[Emptied]:
 
 
 def _any_sign(window: Window) -> bool:
-    """Return whether any node was wiped, was found empty, or reported an empty status."""
+    """Return whether the drill has any sign of a node without data. This is a quick pre-check."""
     shown = (event.groups.values() for event in window.of(ev.StatusSeen))
     return (
         bool(window.of(ev.NodeWiped))
@@ -78,7 +78,7 @@ def _any_sign(window: Window) -> bool:
 
 
 def holds_something(status: GroupStatus) -> bool:
-    """Return whether a status shows any data: a term, log entries or voters."""
+    """Return whether a node's Raft status shows that it has data: a term, log entries or voters."""
     return bool(status.term or status.last_log or status.last_applied or status.voters)
 
 
@@ -101,9 +101,10 @@ class _Empty(Record, frozen=True):
 def unrecorded_generations(
     window: Window, emptied: Sequence[Emptied]
 ) -> list[ev.ClusterGeneration]:
-    """Return synthetic events for wipes of the whole cluster that the journal does not record.
+    """Return a `ClusterGeneration` event for each unrecorded wipe of the whole cluster.
 
-    A new generation of data begins when the first node starts after all nodes were wiped.
+    That event tells checks that terms and indices start over. It is dated at the first start of a
+    node after the data of all nodes was deleted.
     """
     empty = [_empty(window, wipe) for wipe in emptied]
     reported = [event.t for event in window.of(ev.ClusterGeneration)]

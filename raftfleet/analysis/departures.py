@@ -1,4 +1,4 @@
-"""Find the nodes that left the cluster during a drill, by exiting or being isolated."""
+"""Find the nodes that exited, or were paused or partitioned, during a drill."""
 
 from __future__ import annotations
 
@@ -25,15 +25,15 @@ __all__ = ["Departure", "departures"]
 
 
 class Departure(Record):
-    """A node that left the cluster during a drill.
+    """A node's exit, pause or partition during a drill, which starts a failover if it was leader.
 
     Attributes:
-        opens: When the departure began, for example when the signal was sent.
+        opens: When raftfleet began to take the node out, for example when the signal was sent.
         gone: When the process exited, or when contact with the node ended.
         back: The earliest time at which it could be leader again, or None if it never returned.
         isolated: The node was paused or partitioned, and its process kept running.
         unseen: The exit of its process was not observed.
-        leads: The term of each Raft group of which it was leader when the departure began.
+        leads: The term of each Raft group of which it was leader at time ``opens``.
     """
 
     node: str
@@ -48,14 +48,14 @@ class Departure(Record):
     """Its next process was not started by raftfleet, so ``back`` is only a lower bound."""
 
     def is_back(self, event: ev.StatusSeen) -> bool:
-        """Return whether the node sent this status after it had returned."""
+        """Return whether the node sent this status response after its restart or the end of its fault."""
         if self.back is not None and event.t >= self.back and not self.restart_unseen:
             return True
         return not self.isolated and event.since >= self.gone.hi
 
 
 def departures(window: Window) -> Iterator[Departure]:
-    """Yield every departure of a drill, sorted by its start."""
+    """Yield every exit, pause and partition of a node during a drill, in chronological order."""
     departed = [
         _ended(process, _following(window, process))
         for process in window.present
@@ -107,7 +107,7 @@ def _ended(process: NodeProcess, following: list[NodeProcess]) -> Departure:
 
 
 def _vanished(process: NodeProcess, found_gone: float, following: list[NodeProcess]) -> Departure:
-    """Return the departure of a process that exited unobserved after it was last seen."""
+    """Return the `Departure` of a process that was found to be gone without an observed exit."""
     opens = (
         process.last_seen
         if process.stop_intent is None

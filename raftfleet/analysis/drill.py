@@ -37,11 +37,11 @@ __all__ = ["DrillFacts", "drills_of"]
 
 
 class DrillFacts(Window, frozen=True, dict=True, weakref=True):
-    """A drill's `Window`, extended by derived facts such as failovers and outages."""
+    """One drill's journal events, plus facts derived from them such as failovers and outages."""
 
     @cached_property
     def observation_gaps(self) -> ObservationGaps:
-        """The periods in which nodes did not respond although they were not known to be absent."""
+        """The periods in which nodes did not respond, although not down, paused or partitioned."""
         return ObservationGaps(self)
 
     @cached_property
@@ -51,13 +51,17 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
 
     @cached_property
     def failsafe_outages(self) -> tuple[FailsafeOutage, ...]:
-        """The DCS outages during which the leader had to keep accepting writes."""
+        """The outages of the DCS that a leader in failsafe mode had to survive without stepping down.
+
+        The DCS is the configuration store, such as etcd, that holds the leader lock.
+        """
         return tuple(failsafe_outages(self, self.observation_gaps))
 
     def excluded_from_limits(self, lo: float, hi: float) -> Interval:
-        """Return how many seconds between two moments do not count against a time limit.
+        """Return the seconds from ``lo`` to ``hi`` in which the drill's own faults left no quorum.
 
-        It is a range if a node may have returned earlier than could be observed.
+        That time does not count against the limits on outages and failovers. The result is a range
+        if a node may have returned earlier than could be observed.
         """
         tolerated = [outage.fault for outage in self.failsafe_outages]
         late = [span for spans in self.observation_gaps.late_returns.values() for span in spans]
@@ -83,7 +87,7 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
 
     @cached_property
     def caught_up(self) -> Mapping[int, Interval]:
-        """When each restarted process had caught up, by the journal index of the process."""
+        """When each restarted process had caught up with the leaders, keyed by `NodeProcess.index`."""
         return catch_ups(self)
 
     @cached_property
@@ -93,7 +97,7 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
 
     @cached_property
     def read_rounds(self) -> list[ReadRound]:
-        """The rounds in which the nodes' local data was read back."""
+        """The read-backs of the nodes' local data. Each round has at most one read per node."""
         return rounds(self)
 
     @cached_property
@@ -116,7 +120,7 @@ class DrillFacts(Window, frozen=True, dict=True, weakref=True):
 
     @cached_property
     def stores_checked(self) -> StoresChecked:
-        """The result of comparing the nodes' local data with all writes so far."""
+        """The lost writes and other defects found by comparing each node's data with the writes sent."""
         return check_stores(
             self, self.read_rounds, self.run.writes, self.allowed_losses, self.leadership_changes
         )

@@ -32,7 +32,7 @@ _SHUTDOWN_LINES = ("shutdown_requested", "terminating")
 
 
 class ExitClass(enum.StrEnum):
-    """The class of an exit. `NONE` means no exit, and `UNKNOWN` means too little evidence."""
+    """How a process exited. `NONE` means that it kept running, `UNKNOWN` that evidence is missing."""
 
     GRACEFUL = "graceful"
     SLOW = "slow"
@@ -174,7 +174,7 @@ def _came_early(process: NodeProcess, signalled: ev.NodeSignalled) -> bool:
 
 
 class _Class(NamedTuple):
-    """An exit class with its evidence, and a hint if evidence is missing."""
+    """The classification of an exit, the reason for it, and a hint if evidence is missing."""
 
     kind: ExitClass
     why: str
@@ -182,7 +182,7 @@ class _Class(NamedTuple):
 
 
 class _Case(Record, frozen=True):
-    """The evidence from which one exit is classified."""
+    """Classifies one process exit from its signal, exit status, latency and log lines."""
 
     logs: LogEvidence
     cluster: ev.ClusterDescribed | None
@@ -287,7 +287,10 @@ class _Case(Record, frozen=True):
 
     @property
     def _graceful_status(self) -> int:
-        """The status of a graceful exit as the journal records it, such as -15 for 143."""
+        """The exit status that a graceful shutdown has in the journal.
+
+        A shell's status of 128 + N is recorded as -N, so 143 (SIGTERM) becomes -15.
+        """
         status = self.cluster.exit_status if self.cluster else 0
         return 128 - status if status > 128 else status
 
@@ -301,7 +304,7 @@ class _Case(Record, frozen=True):
 
     @property
     def _wanted(self) -> list[str]:
-        """The log markers that prove a graceful shutdown, as far as the system defines them."""
+        """The names of the log lines that this product writes during a graceful shutdown, if any."""
         return [name for name in _SHUTDOWN_LINES if self.cluster and name in self.cluster.markers]
 
     def _in_time(self) -> _Class:

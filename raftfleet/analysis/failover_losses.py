@@ -25,13 +25,13 @@ __all__ = ["FailoverLoss", "discarded_and_overwritten", "failover_losses"]
 
 
 class FailoverLoss(Record, frozen=True):
-    """The writes that were lost in one takeover or power failure.
+    """The acknowledged writes that were lost in one leader change or power failure.
 
     Attributes:
         count: The number of acknowledged operations. Several writes to one key all count.
         oldest: The age of the oldest lost write when the old leader failed, in seconds. It is 0 if
             all lost writes were acknowledged later.
-        allowed: That age is within the limit.
+        allowed: Whether the system's configuration allows a write of that age to be lost.
     """
 
     takeover: Takeover
@@ -48,7 +48,7 @@ def failover_losses(
     recovered: Collection[ev.WriteEnded],
     reported: Collection[tuple[str, str]],
 ) -> Iterator[FailoverLoss]:
-    """Yield the losses of each takeover and power failure that the configuration can explain.
+    """Yield the writes lost in each leader change or power failure, if the system may lose any.
 
     ``gone`` are the writes that are missing from every node. ``recovered`` are the writes with an
     unknown outcome that were read back. ``reported`` holds key and value of the missing writes that
@@ -81,11 +81,11 @@ def discarded_and_overwritten(
     gone: Collection[ev.WriteEnded],
     recovered: Collection[ev.WriteEnded],
 ) -> list[ev.WriteEnded]:
-    """Return the writes that a takeover discarded although their keys hold newer values now.
+    """Return the writes that a leader change lost, but whose loss later overwrites have hidden.
 
     This is for systems that must not lose writes. It needs proof that the end of the old leader's
-    log was discarded: a write of that leader is among those ``gone`` from every node, and none of its
-    later writes survived. Without that proof, overwritten writes are not counted as lost.
+    log was discarded: a write of that leader is among those ``gone`` from every node, and none of
+    its later writes survived. Without that proof, overwritten writes are not counted as lost.
     """
 
     def by_old_leader(write: ev.WriteEnded) -> bool:
@@ -108,7 +108,10 @@ def discarded_and_overwritten(
 def _kept(
     window: Window, gone: Collection[ev.WriteEnded], recovered: Collection[ev.WriteEnded]
 ) -> list[ev.WriteEnded]:
-    """Return the last acknowledged write of each key, unless it is missing or was overwritten."""
+    """Return the last acknowledged write of each key, if it is known to have survived.
+
+    Writes in ``gone`` were lost. A key that a write in ``recovered`` overwrote proves nothing.
+    """
     last = {write.key: write for write in window.of(ev.WriteEnded) if write.outcome == "ok"}
     missing = {_identity(write) for write in gone}
     replaced = {write.key for write in recovered}

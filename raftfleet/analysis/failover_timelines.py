@@ -1,4 +1,4 @@
-"""Build the timeline of each failover, from the signal until the target node has caught up.
+"""Build the timeline of each failover, from the old leader's failure until it has rejoined.
 
 All times are on the controller's clock. A time is None if the stage did not occur or was not
 observed.
@@ -44,13 +44,15 @@ class GroupMoved(Record, frozen=True):
 
 
 class Timeline(Record, frozen=True):
-    """The events around one departure of a leader, on the controller's clock.
+    """The stages of one failover, from the old leader's failure until it has caught up again.
+
+    Times are on the controller's clock.
 
     Attributes:
         gone: When the leader's process exited, or when contact with it ended.
         last_write: The last acknowledged write before that, from its request to its response.
         first_writes: The first acknowledged write after that, through each node.
-        started: When the target node's next process was started.
+        started: When the old leader's next process was started.
         ready: When that process listened on all its ports.
         caught_up: When it had applied the entries that the leaders had when it became ready.
     """
@@ -68,14 +70,14 @@ class Timeline(Record, frozen=True):
 
     @property
     def rejoin(self) -> Interval | None:
-        """Seconds from the restart of the target node until it had caught up."""
+        """Seconds from the old leader's restart until it had caught up with its successor, or None."""
         if self.started is None or self.caught_up is None:
             return None
         return self.caught_up.minus(self.started)
 
 
 def timelines(window: DrillFacts) -> tuple[Timeline, ...]:
-    """Return the timelines of a drill, one for each time that a leader departed."""
+    """Return a timeline for each time that a leader exited, was paused or was partitioned."""
     by_departure: dict[tuple[str, Interval], list[Failover]] = {}
     for failover in window.leadership_changes.failovers:
         by_departure.setdefault((failover.victim, failover.counted_from), []).append(failover)
@@ -137,7 +139,10 @@ def _moved(window: DrillFacts, failover: Failover) -> GroupMoved:
 
 
 def _after(start: Interval, passed: Interval | None) -> Interval | None:
-    """Return the time that lies ``passed`` after ``start``, reversing `Interval.minus`."""
+    """Return the time ``start`` plus the duration ``passed``, or None without a duration.
+
+    This is the inverse of `Interval.minus`, so the uncertainty of ``start`` is not added twice.
+    """
     return None if passed is None else Interval(passed.lo + start.hi, passed.hi + start.lo)
 
 
@@ -160,7 +165,9 @@ class _Acknowledged:
         }
 
     def around(self, gone: Interval) -> tuple[Interval | None, dict[str, Interval | None]]:
-        """Return the last write before a leader left, and the first one after it per node.
+        """Return the last acknowledged write before the leader failed, and the first ones after.
+
+        The second result holds one write for each node to which writes were sent.
 
         Only a write that was sent after the leader had left was certainly handled by its successor.
         """

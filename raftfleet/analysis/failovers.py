@@ -65,7 +65,7 @@ CAUSES = (
 
 
 class Outcome(enum.StrEnum):
-    """The result for a Raft group after its leader departed.
+    """Whether a Raft group elected a successor after its leader exited, was paused or partitioned.
 
     Attributes:
         ELECTED: Another node was elected. Only this outcome is a complete measurement.
@@ -82,7 +82,7 @@ class Outcome(enum.StrEnum):
 
 
 class Failover(Record, frozen=True):
-    """One Raft group's transition from a departed leader, ``victim``, to its successor."""
+    """The failover of one Raft group, from the failed leader ``victim`` to its successor."""
 
     victim: str
     group: str
@@ -112,7 +112,10 @@ class Failover(Record, frozen=True):
 
     @property
     def versus_expected(self) -> str:
-        """Whether the duration is "below", "inside" or "above" the expected range; "" if unknown."""
+        """How the failover time compares with the range that the election timeouts predict.
+
+        The result is "below", "inside" or "above", or "" if that is unknown.
+        """
         if self.elected is None or self.predicted is None or self.outcome is not Outcome.ELECTED:
             return ""
         if self.elected.hi < self.predicted.lo:
@@ -127,10 +130,12 @@ class Move(Record, frozen=True):
     """An election that deposed or re-elected a healthy leader.
 
     Attributes:
-        returned: The nodes that had returned from an absence earlier in the drill.
-        cause: The last of those absences, such as "partition of n2".
+        returned: The nodes that had returned from downtime, a pause or a partition earlier in the
+            drill.
+        cause: The fault or stop from which a node returned last, such as "partition of n2".
         unseen: The nodes that did not respond shortly before, and so may have caused the election.
-        storeless: The DCS had no leader shortly before, which explains the election.
+        dcs_leaderless: The DCS (the store of the leader lock) had no leader shortly before, which
+            explains the election.
     """
 
     group: str
@@ -146,7 +151,10 @@ class Move(Record, frozen=True):
 
 
 class Deposed(Record, frozen=True):
-    """The replacement of a leader that had not departed. ``new`` was elected within ``at``."""
+    """The replacement of the leader ``old`` while it was running and not paused or partitioned.
+
+    ``at`` is the time interval in which ``new`` was elected.
+    """
 
     group: str
     old: str
@@ -155,7 +163,9 @@ class Deposed(Record, frozen=True):
 
 
 class NodeLeft(Record, frozen=True):
-    """A departed node, the Raft groups of which it was leader, and whether it was only isolated.
+    """A node that exited, was paused or was partitioned, with the Raft groups that it was leading.
+
+    ``isolated`` is true for a pause or partition, in which its process kept running.
 
     In a leaderless system, every node counts as leader of all groups.
     """
@@ -166,7 +176,10 @@ class NodeLeft(Record, frozen=True):
 
 
 class RetainedLeader(Record, frozen=True):
-    """A leader that correctly kept its role while partitioned from its peers or from the DCS."""
+    """A partitioned leader that stayed leader, as the system's design allows.
+
+    The partition separated it from its peers or from the DCS (the store of the leader lock).
+    """
 
     node: str
     group: str
@@ -178,13 +191,15 @@ class LeadershipChanges(Record):
     """All leadership changes of one drill.
 
     Attributes:
-        failovers: One entry for each Raft group whose leader departed.
+        failovers: One entry for each Raft group whose leader exited, was paused or was partitioned.
         retained: Leaders that were partitioned for longer than a failover takes, and were allowed
             to keep their role.
         moves: Elections that deposed or re-elected a healthy leader.
-        deposed: Leaders, healthy or degraded by a fault, that were replaced without departing.
-        unknown: The (node, Raft group) pairs for which a departed node's role is unknown.
-        departed: All nodes that departed.
+        deposed: Leaders that were replaced while running and reachable, even if degraded by a
+            fault.
+        unknown: The (node, Raft group) pairs for which the role of a node in ``departed`` is
+            unknown.
+        departed: All nodes that exited, were paused or were partitioned.
     """
 
     failovers: list[Failover] = field(default_factory=list)
@@ -220,7 +235,10 @@ class _PendingFailover(Record):
         return len(set(self.logs.values()) - {None}) > 1
 
     def note(self, node: str, status: GroupStatus | None) -> None:
-        """Record whether the old leader has stepped down, or a survivor's last log index.
+        """Update this pending failover from a node's status.
+
+        For the old leader, record whether it has stepped down. For any other node, record its last
+        log index.
 
         Only indices of the old term are recorded, before entries of the new leader can arrive.
         """
@@ -336,7 +354,11 @@ class _Tracker:
         )
 
     def _outvoted(self, event: ev.StatusSeen, group: str, term: int) -> bool:
-        """Reassign a failover to a higher vote in the same term that came before nodes agreed."""
+        """Correct the winner of a failover if this node superseded it within the same term.
+
+        Some Raft implementations let a higher node ID win within a term. This applies only until a
+        majority has agreed on the winner. Return whether a failover was corrected.
+        """
         for position in self._agreeing:
             failover = self._changes.failovers[position]
             if (failover.group, failover.new_term) == (group, term):
@@ -384,7 +406,11 @@ class _Tracker:
         return True
 
     def _already_replaced(self, pending: _PendingFailover, event: ev.StatusSeen) -> bool:
-        """Return whether a successor that is observed only later may have been elected by now."""
+        """Return whether another node may already have replaced the old leader at this status event.
+
+        The successor can be observed much later than it was elected, if it did not respond to
+        polls.
+        """
         return any(
             view.group == pending.group
             and view.node != event.node
@@ -412,9 +438,10 @@ class _Tracker:
         )
 
     def _retained(self, pending: _PendingFailover, until: float) -> bool:
-        """Return whether a partitioned leader was allowed to keep its role, and record it if so.
+        """Return whether a partitioned leader legitimately stayed leader, and record it if so.
 
-        A leader that cannot reach the DCS normally steps down, and is then not retained.
+        The result is false if the leader stepped down, as it normally does when it cannot reach the
+        DCS (the store of the leader lock).
         """
         departure, timing = pending.departure, self._cluster_timing
         cut = departure.isolated and departure.cause not in FREEZING and not pending.gave_up
@@ -429,7 +456,7 @@ class _Tracker:
         return True
 
     def _returned(self, pending: _PendingFailover, event: ev.StatusSeen, term: int) -> Failover:
-        """Return the failover of a departed leader that is leader again without a successor."""
+        """Return the failover record for an old leader that came back before a successor was seen."""
         departure, gone = pending.departure, pending.departure.gone
         predicted = self._predicted(term - pending.term, pending, event.t)
         away = (event.since if departure.back is None else departure.back) - gone.hi
@@ -451,7 +478,7 @@ class _Tracker:
     def _may_have_moved_unseen(
         self, pending: _PendingFailover, event: ev.StatusSeen, term: int
     ) -> bool:
-        """Return whether an observation gap may hide an intermediate leader or earlier election."""
+        """Return whether missed status polls may hide an intermediate leader or an earlier election."""
         gone = pending.departure.gone
         unseen = overlapping(self._observation_gaps.nodes, gone.lo, event.t)
         if term > pending.term + 1 and {*unseen} - {event.node, pending.departure.node}:
@@ -510,7 +537,10 @@ class _Tracker:
     def _replaced_after_process_kill(
         self, event: ev.StatusSeen, group: str, old: tuple[str, int], before: ClusterState
     ) -> bool:
-        """Record a failover if one of the old leader's processes was killed. Return whether so."""
+        """Record a failover if a `kill-process` fault on the old leader caused this leader change.
+
+        Return whether a failover was recorded.
+        """
         node, term = old
         for fault in self._window.strains:
             killed = fault.confirmed if fault.kind == PROCESS_KILL else None
@@ -560,7 +590,7 @@ class _Tracker:
             pending.out_of_quorum = pending.out_of_quorum or not _can_elect(after, pending)
 
     def _last_seen_leaderless(self, departure: Departure) -> float:
-        """Return until when the Raft group was observed to have no leader.
+        """Return the last time at which the failed leader certainly had no successor yet.
 
         If the old leader was restarted unobserved, it may have been leader again since that start.
         """
@@ -589,7 +619,11 @@ class _Tracker:
     def _predicted(
         self, elections: int, pending: _PendingFailover, until: float
     ) -> Interval | None:
-        """Return the expected range, extended by any delay in the DCS's own election."""
+        """Return the failover time that the election timeouts predict, or None if they are unknown.
+
+        If the DCS (the store of the leader lock) was slow to elect its own leader, that delay is
+        added to the upper bound.
+        """
         timing, gone = self._cluster_timing, pending.departure.gone.hi
         if timing is None:
             return None
@@ -625,7 +659,7 @@ def _led_by(cluster_state: ClusterState, node: str) -> dict[str, int]:
 
 
 def _can_elect(cluster_state: ClusterState, pending: _PendingFailover) -> bool:
-    """Return whether every voter set has a quorum of nodes that are not known to be absent."""
+    """Return whether enough voters are running, and not paused or partitioned, to elect a leader."""
     sets = _voter_sets(cluster_state, pending.group)
     up = {
         name for name, node in cluster_state.nodes.items() if node.process is not ProcessState.DOWN

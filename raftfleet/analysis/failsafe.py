@@ -1,7 +1,8 @@
 """Find the DCS outages that a leader in failsafe mode must survive, and whether it did.
 
-In failsafe mode, a leader that cannot reach the DCS keeps accepting writes as long as it reaches
-all other nodes. It is allowed to step down as soon as one of them is unreachable.
+The DCS is the configuration store, such as etcd, that holds the leader lock. In failsafe mode, a
+leader that cannot reach the DCS keeps accepting writes as long as it reaches all other nodes. It is
+allowed to step down as soon as one of them is unreachable.
 """
 
 from __future__ import annotations
@@ -28,7 +29,11 @@ _UNREACHABLE: Final = 2.0
 
 
 class FailsafeOutage(Record, frozen=True):
-    """A DCS outage during which ``leader`` had to keep accepting writes."""
+    """A period in which ``leader`` could not reach the DCS, but had to keep accepting writes.
+
+    The DCS is the configuration store that holds the leader lock. Failsafe mode requires the leader
+    to survive its loss.
+    """
 
     fault: FaultSpan
     leader: str
@@ -41,7 +46,7 @@ class FailsafeOutage(Record, frozen=True):
 
 
 def failsafe_outages(window: Window, gaps: ObservationGaps) -> Iterator[FailsafeOutage]:
-    """Yield the DCS outages of a drill to which failsafe mode applied."""
+    """Yield each loss of the DCS (the store of the leader lock) that failsafe mode had to survive."""
     votes = window.after.votes
     if votes.failsafe is False or votes.chosen_by is not Chooser.STORE:
         return
@@ -60,7 +65,7 @@ def failsafe_outages(window: Window, gaps: ObservationGaps) -> Iterator[Failsafe
 
 
 def _leaders_without_dcs(window: Window) -> Iterator[tuple[FaultSpan, str]]:
-    """Yield each fault that cut a leader off from the DCS while all nodes were up."""
+    """Yield (fault, leader) for each partition of a leader from the DCS while all nodes were up."""
     faults = {
         fault.fault: fault for fault in window.faults if fault.kind == _LOSE_DCS and fault.confirmed
     }
@@ -85,14 +90,14 @@ def _demotion(window: Window, fault: FaultSpan, leader: str) -> Interval | None:
 
 
 def _other_fault(window: Window, lo: float, hi: float) -> bool:
-    """Return whether a node was down or under another fault at some time between two moments."""
+    """Return whether, from ``lo`` to ``hi``, any node was down or had a fault besides `lose-store`."""
     spans = [(absence.lo, absence.hi) for absence in window.absences if absence.kind != _LOSE_DCS]
     spans += [(fault.lo, fault.hi) for fault in window.strains]
     return any(start <= hi and end > lo for start, end in spans)
 
 
 def _wrote_after(window: Window, fault: FaultSpan, seconds: float) -> bool:
-    """Return whether a write was acknowledged when the fault had already lasted this long."""
+    """Return whether a write was acknowledged during a fault, more than ``seconds`` after its start."""
     if fault.confirmed is None or fault.undone is None:
         return False
     lo, hi = fault.confirmed.hi + seconds, fault.undone.lo

@@ -30,7 +30,7 @@ _MARGIN: Final = 0.25
 
 
 class Hole(Record, frozen=True):
-    """Consecutive events that are missing before the event at ``index``.
+    """A run of consecutive events that is missing from a damaged journal, before position ``index``.
 
     They happened between ``lo`` and ``hi`` on the controller's clock.
     """
@@ -41,7 +41,7 @@ class Hole(Record, frozen=True):
 
 
 def holes_of(journal: Journal) -> tuple[Hole, ...]:
-    """Return the holes of a journal, except those known to hold only irrelevant events."""
+    """Return the places where a journal is missing events, unless no check depends on those events."""
     if journal.in_sequence:
         return ()
     holes, expected = [], 1

@@ -21,10 +21,11 @@ __all__ = ["AppliedChanges", "applied_changes"]
 
 
 class AppliedChanges(Record, frozen=True):
-    """The results of the changes sent to one node's API server or to the shared endpoint.
+    """How long `kubectl apply` failed, and how slow it was, through one Kubernetes API server.
 
     Attributes:
-        of_all: The server is the shared endpoint that clients use.
+        of_all: The server is the cluster-wide address that clients use, instead of one node's API
+            server.
         failed: The duration of the longest period in which every request failed, if there was one.
         recovered: That period ended before the drill did.
         reason: The first error of that period.
@@ -40,7 +41,7 @@ class AppliedChanges(Record, frozen=True):
 
 
 def applied_changes(window: Window) -> Iterator[AppliedChanges]:
-    """Yield the results for each API server, starting with the shared endpoint."""
+    """Yield the `kubectl apply` results of each API server, the cluster-wide address first."""
     servers: dict[str, list[ev.ChangeApplied]] = {}
     for event in window.of(ev.ChangeApplied):
         servers.setdefault(event.server, []).append(event)
@@ -57,7 +58,7 @@ def applied_changes(window: Window) -> Iterator[AppliedChanges]:
 def _failure_periods(
     sent: Sequence[ev.ChangeApplied], end: float
 ) -> Iterator[tuple[Interval, bool, str]]:
-    """Yield the duration of each period of failures, whether it ended, and its first error."""
+    """Yield (duration, whether it ended, first error) for each streak of failed requests."""
     good, failures = sent[0].sent, []
     for event in sent:
         if event.reason:

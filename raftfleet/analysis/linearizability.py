@@ -45,7 +45,11 @@ class Operation(NamedTuple):
     via: str = ""
 
     def after(self, value: str | None) -> tuple[bool, str | None]:
-        """Return whether the result is valid if the key had ``value``, and the key's next value."""
+        """Apply this operation to a key that holds ``value``.
+
+        Return whether the operation's recorded result is consistent with that value, and the key's
+        value afterwards.
+        """
         if self.kind is Kind.READ:
             return self.value == value, value
         if self.kind is Kind.WRITE:
@@ -60,14 +64,17 @@ class Operation(NamedTuple):
 
 
 class Unexplained(NamedTuple):
-    """An operation that cannot be linearized, and the key's value after the longest valid prefix."""
+    """An operation that makes a key's history non-linearizable.
+
+    ``value`` is the key's value after the longest sequence of operations that could be linearized.
+    """
 
     operation: Operation
     value: str | None
 
 
 class UndecidedError(Exception):
-    """The search reached its limit on the number of states without a result."""
+    """The linearizability search gave up because it had visited too many states."""
 
 
 class _State(NamedTuple):
@@ -124,7 +131,10 @@ def first_unexplained(
 
 
 def _possible(answered: Sequence[Operation], state: _State) -> list[int]:
-    """Return the indices of the remaining operations that no other remaining one precedes."""
+    """Return the indices of the completed operations that could be linearized next.
+
+    An operation qualifies if no other remaining operation ended before it began.
+    """
     candidates, until = [], math.inf
     for place in range(state.first, len(answered)):
         operation = answered[place]
@@ -139,7 +149,7 @@ def _possible(answered: Sequence[Operation], state: _State) -> list[int]:
 def _next(
     answered: Sequence[Operation], lost: Sequence[Operation], state: _State, possible: list[int]
 ) -> Iterator[_State]:
-    """Yield the prefixes that are one operation longer, with the most promising one last."""
+    """Yield the search states that linearize one more operation, the most promising one last."""
     fitting = []
     for place in possible:
         fits, value = answered[place].after(state.value)
@@ -161,7 +171,7 @@ def _next(
 
 
 def _with(state: _State, place: int, value: str | None) -> _State:
-    """Return the state extended by the completed operation at index ``place``."""
+    """Return the search state after linearizing the completed operation at index ``place``."""
     first, later = state.first, state.later | 1 << (place - state.first)
     while later & 1:
         first, later = first + 1, later >> 1

@@ -1,4 +1,4 @@
-"""Look up evidence about a process in the collected logs, and detect missing logs."""
+"""Search the collected logs for what a process logged, and detect missing or incomplete logs."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ HINT_SILENT = "set the log level of the nodes to info"
 
 
 class LogGap(Record, frozen=True):
-    """The reason why a log cannot serve as evidence, and the next action."""
+    """Why a node's log is missing or incomplete (``text``), and how to fix that (``hint``)."""
 
     text: str
     hint: str = ""
@@ -71,7 +71,10 @@ class LogEvidence:
         self._seqs = [event.seq for event in self._collected]
 
     def markers(self, process: NodeProcess, following: list[NodeProcess]) -> set[str]:
-        """Return the markers of the lines that were logged during the lifetime of a process."""
+        """Return the names of the known log lines, such as "terminating", that a process logged.
+
+        ``following`` holds the node's later processes, whose lines are excluded.
+        """
         end = float("inf") if process.ended is None else process.ended.hi + _AFTERWARDS
         if following:
             end = min(end, following[0].began)
@@ -89,7 +92,10 @@ class LogEvidence:
         return bool(written) and (node, "INFO") not in written
 
     def recovered(self, node: str, last: float, t: float) -> bool:
-        """Return whether a node logged a recovery between ``last`` and shortly after ``t``."""
+        """Return whether a node logged that it recovered existing data, between ``last`` and ``t``.
+
+        Lines up to a few seconds after ``t`` count too.
+        """
         return any(
             line.marker == "recovering" and line.at.hi >= last and line.at.lo <= t + _LOGGED
             for line in self._lines.get(node, ())
@@ -107,13 +113,11 @@ class LogEvidence:
         return max(errors, default=(0.0, ""))[1]
 
     def gap(self, node: str, since: int, reach: float) -> LogGap | None:
-        """Return why a node's log is unusable after the journal index ``since``, or None.
+        """Return why a node's log cannot show what happened after journal position ``since``, or None.
 
         The log is unusable if a file was missing at the next collection, or if its timestamps
-        cannot
-        be mapped to the controller's clock. It is also unusable if it ends before the time
-        ``reach``,
-        unless the node logs only warnings and errors.
+        cannot be mapped to the controller's clock. It is also unusable if it ends before the time
+        ``reach``, unless the node logs only warnings and errors.
         """
         if node in self._unplaced:
             text = f"the timestamps in the log of {node} cannot be used: the clock offset of its host is unknown"

@@ -27,7 +27,7 @@ _OF_PEERS = {LogWindow.PEER_AWAY, LogWindow.PEER_START}
 
 
 class LogLines(Record, frozen=True):
-    """The log lines of one kind from one node, with the log rule that matches them.
+    """A group of similar log lines from one node, with the rule that classifies them, if any.
 
     ``unexpected`` is the reason why the lines were not expected, or an empty string. If it is set,
     ``bursts`` contains only the unexpected lines.
@@ -50,7 +50,7 @@ class LogLines(Record, frozen=True):
 
     @property
     def is_hint(self) -> bool:
-        """Whether the lines may help to explain a violation of another check."""
+        """Whether the lines prove no product defect, but may help to explain a failed check."""
         noted = self.rule is not None and self.rule.judge is LogVerdict.NOTE
         return not self.is_defect and (noted or bool(self.unexpected))
 
@@ -72,7 +72,10 @@ class LogLines(Record, frozen=True):
 
 
 def log_lines(window: Window) -> Iterator[LogLines]:
-    """Yield a drill's log lines by kind, except disk-full errors if the drill filled a disk."""
+    """Yield a drill's log lines, grouped by node and by similarity.
+
+    "No space left on device" lines are omitted if the drill filled a disk on purpose.
+    """
     rules = {rule.name: rule for rule in window.cluster.log_rules} if window.cluster else {}
     filled = any(fault.kind == "fill-disk" for fault in window.faults)
     for tally in window.logs:
@@ -103,7 +106,7 @@ def _reports_full_disk(tally: ev.LogTally) -> bool:
 
 
 def _within(window: Window, bursts: Iterable[LineBurst]) -> list[LineBurst]:
-    """Clip bursts of lines to the drill. Bursts without usable timestamps are kept."""
+    """Clip bursts of log lines to the drill's duration. Bursts without usable timestamps are kept."""
     clipped = []
     for burst in bursts:
         first, last = max(burst.first, window.start), min(burst.last, window.end)
@@ -115,7 +118,10 @@ def _within(window: Window, bursts: Iterable[LineBurst]) -> list[LineBurst]:
 
 
 def _outside(bursts: Iterable[LineBurst], spans: Sequence[TimeSpan]) -> list[LineBurst]:
-    """Return the parts of bursts outside the spans. Undated bursts count as inside any span."""
+    """Return the parts of bursts of log lines that lie outside these time spans.
+
+    A burst without usable timestamps is dropped, unless there are no spans.
+    """
     if not spans:
         return list(bursts)
     uncovered = []
@@ -129,7 +135,7 @@ def _outside(bursts: Iterable[LineBurst], spans: Sequence[TimeSpan]) -> list[Lin
 
 
 def _concerned(rule: LogRule, tally: ev.LogTally) -> set[str]:
-    """Return the nodes whose absence explains the lines of a rule. Empty means any node."""
+    """Return the nodes whose downtime or fault would explain these log lines. Empty means any node."""
     words = {*rule.during}
     if words & _OF_ANY_NODE or (words & _OF_PEERS and tally.peer in {"", tally.node}):
         return set()
@@ -137,7 +143,11 @@ def _concerned(rule: LogRule, tally: ev.LogTally) -> set[str]:
 
 
 def fault_periods(window: Window, nodes: Collection[str] = ()) -> list[TimeSpan]:
-    """Return the padded periods in which these nodes, or any nodes, were absent or degraded."""
+    """Return the periods in which any of these nodes was down or under a fault.
+
+    Without ``nodes``, all nodes count. Each period starts 2 s early and ends 60 s late, because
+    nodes keep logging errors until their connections recover.
+    """
     spans = [
         (absence.lo, absence.hi)
         for absence in window.absences

@@ -31,7 +31,7 @@ _UNKNOWN_VALUES = "holds values that no client wrote"
 
 
 class StoreDefect(Record, frozen=True):
-    """A defect in one node's local data. ``lost`` counts the missing write operations."""
+    """Missing writes or wrong values in one node's local data. ``lost`` counts the missing writes."""
 
     node: str
     kind: str
@@ -63,17 +63,17 @@ class StoresChecked(Record):
 
     @property
     def allowed(self) -> list[FailoverLoss]:
-        """The failover losses that are within the configuration's limit."""
+        """The write losses of those failovers that lost no more than the configuration allows."""
         return [loss for loss in self.failovers if loss.allowed]
 
     @property
     def lost_as_configured(self) -> int:
-        """The number of lost writes that the configuration allows."""
+        """The number of writes that were lost in a way that the system's configuration allows."""
         return sum(loss.count for loss in self.allowed)
 
     @property
     def beyond_limit(self) -> list[FailoverLoss]:
-        """The failover losses that exceed the configuration's limit."""
+        """The write losses of those failovers that lost older writes than the configuration allows."""
         return [loss for loss in self.failovers if not loss.allowed]
 
 
@@ -84,7 +84,10 @@ def check_stores(
     losses: AllowedLosses,
     changes: LeadershipChanges,
 ) -> StoresChecked:
-    """Compare each node's data, as read while writes were stopped, with the earlier writes."""
+    """Return the lost writes and wrong values in each node's data, given the history of writes.
+
+    Only data that was read while no write was in flight is compared.
+    """
     checked = StoresChecked()
     excused: set[tuple[int, str]] = set()
     last_read: dict[str, int] = {}
@@ -152,7 +155,7 @@ def _overwritten_defect(takeover: Takeover, count: int) -> StoreDefect:
 
 
 def _digests_skipped(read: list[ReadRound]) -> str:
-    """Return why the last round did not compare the complete data of all nodes, or ""."""
+    """Return why the last read-back did not compare checksums of all nodes' data, or "" if it did."""
     skipped = read[-1].digests_skipped() if read else {}
     compared = bool(read and read[-1].digests)
     return "; ".join(
@@ -164,7 +167,10 @@ def _digests_skipped(read: list[ReadRound]) -> str:
 def _missing_everywhere(
     read_round: ReadRound, missing: Mapping[str, Mapping[str, list[ev.WriteEnded]]]
 ) -> dict[str, list[ev.WriteEnded]]:
-    """Return the writes, by key, that are missing from every caught-up node on which the key was read."""
+    """Return the writes, by key, that are missing from all nodes.
+
+    Nodes that were still catching up, or on which the key could not be read, are ignored.
+    """
     stores = {
         name: store
         for name, store in read_round.usable_with_partial.items()
@@ -203,7 +209,10 @@ def _wrong(
     lost_everywhere: Collection[str],
     missing: Mapping[str, list[ev.WriteEnded]],
 ) -> Iterator[StoreDefect]:
-    """Yield each kind of defect in one node's data, excluding losses that failovers explain."""
+    """Yield the missing writes and wrong values in one node's data, as one record per kind.
+
+    The keys in ``lost_everywhere`` are skipped, because a failover explains their loss.
+    """
     name = store.node
     missing_keys = [key for key in store.lacks.examples if key not in lost_everywhere]
     if count := store.lacks.count - len(store.lacks.examples) + len(missing_keys):

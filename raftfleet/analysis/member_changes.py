@@ -21,7 +21,7 @@ __all__ = ["MemberChange", "Replacement", "member_changes", "replacements"]
 
 
 class MemberChange(Record, frozen=True):
-    """The period from the drill's first request to change a member until it was a voter."""
+    """The period in which a drill changed a node's membership, until the node was a voter again."""
 
     node: str
     lo: float
@@ -84,7 +84,10 @@ def replacements(window: Window) -> list[Replacement]:
 def _has_caught_up(
     cluster_state: ClusterState, node: str, marks: dict[str, dict[str, int]]
 ) -> bool:
-    """Return whether a learner has reached the leaders' indices as of its first response."""
+    """Return whether a learner has applied everything that the leaders had at its first response.
+
+    ``marks`` caches those applied indices, by learner and Raft group.
+    """
     if node not in marks:
         now = watermarks(cluster_state)
         if now.keys() != {*cluster_state.groups}:

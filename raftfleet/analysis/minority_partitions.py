@@ -1,7 +1,8 @@
 """Find the periods in which a running node certainly could not reach a write quorum.
 
-Only certain periods count. A process is down from its confirmed exit until the next one starts. A
-pause or partition lasts from its confirmation until its undo begins.
+The periods are conservative, so that uncertain timing causes no false alarm. A process is down from
+its confirmed exit until the next one starts. A pause or partition lasts from its confirmation until
+its undo begins.
 """
 
 from __future__ import annotations
@@ -62,7 +63,10 @@ def _down(window: Window, node: str) -> list[TimeSpan]:
 
 
 def _fewer_than(least: int, others: Sequence[Sequence[TimeSpan]]) -> list[TimeSpan]:
-    """Return when fewer than ``least`` peers were reachable, given the absences of each peer."""
+    """Return the periods in which fewer than ``least`` peers were reachable.
+
+    ``others`` holds, for each peer, the periods in which it was unreachable.
+    """
     ends = sorted({end for spans in others for span in spans for end in span})
     return joined(
         (lo, hi)

@@ -1,8 +1,8 @@
-"""Find the observation gaps of a drill, in which the state of a node is unknown.
+"""Find observation gaps: periods in which a node unexpectedly did not respond to status polls.
 
-If a node does not respond, the cause may be the node, its host or the controller's link to it. No
-violation may therefore rest on such a period. A node that the drill stopped, paused or partitioned
-is absent, and its silence is not an observation gap.
+The cause may be the node, its host or the controller's link to it, so no check may base a violation
+on such a period. A node that the drill stopped, paused or partitioned is not expected to respond,
+and has no observation gap.
 """
 
 from __future__ import annotations
@@ -44,7 +44,10 @@ _NOTICED_WITHIN = 1.25
 
 
 class ObservationGaps:
-    """The observation gaps of one drill, by node. Brief silences are ignored."""
+    """The periods of one drill in which nodes unexpectedly did not respond to status polls.
+
+    Brief interruptions are ignored.
+    """
 
     def __init__(self, window: Window) -> None:
         self._window = proxy(
@@ -59,12 +62,15 @@ class ObservationGaps:
 
     @cached_property
     def nodes(self) -> Mapping[str, list[TimeSpan]]:
-        """The periods in which each node missed its polls without being known to be absent."""
+        """For each node, the periods in which it missed polls while not down, paused or partitioned."""
         return self._unexplained(self._silent, self._window.after.silence)
 
     @cached_property
     def hosts(self) -> Mapping[str, list[TimeSpan]]:
-        """The gaps in which the node's host was silent too, so the controller's link may be down."""
+        """For each node, the periods in which neither the node nor its host responded.
+
+        The controller's own network link may have been down during these periods.
+        """
         silent = self._unexplained(self._silent_hosts, self._window.after.silence)
         return {
             name: joined([*spans, *self.late_returns.get(name, ())])
@@ -93,15 +99,16 @@ class ObservationGaps:
         return late
 
     def silent(self, lo: float, hi: float, *, least: float = 0.0) -> list[str]:
-        """Return the running nodes that missed polls for more than ``least`` seconds around this time.
+        """Return the running nodes that stopped responding at some time between ``lo`` and ``hi``.
 
-        Unlike `nodes`, this includes nodes that were under a fault.
+        Only interruptions longer than ``least`` seconds count. Unlike `nodes`, this includes paused
+        and partitioned nodes.
         """
         return overlapping({n: longer(least, spans) for n, spans in self._silent.items()}, lo, hi)
 
     @property
     def lost_contact(self) -> tuple[str, ...]:
-        """The nodes that were in an observation gap when the drill ended."""
+        """The nodes that were unexpectedly not responding to status polls when the drill ended."""
         end = self._window.end
         return tuple(
             n for n, spans in sorted(self.nodes.items()) if any(hi >= end for _, hi in spans)
@@ -109,13 +116,13 @@ class ObservationGaps:
 
     @cached_property
     def late_ticks(self) -> list[TimeSpan]:
-        """The periods in which the observer did not run because the controller was stalled."""
+        """The periods in which no status was polled because the controller itself was stalled."""
         ticks = [self._window.start, *(tick.t for tick in self._window.of(ev.CoverageSampled))]
         return longer(TICKS_LATE, pairwise(ticks))
 
     @cached_property
     def suspensions(self) -> Mapping[TimeSpan, float]:
-        """The duration of each suspension of the controller, by the period in which it occurred.
+        """The times at which the controller machine was suspended, each with its duration in seconds.
 
         The controller's clock stops during a suspension, so the journal's times do not include it.
         """
@@ -127,7 +134,7 @@ class ObservationGaps:
         return seconds
 
     def stalls(self, least: float) -> list[TimeSpan]:
-        """Return when the controller was too late to send any write for more than ``least`` seconds."""
+        """Return the periods, longer than ``least`` seconds, in which a stalled controller sent no write."""
         writes = self._window.of(ev.WriteEnded)
         late = [
             (write.intended - least / 2, write.sent)  # the stall began some time before the slot
@@ -157,7 +164,10 @@ class ObservationGaps:
         }
 
     def _unrefused(self, node: str, spans: list[TimeSpan]) -> list[TimeSpan]:
-        """Drop the spans in which a host refused a connection, which proves that it was up.
+        """Return the time spans in which a node's host may have been down.
+
+        A span with a refused connection is dropped, because the refusal proves that the host was
+        up.
 
         This is the fallback for journals without process samples, such as imported recordings.
         """
@@ -186,7 +196,11 @@ class ObservationGaps:
         return any(hi >= self._window.end for _, hi in self._silent.get(node, ()))
 
     def last_full_view(self, *, but: str) -> float:
-        """Return the last time at which all nodes except ``but`` were observed or known absent."""
+        """Return the last time at which the state of every node except ``but`` was known.
+
+        A node's state is known if it responds to polls, or is known to be down, paused or
+        partitioned.
+        """
         others = [span for name, spans in self.nodes.items() if name != but for span in spans]
         whole = [(self._window.start, self._window.end)]
         return max((hi for _, hi in without(whole, others)), default=self._window.start)
@@ -223,7 +237,10 @@ class ObservationGaps:
         return unsent
 
     def _unsent(self, via: str) -> list[TimeSpan]:
-        """Return when the host of ``via``, or of a leader that it redirected to, was unreachable."""
+        """Return the periods in which writes to the node ``via`` failed for lack of a reachable host.
+
+        That host is either its own or that of a leader to which it redirected the write.
+        """
         periods = []
         for name, spans in self.hosts.items():
             for lo, hi in spans:
@@ -234,7 +251,11 @@ class ObservationGaps:
 
     @cached_property
     def _failed(self) -> Mapping[tuple[str, str], list[TimeSpan]]:
-        """The periods of the requests of failed writes, by first node and requested node."""
+        """The start and end time of each request that belonged to a failed write.
+
+        The key is (node to which the write was first sent, node that received this request). The
+        two differ after a redirect.
+        """
         requests: dict[tuple[str, str], list[TimeSpan]] = {}
         for write in self._window.of(ev.WriteEnded):
             if write.outcome == "ok":
@@ -245,7 +266,7 @@ class ObservationGaps:
 
 
 def _silences(window: Window) -> _Spans:
-    """Return the periods in which each node was silent without being known to be down."""
+    """Return the periods in which each node did not respond to polls, unless it was known to be down."""
     silences: _Spans = {name: [] for name in window.after.nodes}
     since: dict[str, float] = {}
     ticked = window.start

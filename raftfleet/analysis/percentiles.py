@@ -43,7 +43,7 @@ class Percentile(Record, frozen=True):
 
 
 def percentile(durations: Sequence[Interval], percent: float) -> Percentile:
-    """Return a percentile, between 0 and 100, of one or more durations."""
+    """Return the given percentile (0 to 100) of some durations, with its confidence interval."""
     shortest = sorted(duration.lo for duration in durations)
     longest = sorted(duration.hi for duration in durations)
     count = len(durations)
@@ -61,7 +61,7 @@ def percentile(durations: Sequence[Interval], percent: float) -> Percentile:
 
 
 def values_needed(percent: float) -> int:
-    """Return the minimum number of samples that gives a bounded confidence interval."""
+    """Return how many samples a percentile needs for its confidence interval to have both bounds."""
     share, count = percent / 100, 2
     while 1 - share**count - (1 - share) ** count < CERTAINTY:
         count += 1

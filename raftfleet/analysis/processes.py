@@ -38,14 +38,17 @@ class Signal(Record):
 
 
 class SeenAlive(Record, frozen=True):
-    """A check on the host that found a process alive. ``position`` is its journal index."""
+    """A moment at which a process was seen alive on its host. ``position`` is the journal index."""
 
     position: int
     t: float
 
 
 class NodeProcess(Record):
-    """The lifecycle of one process of a node. Each index is an event's position in the journal."""
+    """The lifecycle of one process of a node: its start, readiness, signals and exit.
+
+    Fields named ``index`` or ``*_index`` hold the position of an event in the journal.
+    """
 
     node: str
     incarnation: Incarnation
@@ -115,7 +118,7 @@ class NodeProcess(Record):
 
     @property
     def asked_to_stop(self) -> bool:
-        """Whether the process was ended by a signal that it could handle, unlike SIGKILL."""
+        """Whether the process was stopped with a catchable signal such as SIGTERM, and not SIGKILL."""
         signal = self.ending_signal
         return signal is not None and not signal.signal.upper().endswith("KILL")
 
@@ -200,7 +203,7 @@ class _Collector:
         self._last_sign(event)
 
     def _intended(self, event: ev.NodeStopIntent | ev.MemberChangeIntent) -> None:
-        """Record an intended stop or removal on the node's latest process."""
+        """Record on a node's latest process that raftfleet is about to stop or remove the node."""
         for process in self.processes.get(event.node, [])[-1:]:
             if isinstance(event, ev.NodeStopIntent):
                 process.stop_intent = event
@@ -208,7 +211,7 @@ class _Collector:
                 process.removed_at = event.t
 
     def _last_sign(self, event: ev.Event) -> None:
-        """Record the last sign of life of a node's latest process."""
+        """Record when a node's latest process was last seen alive, or when it stopped responding."""
         match event:
             case ev.NodeStarted():
                 self._shown(event.node, event.incarnation, event.at.lo)

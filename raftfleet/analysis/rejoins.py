@@ -23,10 +23,10 @@ __all__ = ["Rejoin", "catch_ups", "ready_at", "rejoin_times"]
 
 
 class Rejoin(Record, frozen=True):
-    """The return of one node that was started during a drill.
+    """When a node was started during a drill, became ready, and caught up with the leaders.
 
-    ``cause`` is the kind of the preceding absence, such as stop, kill or crash, or "start" for a
-    first start. Times are on the controller's clock, and None if the stage was not reached.
+    ``cause`` is the reason why the node had been down, such as stop, kill or crash, or "start" for
+    a first start. Times are on the controller's clock, and None if the stage was not reached.
     """
 
     node: str
@@ -37,7 +37,7 @@ class Rejoin(Record, frozen=True):
 
     @property
     def lasted(self) -> Interval | None:
-        """Seconds from the node's start until it had caught up, or None if it did not."""
+        """Seconds from the node's start until it had caught up with the leaders, or None if it did not."""
         return None if self.caught_up is None else self.caught_up.minus(self.started)
 
 
@@ -76,14 +76,17 @@ def ready_at(process: NodeProcess) -> Interval | None:
 
 
 class _Pending(Record):
-    """A ready process that has not yet reached the leaders' applied indices in ``marks``."""
+    """A ready process that is still catching up. ``marks`` has its target index for each Raft group."""
 
     process: NodeProcess
     ready: Interval
     marks: dict[str, int] = field(default_factory=dict)
 
     def reached(self, cluster_state: ClusterState, leaders: dict[str, int]) -> bool:
-        """Return whether the process has reached the first index seen for each group's leader."""
+        """Return whether the process has applied its target index in every Raft group.
+
+        A Raft group without a target gets the leader's current applied index from ``leaders``.
+        """
         for group, mark in leaders.items():
             self.marks.setdefault(group, mark)
         complete = set(cluster_state.groups) == set(self.marks)
@@ -91,7 +94,7 @@ class _Pending(Record):
 
 
 def catch_ups(window: Window) -> dict[int, Interval]:
-    """Return when each ready process had caught up, by the journal index of the process.
+    """Return when each ready process had caught up with the leaders, keyed by `NodeProcess.index`.
 
     It has caught up when it reaches the indices that the leaders had applied when it became ready.
     """

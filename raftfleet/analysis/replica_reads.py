@@ -47,16 +47,19 @@ class ReadRound(Record):
 
     @property
     def usable(self) -> dict[str, ev.StoreRead]:
-        """The complete reads, or none if writes were in flight."""
+        """Each node's complete read, or nothing if writes in flight make the round inconclusive."""
         return {} if self.writes_under_way else self.stores
 
     @property
     def usable_with_partial(self) -> dict[str, ev.StoreRead]:
-        """The reads that can prove a loss. This includes partial reads, which cannot rule one out."""
+        """Each node's complete or partial read, or nothing if writes were in flight.
+
+        A partial read can prove that a write was lost, but not that none was.
+        """
         return {} if self.writes_under_way else self.stores | self.partial
 
     def digests_skipped(self) -> dict[str, list[str]]:
-        """Return the nodes whose complete data was not compared by digest, grouped by reason."""
+        """Return the nodes whose data checksums could not be compared, grouped by the reason."""
         skipped: dict[str, list[str]] = {}
         for (name, what), reason in self.missed.items():
             if what == "digest":
@@ -67,7 +70,7 @@ class ReadRound(Record):
 
 
 def rounds(window: Window) -> list[ReadRound]:
-    """Return the read-back rounds of a drill, in order."""
+    """Return a drill's reads of the nodes' local data, grouped into rounds of one read per node."""
     by_number: dict[int, ReadRound] = {}
     steps = window.steps
     for index, (event, _, _, _) in enumerate(steps):
@@ -108,7 +111,7 @@ def rounds(window: Window) -> list[ReadRound]:
 def _opened(
     event: ev.StoreRead | ev.ListingRead | ev.ReadMissed, steps: Sequence[Step], index: int
 ) -> ReadRound:
-    """Create the round that begins with ``event``, which is at ``steps[index]``."""
+    """Create the `ReadRound` that this first read begins, noting which nodes were still lagging."""
     begun = event.t if isinstance(event, ev.ReadMissed) else event.sent
     read_round = ReadRound(event.round, begun, event.t)
     cluster_state = steps[index].before
@@ -133,7 +136,9 @@ def _opened(
 def nodes_not_read(
     window: Window, read: list[ReadRound], excused: Callable[[ReadRound, str], bool]
 ) -> dict[str, str]:
-    """Return the running nodes without a conclusive read after the last absence, with reasons.
+    """Return the running nodes whose final data could not be verified, each with the reason.
+
+    A read counts only if it came after the last node had returned from downtime or a fault.
 
     ``excused`` returns whether a read is inconclusive because its node was still catching up.
     """
@@ -174,7 +179,10 @@ def last_values(read: Sequence[ReadRound]) -> dict[str, tuple[str | None, float]
 
 
 def keys_by_name(read: Sequence[ReadRound]) -> frozenset[str]:
-    """Return the keys that are known to exist because they were reported missing from a listing."""
+    """Return the keys that a node stored but omitted from its API's key listing.
+
+    These keys are known to exist, even if they were never read individually.
+    """
     return frozenset(
         name
         for read_round in read

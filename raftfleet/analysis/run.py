@@ -1,4 +1,4 @@
-"""The facts that all drills of a run share."""
+"""The facts about a whole run, such as its processes and logs, that its drills share."""
 
 from __future__ import annotations
 

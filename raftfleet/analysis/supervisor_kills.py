@@ -1,4 +1,4 @@
-"""Find the processes that their supervisor killed, so that they are not reported as crashes."""
+"""Find node processes that systemd or the kubelet killed, so that they do not count as crashes."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _KILL_DELAY: Final = 30.0
 
 
 class SupervisorKills:
-    """The evidence of a journal for kills by supervisors.
+    """Determines from a journal whether systemd or the kubelet killed a node's process.
 
     systemd reports its kills. The kubelet does not, so its kill is inferred when a process ends
     after a fault has kept it unresponsive for longer than its liveness probe allows.
@@ -49,14 +49,17 @@ class SupervisorKills:
         }
 
     def reported(self, node: str, incarnation: Incarnation) -> str:
-        """Return how the process was killed if its host reported that, else an empty string."""
+        """Return a phrase such as "killed by systemd" if the host reported that kill, or else ""."""
         for kill in self._reported:
             if kill.node == node and same_process(kill.incarnation, incarnation):
                 return f"killed by {_SYSTEMD.get(kill.reason, 'systemd')}"
         return ""
 
     def inferred(self, node: str, earliest: float, latest: float) -> str:
-        """Return the probable kill of a process that ended in this period, or an empty string."""
+        """Return "probably killed by ..." if a failed liveness probe explains an exit, or else "".
+
+        The node's process ended between ``earliest`` and ``latest``.
+        """
         limit = self._limits.get(node)
         if limit is None:
             return ""

@@ -55,7 +55,7 @@ class Takeover(Record, frozen=True):
 
 
 def takeovers(window: Window, changes: LeadershipChanges) -> list[Takeover]:
-    """Return every takeover of a drill, in order."""
+    """Return every replacement of a leader during a drill, in order, with the successor's lag."""
     all_takeovers = [
         Takeover(
             failover.group,
@@ -88,7 +88,7 @@ def takeovers(window: Window, changes: LeadershipChanges) -> list[Takeover]:
 
 
 def _alone(window: Window, takeover: Takeover) -> float:
-    """Return by when the old leader could have noticed that it had lost its followers.
+    """Return the time by which the old leader could have noticed that it had lost its followers.
 
     A paused leader notices when it resumes. A leader with an outbound partition still receives from
     its followers, and notices only when they follow another node, unless it depends on a DCS.
@@ -109,9 +109,10 @@ def _alone(window: Window, takeover: Takeover) -> float:
 
 
 def _compared(takeover: Takeover, old: Sequence[View], new: Sequence[View]) -> Takeover:
-    """Return the takeover with ``rejoined``, ``level`` and ``ahead`` filled in.
+    """Return the leader change with the times at which the successor lagged and the old leader rejoined.
 
-    The last two are set only if the indices of both nodes belong to the same replication history.
+    The lag (``level`` and ``ahead``) is set only if the indices of both nodes are comparable, which
+    requires that they have the same replication history.
     """
     term = max((view.status.term or 0 for view in old if view.t <= takeover.t), default=0)
     back = (view.since for view in old if view.t > takeover.t and _takes_part(view, term))
@@ -140,7 +141,7 @@ def _index(view: View) -> int:
 
 
 class _Received(Record, frozen=True):
-    """The bounds on the last index that a node had received, and its replication history."""
+    """The range of the last log index that a node had received, with its replication history ID."""
 
     least: int
     most: int

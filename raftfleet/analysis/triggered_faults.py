@@ -1,4 +1,4 @@
-"""Time the faults that were injected on a trigger, such as a node taking a snapshot."""
+"""Determine when event-triggered faults took effect, such as a kill during a snapshot."""
 
 from __future__ import annotations
 
@@ -45,12 +45,15 @@ class TriggeredFault(Record):
 
     @property
     def over(self) -> Interval | None:
-        """When the condition stopped holding, or None if it held until the end."""
+        """When the trigger condition (such as "taking a snapshot") ended, or None if it never did."""
         return _time_of(self.ended_by) if self.ended_by else None
 
     @property
     def in_time(self) -> bool:
-        """Whether the condition certainly held when the fault took effect."""
+        """Whether the trigger condition, such as a running snapshot, still held when the fault hit.
+
+        The result is false if the timing is too uncertain to tell.
+        """
         if self.due is None or self.effect is None:
             return False
         over = self.over
@@ -61,7 +64,7 @@ class TriggeredFault(Record):
 
 
 def triggered_faults(window: Window) -> list[TriggeredFault]:
-    """Return the triggered faults of a drill, in order."""
+    """Return the drill's faults that waited for a condition, such as a snapshot, in order."""
     by_wait = {awaits.wait: TriggeredFault(awaits) for awaits in window.of(ev.FaultAwaits)}
     if not by_wait:
         return []
@@ -90,7 +93,10 @@ def _effect(
     injected: ev.FaultStruck,
     effects: Iterable[tuple[ev.Event, frozenset[str], Interval]],
 ) -> Interval | None:
-    """Return when the last action on a triggered fault's nodes took effect."""
+    """Return when a condition-triggered fault took effect, or None if that was not confirmed.
+
+    If it consisted of several signals or faults, the last one counts.
+    """
     due = triggered.due
     done = [
         at
@@ -102,7 +108,7 @@ def _effect(
 
 
 def _find_ends(window: Window, by_wait: Mapping[int, TriggeredFault]) -> None:
-    """Set ``ended_by`` to the event at which each condition ended on the triggering node."""
+    """Set each fault's ``ended_by`` to the event at which its trigger condition stopped holding."""
     watched: dict[int, _TrackedCondition] = {}
     for event, _, after, _ in window.steps:
         if isinstance(event, ev.FaultAwaits):
@@ -115,7 +121,7 @@ def _find_ends(window: Window, by_wait: Mapping[int, TriggeredFault]) -> None:
 
 
 class _TrackedCondition:
-    """Tracks a condition, and the event at which it last stopped holding on each node."""
+    """Tracks when a fault's trigger condition last stopped holding on each node."""
 
     def __init__(self, condition: Condition) -> None:
         self.ended: dict[str, ev.Event] = {}
@@ -123,7 +129,7 @@ class _TrackedCondition:
         self._holds: frozenset[str] = frozenset()
 
     def look(self, event: ev.Event, after: ClusterState) -> None:
-        """Evaluate the condition on the cluster state after an event."""
+        """Re-evaluate the trigger condition after an event, and record the nodes on which it ended."""
         holds = frozenset(self._condition.holds_of(after))
         self.ended |= dict.fromkeys(self._holds - holds, event)
         for node in holds:

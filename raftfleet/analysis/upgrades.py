@@ -48,7 +48,7 @@ class Upgrade(Record, frozen=True):
 
 
 class Upgrades(Record, frozen=True):
-    """The upgrade steps of a drill. The versions in ``mixed`` ran concurrently for ``seconds``."""
+    """The node upgrades of a drill, and for how many ``seconds`` the ``mixed`` versions coexisted."""
 
     steps: tuple[Upgrade, ...] = ()
     mixed: tuple[str, ...] = ()
@@ -67,7 +67,7 @@ def upgrades(window: Window, outages: Sequence[Outage]) -> Upgrades:
 
 
 def _began_during(outage: Outage, lo: float, hi: float) -> bool:
-    """Return whether an outage of the whole cluster began in this time, or may have."""
+    """Return whether this is a cluster-wide outage that may have begun between ``lo`` and ``hi``."""
     latest_start = outage.end if outage.gaps else outage.start
     return not outage.via and outage.start < hi and latest_start >= lo
 

@@ -44,7 +44,8 @@ _JUST_BEFORE = 10.0
 class Step(NamedTuple):
     """An event with the cluster state before and after it.
 
-    ``news`` lists the Raft groups whose status changed in more than rising log or applied indices.
+    ``news`` lists the Raft groups for which the event reports a change, such as a new term or role.
+    A mere increase of the log or applied index does not count.
     """
 
     event: ev.Event
@@ -54,7 +55,9 @@ class Step(NamedTuple):
 
 
 class View(NamedTuple):
-    """One node's status of one Raft group. Any change happened in ``(since, t]``.
+    """The status that one node reported for one Raft group in a poll at time ``t``.
+
+    Any change from its previous status happened between ``since`` and ``t``.
 
     ``process`` is the ordinal number of the node's process that reported it.
     """
@@ -84,7 +87,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def drill(self) -> ev.DrillStarted:
-        """The drill's start event, which holds its declaration."""
+        """The `DrillStarted` event, which holds the drill's expected checks, limits and other settings."""
         event = self.recorded[0]
         assert isinstance(event, ev.DrillStarted)  # noqa: S101 - every span starts with one
         return event
@@ -97,7 +100,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @property
     def cut(self) -> bool:
-        """Whether the drill was aborted or truncated, so that a missing event proves nothing."""
+        """Whether the drill was aborted or its journal ends early. A missing event then proves nothing."""
         return self.ended is None or bool(self.ended.aborted)
 
     @cached_property
@@ -123,7 +126,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def notable(self) -> Sequence[tuple[int, ev.Event]]:
-        """The drill's events with their journal indices, except high-volume ones (`TRAFFIC`)."""
+        """The drill's (journal index, event) pairs, without high-volume events such as writes."""
         return self.run.journal.notable_between(self.span.start, self.last + 1)
 
     @cached_property
@@ -166,12 +169,12 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @property
     def steps(self) -> Sequence[Step]:
-        """Each event except writes and reads, with the cluster state before and after it."""
+        """The drill's events, except client writes and reads, each with the state before and after."""
         return self._folded[0]
 
     @cached_property
     def notable_steps(self) -> Sequence[Step]:
-        """The `steps`, without status responses of responsive nodes in which only indices rose."""
+        """The `steps` without routine status polls, in which a node reported only higher indices."""
         return [
             step
             for step in self.steps
@@ -187,7 +190,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @property
     def cluster(self) -> ev.ClusterDescribed | None:
-        """The cluster description that applies to the drill, if the journal has one."""
+        """The product, nodes and timeouts of the cluster under test, or None if not recorded."""
         return self.after.cluster
 
     def of(self, kind: type[E]) -> Sequence[E]:
@@ -216,7 +219,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def last_written(self) -> Mapping[str, float]:
-        """When each writer was last active: when its last write was acknowledged or due."""
+        """The time of each writer's last write: when it was acknowledged, or else when it was scheduled."""
         last: dict[str, float] = {}
         for write in self.of(ev.WriteEnded):
             at = write.t if write.outcome == "ok" else write.intended or write.sent
@@ -249,7 +252,10 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def views(self) -> tuple[View, ...]:
-        """Every status that nodes reported during the drill, in order, without `opening`."""
+        """Every Raft status that a node reported during the drill, in order.
+
+        Statuses from before the drill are in `opening`.
+        """
         return tuple(
             View(event.node, group, event.since, event.t, status, process)
             for event in self.of(ev.StatusSeen)
@@ -259,11 +265,10 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def turns(self) -> Sequence[View]:
-        """The `views`, keeping only the first and last of each run in which only indices rose.
+        """The reported statuses, thinned out to those just before and after each significant change.
 
-        This is much shorter than `views`, and still contains every change of role, term or voters
-        and
-        every decrease of an index.
+        This is much shorter than `views`, because statuses in which only indices rose are dropped.
+        It still shows every change of role, term or voters, and every decrease of an index.
         """
         responses = [
             (step.event, step.news) for step in self.steps if isinstance(step.event, ev.StatusSeen)
@@ -286,7 +291,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
         return View(event.node, group, event.since, event.t, event.groups[group], process)
 
     def views_from(self, t: float) -> Iterator[View]:
-        """Yield the `views` in order, starting with the first at or after time ``t``."""
+        """Yield the Raft statuses that nodes reported, in order, starting at time ``t``."""
         first = bisect_left(self._newest_status, t)
         for event in islice(self.of(ev.StatusSeen), first, None):
             yield from (self._view(event, group) for group in event.groups)
@@ -329,7 +334,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def exits(self) -> tuple[Exit, ...]:
-        """Every exit of the drill, and every signal that was not followed by one."""
+        """Every process exit during the drill, and every stop signal that a process survived."""
         return tuple(exit_ for exit_ in self.run.exits if self.inside(exit_.index))
 
     @cached_property
@@ -343,16 +348,16 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def absences(self) -> Sequence[Absence]:
-        """The absences of all nodes, including those outside this drill, in order."""
+        """The periods in which nodes were down, paused or partitioned, also outside this drill."""
         return absences(self.run.downtimes, self._all_faults)
 
     @cached_property
     def strains(self) -> tuple[FaultSpan, ...]:
-        """The faults, in this drill or earlier, that degraded nodes without isolating them."""
+        """The faults that only degraded nodes, such as a slow disk, in this drill or an earlier one."""
         return tuple(fault for fault in self._all_faults if fault.strains)
 
     def strained(self, t: float, *nodes: str, after: float = 0.0) -> bool:
-        """Return whether a degrading fault affected any of the nodes at time ``t``.
+        """Return whether a fault such as a slow link or full disk affected any of the nodes at ``t``.
 
         A fault still counts for ``after`` seconds after it has ended.
         """
@@ -373,19 +378,19 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
     @cached_property
     def returns(self) -> tuple[Absence, ...]:
-        """The absences that ended in the drill, in the order in which they ended."""
+        """The downtimes, pauses and partitions that ended during the drill, ordered by their end."""
         ended = [absence for absence in self.absences if self.start <= absence.hi <= self.end]
         return tuple(sorted(ended, key=lambda absence: absence.hi))
 
     @cached_property
     def dcs_leaderless(self) -> Sequence[TimeSpan]:
-        """The periods in which the DCS had no leader."""
+        """The periods in which the DCS (the store of the leader lock, such as etcd) had no leader."""
         seen = self.of(ev.StoreLed)
         ends = [*(event.since for event in seen[1:]), self.end]
         return [(event.t, end) for event, end in zip(seen, ends, strict=False) if not event.leader]
 
     def without_quorum(self, lo: float, hi: float, *, tolerated: Iterable[FaultSpan] = ()) -> float:
-        """Return for how many seconds between two moments the drill's faults left no quorum.
+        """Return the seconds from ``lo`` to ``hi`` in which the drill's faults left no quorum.
 
         The ``tolerated`` faults do not count, because the cluster is configured to survive them.
         """
@@ -418,7 +423,10 @@ class Window(Record, frozen=True, eq=False, dict=True):
         return seconds
 
     def away(self, node: str, t: float, *, seen_from: str = "") -> bool:
-        """Return whether a node was absent at time ``t``, optionally as seen from another node."""
+        """Return whether a node was down, paused or partitioned at time ``t``.
+
+        With ``seen_from``, a partition counts only if it separated the node from that other node.
+        """
         for absence in self._absences_of.get(node, ()):
             if absence.lo <= t < absence.hi and (not seen_from or absence.concerns(seen_from)):
                 return True
@@ -434,7 +442,7 @@ class Window(Record, frozen=True, eq=False, dict=True):
 
 
 def _news(event: ev.StatusSeen, before: ClusterState, after: ClusterState) -> list[str]:
-    """Return the Raft groups whose status changed in more than rising indices."""
+    """Return the Raft groups for which a status event reports more than an increase of indices."""
     old, new = before.node(event.node).groups, after.node(event.node).groups
     return [
         group

@@ -91,15 +91,18 @@ class WriteHistory:
                 yield write
 
     def registers(self) -> Iterator[Sequence[ev.WriteEnded]]:
-        """Yield the writes to each key that was written more than once, in order."""
+        """Yield one ordered list of writes for each key that was written more than once."""
         return (writes for writes in self._writes.values() if len(writes) > 1)
 
     def acknowledged_among(self, store: ev.StoreRead) -> int:
-        """Count the keys of a read-back that had an acknowledged write when it was sent."""
+        """Count the keys in a read of a node's data that had an acknowledged write before that read."""
         return sum(self.last_acknowledged(key, store.sent) is not None for key in store.values)
 
     def recovered(self, last: Mapping[str, tuple[str | None, float]]) -> list[ev.WriteEnded]:
-        """Return the writes with an unknown outcome whose value is the ``last`` one read of its key."""
+        """Return the writes whose outcome was unknown, but which a later read showed to be applied.
+
+        ``last`` holds the last value read for each key, and the time of that read.
+        """
         return [
             write
             for write in self._unknown
@@ -109,7 +112,9 @@ class WriteHistory:
     def count_unknown_outcomes(
         self, last: Mapping[str, tuple[str | None, float]], listed: frozenset[str]
     ) -> Mapping[str, int]:
-        """Count the writes with an unknown outcome by the result of reading them back (`OUTCOMES`).
+        """Count the writes with an unknown outcome by what a later read showed.
+
+        The categories are recovered, overwritten, vanished and still unknown.
 
         ``last`` holds the last value read for each key and the time of that read. ``listed`` holds
         keys that are known to exist.
