@@ -94,7 +94,10 @@ def test_init_reports_where_etcd_runs(layout: Fleet) -> None:
     output = layout.run("init", "-i", path, "-o", "found.yml")
     assert output.code == 0, output.text
     etcd = ", ".join(sorted(host["ansible_host"] for host in groups["store"]["hosts"].values()))
-    assert f"add etcd on {etcd} as a group `store` with raft_system: etcd" in output.unwrapped
+    assert (
+        f"add etcd on {etcd} as the inventory group `store` with raft_system: etcd"
+        in output.unwrapped
+    )
 
 
 @only_in_soak

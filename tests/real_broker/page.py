@@ -1,6 +1,6 @@
-"""The table of docs/products.md, drawn from the recorded runs.
+"""Generate the table in docs/products.md from the recorded runs.
 
-python -m tests.real_broker --judge writes it into the page anew.
+`python -m tests.real_broker --judge` updates the page.
 """
 
 from __future__ import annotations
@@ -25,24 +25,24 @@ _TABLE = re.compile(r"(?<=<!-- make real-broker RECORD=1 -->\n).*?(?=\n\n)", re.
 
 
 def page(text: str) -> str:
-    """Return the page with its table as it has to be."""
+    """Return the page with its table regenerated."""
     return _TABLE.sub(lambda _: "\n".join(_lines()), text, count=1)
 
 
 def _lines() -> Iterator[str]:
-    """Yield a row for drills that came to the same, with the range of their figures."""
-    yield "| drills | verdict | failover | outage | lost | |"
+    """Yield one row per set of drills with the same outcome, with the range of measurements."""
+    yield "| drills | verdict | failover | outage | lost writes | note |"
     yield "|---|---|---|---|---|---|"
     notes: dict[str, str] = {}
     alike: dict[tuple[str, ...], list[tuple[str, dict[str, str]]]] = {}
-    for one in recorded_drills():
-        if one.why.startswith("Not for RobustMQ"):
-            continue  # the drill says so itself
-        words = table_cells(recorded_answers(one))
-        notes[one.drill] = why = notes.get(one.why.removeprefix("As "), one.why)
+    for expected in recorded_drills():
+        if expected.why.startswith("Not for RobustMQ"):
+            continue  # the drill itself reports that it does not apply
+        words = table_cells(recorded_answers(expected))
+        notes[expected.drill] = why = notes.get(expected.why.removeprefix("As "), expected.why)
         kinds = (_NUMBER.sub("", words[name]) for name in _FIGURES)
         same = (words["verdict"], why, words["expected"], *kinds)
-        alike.setdefault(same, []).append((one.name, words))
+        alike.setdefault(same, []).append((expected.name, words))
     for (verdict, why, *_), rows in alike.items():
         names = ", ".join(f"`{name}`" for name, _ in rows)
         figures = (_range([words[name] for _, words in rows]) for name in _FIGURES)

@@ -1,4 +1,4 @@
-"""Let `raftfleet serve` go through the events of a normal day, and measure what it uses."""
+"""Put `raftfleet serve` through the events of a normal day, and measure its resource usage."""
 
 from __future__ import annotations
 
@@ -31,12 +31,12 @@ table inet raftfleet_soak {
 
 
 def schedule(seconds: float) -> str:
-    """Return settings of a daemon that stops a leader every so many seconds."""
+    """Return a daemon configuration that stops the leader every ``seconds``."""
     return f"drills:\n  - {{drill: a-remove, every: {seconds:g}, vars: {{victim: leader}}}}\n"
 
 
 class SimulatedDay:
-    """A daemon beside a running cluster; every method is one event."""
+    """A daemon and its running cluster. Each public method simulates one event."""
 
     def __init__(self, fleet: Fleet, host: SandboxHost, daemon: Serving) -> None:
         self._fleet = fleet
@@ -52,12 +52,12 @@ class SimulatedDay:
         return self._daemon.log().count('msg="drill ended"')
 
     def drill_beside(self) -> None:
-        """Run a drill by another command; it may have to wait for the lock."""
+        """Run a drill from another process, retrying while the cluster lock is held."""
         words = ("drill", "b-rejoin", "-i", self._fleet.inventory)
         until(lambda: self._fleet.run(*words).code == 0, "a drill by hand", self._daemon.log)
 
     def lose_host(self, seconds: float) -> None:
-        """Disconnect a host until the daemon notices, and at least for so long."""
+        """Disconnect a host until the daemon notices, and then for ``seconds`` more."""
         with self._unplugged():
             until(lambda: self._steady() == 0, "its loss", self._daemon.log)
             self.scrape(seconds)
@@ -75,20 +75,20 @@ class SimulatedDay:
             self._filter("delete table inet raftfleet_soak\n")
 
     def _filter(self, rules: str) -> None:
-        """Load firewall rules in the host's own network, and never in the machine's."""
+        """Load firewall rules in the sandbox host's network namespace."""
         theirs = Path(f"/proc/{self._host.init_pid}/ns/net")
         assert theirs.readlink() != Path("/proc/self/ns/net").readlink()
         argv = ["nsenter", f"--net={theirs}", "nft", "-f", "-"]
         subprocess.run(argv, input=rules, text=True, check=True)
 
     def reload(self) -> None:
-        """Make it reload its files."""
+        """Send SIGHUP and wait until the daemon has reloaded its configuration."""
         before = self._daemon.log().count("msg=reloaded")
         self._daemon.process.send_signal(signal.SIGHUP)
         until(lambda: self._daemon.log().count("msg=reloaded") > before, "a reload")
 
     def scrape(self, seconds: float, every: float = 5.0) -> list[Usage]:
-        """Ask for its pages for so long, and return what it held each time."""
+        """Scrape the daemon for ``seconds``, and return its resource usage after each scrape."""
         seen: list[Usage] = []
         deadline = time.monotonic() + seconds
         while not seen or time.monotonic() < deadline:
@@ -99,5 +99,5 @@ class SimulatedDay:
         return seen
 
     def troubles(self) -> list[str]:
-        """Return the lines of its log that tell of defects."""
-        return [line for line in self._daemon.lines if re.search(r"defect|Traceback", line)]
+        """Return the log lines that report internal errors."""
+        return [line for line in self._daemon.lines if re.search(r"internal error|Traceback", line)]
