@@ -1,4 +1,4 @@
-"""Commands of raftfleet in forks of a process that has imported it: most of a short run is its start."""
+"""Run raftfleet commands in forks of a preloaded process, to save the time for imports."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 def workers(count: int) -> ProcessPoolExecutor:
-    """Return processes in which `run` may be called: they are single-threaded, so they may fork."""
+    """Return a pool of processes for `run`. They are single-threaded, so they can fork safely."""
     return ProcessPoolExecutor(count, mp_context=multiprocessing.get_context("spawn"))
 
 
@@ -35,7 +35,7 @@ def run(
     *,
     timeout: float,
 ) -> int:
-    """Run raftfleet's own main function in a fork and return its exit code; ``output`` is a file."""
+    """Run raftfleet in a fork, write its output to the file ``output``, and return its exit code."""
     _import_raftfleet()
     child = os.fork()
     if child == 0:
@@ -53,7 +53,7 @@ def run(
 
 @cache
 def _import_raftfleet() -> None:
-    """Import, once for all forks, what the commands import when they need it."""
+    """Import all lazily loaded modules once, so that the forks inherit them."""
     for module in pkgutil.walk_packages(raftfleet.__path__, "raftfleet."):
         if not module.name.startswith(("raftfleet.testing", "raftfleet.__main__")):
             importlib.import_module(module.name)
@@ -77,7 +77,7 @@ def _become(
         code = 0
     except SystemExit as exit_:
         code = exit_.code if isinstance(exit_.code, int) else int(exit_.code is not None)
-    except BaseException:  # noqa: BLE001 - nothing of the parent may go on in here
+    except BaseException:  # noqa: BLE001 - the fork must never return into the parent's code
         traceback.print_exc()
     finally:
         sys.stdout.flush()

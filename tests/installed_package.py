@@ -1,4 +1,4 @@
-"""A package that is installed, as pip leaves it."""
+"""Create the metadata of an installed package, for tests of plugin discovery."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 
 def install_package(folder: Path, name: str, group: str, offered: Mapping[str, str]) -> None:
-    """Install one that offers something in a group of entry points, or offers other things now."""
+    """Create or overwrite a package's dist-info directory with entry points in ``group``."""
     info = folder / f"{name.replace('-', '_')}-1.0.dist-info"
     info.mkdir(exist_ok=True)
     (info / "METADATA").write_text(f"Metadata-Version: 2.1\nName: {name}\nVersion: 1.0\n")

@@ -1,4 +1,4 @@
-"""README and docs/ lead somewhere: links, files, commands; and what they list is complete."""
+"""The links, files and commands in README.md and docs/ are valid, and their lists are complete."""
 
 from __future__ import annotations
 
@@ -24,14 +24,14 @@ each_page = pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 
 
 def anchors(page: Path) -> set[str]:
-    """Return what GitHub calls the headings of a page."""
+    """Return the anchors that GitHub generates for a page's headings."""
     text = re.sub(r"^```.*?^```$", "", page.read_text(), flags=re.DOTALL | re.MULTILINE)
     titles = re.findall(r"^#+ (.*)$", text, re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in titles}
 
 
 def commands(page: Path) -> list[str]:
-    """Return the raftfleet commands that a page shows, without what a shell adds to them."""
+    """Return the raftfleet commands on a page, without pipes and redirections."""
     text = page.read_text()
     lines = re.findall(r"^(?:\$ |ExecStart=/\S*/)(raftfleet [a-z].*)$", text, re.MULTILINE)
     inline = re.findall(r"`(raftfleet [a-z][^`]*)`", text)
@@ -48,20 +48,20 @@ def test_every_link_leads_to_a_file_and_a_heading(page: Path) -> None:
 
 
 @each_page
-def test_every_file_it_names_is_there(page: Path) -> None:
+def test_every_mentioned_file_exists(page: Path) -> None:
     for name in re.findall(rf"`({FOLDERS}[\w./-]*)`", page.read_text()):
         assert (REPOSITORY / re.sub(r"/(NAME|SYSTEM)\b.*", "", name)).exists(), name
 
 
 @each_page
-def test_every_command_it_shows_has_these_options(page: Path) -> None:
+def test_every_documented_command_line_parses(page: Path) -> None:
     for line in commands(page):
         command: click.Command = root
         words = shlex.split(line, comments=True)[1:]
         while isinstance(command, click.Group) and (words or not command.invoke_without_command):
-            found = command.get_command(click.Context(command), words.pop(0))
-            assert found is not None, line
-            command = found
+            subcommand = command.get_command(click.Context(command), words.pop(0))
+            assert subcommand is not None, line
+            command = subcommand
         command.make_parser(click.Context(command)).parse_args(words)
 
 
@@ -74,14 +74,14 @@ def test_the_readme_links_every_page() -> None:
     assert linked == {page.name for page in PAGES[1:]}
 
 
-def test_every_folder_of_the_package_has_its_job() -> None:
+def test_every_package_is_described_in_the_contributing_guide() -> None:
     text = (REPOSITORY / "docs" / "contributing.md").read_text()
     table = text.partition("| package |")[2].partition("\n\n")[0]
     folders = {path.parent.name for path in (REPOSITORY / "raftfleet").glob("*/__init__.py")}
     assert set(re.findall(r"`(\w+)/`", table)) == folders
 
 
-def test_every_page_that_the_program_names_is_there() -> None:
+def test_every_page_that_the_source_refers_to_exists() -> None:
     files = (
         file
         for folder in ("raftfleet", "playbooks", "roles", "config", "inventory")
@@ -100,13 +100,13 @@ def test_checks_evidence_and_tasks_of_drills_are_all_listed() -> None:
     modules = raft_modules(lambda: pytest.fail("only their arguments are asked for"))
     for name in modules:
         (row,) = re.findall(rf"^\| .*`{name}`.* \|$", text, re.MULTILINE)
-        own = modules[name].arguments.keys() - WAITING.keys()  # faults share these
-        assert [word for word in own if f"`{word}`" not in row] == []
+        arguments = modules[name].arguments.keys() - WAITING.keys()  # faults share these
+        assert [word for word in arguments if f"`{word}`" not in row] == []
     assert [word for word in WAITING if f"`{word}`" not in text] == []
     assert [word for word in CONDITIONS if f"`{word}`" not in text] == []
 
 
-def test_what_a_page_shows_of_the_example_is_in_it() -> None:
+def test_the_excerpt_in_any_system_md_matches_the_example() -> None:
     docs = REPOSITORY / "docs"
     shown = (docs / "any-system.md").read_text().partition("```yaml\n")[2].partition("```")[0]
     assert shown.startswith("ways:")

@@ -19,7 +19,7 @@ def test_every_public_name_is_exported() -> None:
     assert public == set(errors.__all__)
 
 
-def test_the_docstring_draws_the_whole_tree() -> None:
+def test_the_module_docstring_lists_every_error_class() -> None:
     drawn = errors.__doc__ or ""
     for _, kind in inspect.getmembers(errors, inspect.isclass):
         if issubclass(kind, RaftfleetError) and kind is not RaftfleetError:
@@ -58,7 +58,7 @@ def test_a_source_error_shows_the_line_with_a_caret_and_a_hint() -> None:
     ]
 
 
-def test_the_nearest_word_is_near() -> None:
+def test_only_a_similar_word_is_suggested() -> None:
     assert nearest("taks", ["tasks", "roles"]) == "tasks"
     assert nearest("zzzz", ["tasks", "roles"]) is None
 
@@ -71,14 +71,12 @@ def test_the_nearest_word_is_near() -> None:
         ("e\u0301: y", 5, "   ^"),
     ],
 )
-def test_the_caret_stands_under_the_character_as_a_terminal_shows_it(
-    line: str, column: int, caret: str
-) -> None:
+def test_the_caret_is_aligned_by_display_width(line: str, column: int, caret: str) -> None:
     shown = Mark("f.yml", 1, column, line).excerpt().splitlines()
     assert shown == [f"    1 | {line}", f"      | {caret}"]
 
 
-def test_of_a_very_long_line_the_surroundings_are_shown() -> None:
+def test_a_very_long_line_is_cut_around_the_error() -> None:
     line, caret = Mark("f.yml", 1, 5001, "a" * 5000 + "X" + "b" * 5000).excerpt().splitlines()
     assert len(line) == 168
     assert line[caret.index("^")] == "X"

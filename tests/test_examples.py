@@ -1,4 +1,4 @@
-"""Every example that ships works as it stands: files, what their comments show, blocks of the pages."""
+"""The examples in bundled files, in their comments and in the docs work as written."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ REPOSITORY = Path(__file__).parents[1]
 
 # --- the keys of server.toml -----------------------------------------------------------------
 
-# The words that the broker reads; for any other its configuration is "not TOML".
+# The values that the broker accepts. With any other, it rejects its configuration as "not TOML".
 WORDS = {
     "roles": "meta broker engine",
     "llm_client.platform": "open_a_i open_a_i_resp gemini anthropic fireworks together groq mimo "
@@ -33,7 +33,7 @@ WORDS = {
     "mqtt_runtime.schema.failed_operation": "Discard DisconnectAndDiscard Ignore",
     "kafka_runtime.sasl.mechanisms": "SCRAM-SHA-256 SCRAM-SHA-512",
 }
-# With 0 the broker ends, or what the key is about never works: rates, periods, divisors.
+# Rates, periods and divisors for which 0 crashes the broker or disables the feature.
 NEVER_ZERO = (
     "broker_network.accept_thread_num",
     "broker_network.queue_size",
@@ -56,18 +56,18 @@ NEVER_ZERO = (
 )
 
 
-def test_the_words_of_a_key_are_those_the_broker_reads() -> None:
+def test_the_choices_of_each_key_are_those_that_the_broker_accepts() -> None:
     chosen = {name: " ".join(key.choices) for name, key in server_keys().items() if key.choices}
     assert chosen == WORDS
 
 
 @pytest.mark.parametrize("name", NEVER_ZERO)
-def test_a_zero_that_the_broker_does_not_take_is_refused(name: str) -> None:
+def test_zero_is_refused_where_the_broker_rejects_it(name: str) -> None:
     with pytest.raises(ValueError, match=r"a whole number from 1 to .*, not the number 0"):
         checked(server_keys()[name], 0)
 
 
-def test_every_value_in_the_list_of_keys_is_one_that_its_key_takes() -> None:
+def test_every_default_value_is_valid_for_its_key() -> None:
     shown = [
         (key, value)
         for key in server_keys().values()
@@ -79,39 +79,40 @@ def test_every_value_in_the_list_of_keys_is_one_that_its_key_takes() -> None:
         assert checked(key, value) == value, key.name
 
 
-# --- blocks of the pages, and what comments show ---------------------------------------------
+# --- examples in the docs and in comments ------ ---------------------------------------------
 
 
 class Example(NamedTuple):
-    """Something to copy: where it stands, and its text."""
+    """An example's location and text."""
 
     where: str
     text: str
 
 
 def blocks(path: Path) -> Iterator[Example]:
-    """Yield the YAML of a page: fenced as such, or indented after an empty line."""
+    """Yield the fenced and indented YAML blocks of a page."""
     text = path.read_text(encoding="utf-8")
     name = path.relative_to(REPOSITORY)
-    for found in re.finditer(r"^```yaml\n(.*?)^```$", text, re.DOTALL | re.MULTILINE):
-        yield Example(f"{name}:{text[: found.start()].count(chr(10)) + 1}", found[1])
+    for match in re.finditer(r"^```yaml\n(.*?)^```$", text, re.DOTALL | re.MULTILINE):
+        yield Example(f"{name}:{text[: match.start()].count(chr(10)) + 1}", match[1])
     unfenced = re.sub(r"^```.*?^```$", "", text, flags=re.DOTALL | re.MULTILINE)
-    for found in re.finditer(r"(?<=\n\n)((?: {4}.*\n|\n(?= {4}))+)", unfenced):
-        block = re.sub(r"^ {4}", "", found[1], flags=re.MULTILINE)
+    for match in re.finditer(r"(?<=\n\n)((?: {4}.*\n|\n(?= {4}))+)", unfenced):
+        block = re.sub(r"^ {4}", "", match[1], flags=re.MULTILINE)
         if re.match(r"(- )?\w+:(\s|$)", block) and not block.startswith("error:"):
             yield Example(f"{name}: {block.splitlines()[0]}", block)
 
 
 def commented(path: Path) -> Iterator[Example]:
-    """Yield the variables that a file shows in its comments, indented there."""
+    """Yield the indented examples of variables in a file's comments."""
     text = path.read_text(encoding="utf-8")
-    for found in re.finditer(r"(?:^#   +\S.*\n)+", text, re.MULTILINE):
-        block = re.sub(r"^#   ", "", found[0], flags=re.MULTILINE)
+    for match in re.finditer(r"(?:^#   +\S.*\n)+", text, re.MULTILINE):
+        block = re.sub(r"^#   ", "", match[0], flags=re.MULTILINE)
         if re.match(r"\w+:(\s|$)", block):
             yield Example(f"{path.relative_to(REPOSITORY)}: {block.splitlines()[0]}", block)
 
 
-# tests/serve/test_tls.py reads such a file; tests/e2e/test_any_system.py follows docs/any-system.md.
+# The TLS example is tested in tests/serve/test_tls.py, and docs/any-system.md in
+# tests/e2e/test_any_system.py.
 ELSEWHERE = re.compile(r"tls_server_config:")
 EXAMPLES = [
     example
@@ -143,7 +144,7 @@ def variables_work(variables: dict[str, Any]) -> None:
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: example.where)
 def test_an_example_can_be_copied(example: Example, tmp_path: Path) -> None:
-    """A kind of example that nobody knows how to use fails here: say how below."""
+    """If a new kind of example fails here, add a branch that validates it."""
     path = tmp_path / "example.yml"
     path.write_text(example.text)
     shown = yaml.safe_load(example.text)
@@ -170,13 +171,13 @@ def test_the_schedules_that_serve_yml_shows_can_be_read(tmp_path: Path) -> None:
     path.write_text(
         re.sub(r"^#(?=  )", "", text.replace("drills: []", "drills:"), flags=re.MULTILINE)
     )
-    assert [one.name for one in read_settings(path).schedules] == ["b-rejoin", "leaders"]
+    assert [schedule.name for schedule in read_settings(path).schedules] == ["b-rejoin", "leaders"]
 
 
 @pytest.mark.parametrize(
     "path", sorted((REPOSITORY / "playbooks").glob("*.yml")), ids=lambda path: path.stem
 )
-def test_what_a_playbook_offers_to_be_set_is_a_variable_of_its_plays(path: Path) -> None:
+def test_every_variable_in_a_playbooks_header_is_defined_by_its_plays(path: Path) -> None:
     text = path.read_text(encoding="utf-8")
     offered = set(re.findall(r"^#   -e (\w+)=", text, re.MULTILINE))
     plays = yaml.safe_load(text)

@@ -1,4 +1,4 @@
-"""The example inventories hold a cluster whose settings work."""
+"""The example inventories describe valid clusters."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def session(inventory: Path, tmp_path: Path) -> Session:
 
 
 def as_written(_: Fleet, variables: Variables) -> Variables:
-    """Ask no host how its node is set up: these addresses are nobody's."""
+    """Skip reading settings from the hosts, because the example addresses do not exist."""
     return variables
 
 

@@ -34,16 +34,46 @@ LAYERS = (
 LAYER_OF = {package: index for index, layer in enumerate(LAYERS) for package in layer}
 APART = {"simulator", "testing"}
 PRODUCT_FREE = (
-    *("cli", "cluster", "checks", "drills", "faults", "journal", "playbook", "serve", "session"),
-    *("modules", "report", "metrics", "transport", "inventory", "sandbox", "testing"),
-    *("analysis", "discovery", "explore", "plan", "workload"),
+    "cli",
+    "cluster",
+    "checks",
+    "drills",
+    "faults",
+    "journal",
+    "playbook",
+    "serve",
+    "session",
+    "modules",
+    "report",
+    "metrics",
+    "transport",
+    "inventory",
+    "sandbox",
+    "testing",
+    "analysis",
+    "discovery",
+    "explore",
+    "plan",
+    "workload",
 )
 PRODUCTS = (
-    *("robustmq", "openraft", "mqtt", "broker", "tenant"),
-    *("etcd", "raftindex", "raftterm", "hashkv", "serializable"),
-    *("metadata_0", "offset_0", "data_0"),
-    *("zookeeper", "zxid"),
-    *("nats", "jetstream"),
+    "robustmq",
+    "openraft",
+    "mqtt",
+    "broker",
+    "tenant",
+    "etcd",
+    "raftindex",
+    "raftterm",
+    "hashkv",
+    "serializable",
+    "metadata_0",
+    "offset_0",
+    "data_0",
+    "zookeeper",
+    "zxid",
+    "nats",
+    "jetstream",
 )
 
 
@@ -59,7 +89,7 @@ def modules() -> list[Path]:
 
 def imported_packages(path: Path, text: str) -> set[str]:
     """Packages of raftfleet that a module imports, also for annotations only."""
-    found = set()
+    packages = set()
     parents = ("raftfleet", *path.relative_to(PACKAGE).parts[:-1])
     for node in ast.walk(ast.parse(text)):
         if isinstance(node, ast.Import):
@@ -71,8 +101,8 @@ def imported_packages(path: Path, text: str) -> set[str]:
         else:
             continue
         parts = [name.split(".") for name in names]
-        found |= {p[1] for p in parts if p[0] == "raftfleet" and len(p) > 1}
-    return found & (LAYER_OF.keys() | APART)
+        packages |= {p[1] for p in parts if p[0] == "raftfleet" and len(p) > 1}
+    return packages & (LAYER_OF.keys() | APART)
 
 
 def breaches(path: Path, text: str) -> list[str]:
@@ -109,7 +139,7 @@ def test_a_planted_breach_is_seen(where: str, text: str) -> None:
 
 
 ENGINE = ("inventory", "playbook", "modules/ansible", "transport")
-"""What plays playbooks, as Ansible does."""
+"""The packages that implement the Ansible-compatible playbook engine."""
 OF_DRILLS = {
     "cluster",
     "drills",
@@ -132,13 +162,13 @@ def of_drills(path: Path, text: str) -> set[str]:
 
 
 @pytest.mark.parametrize("folder", ENGINE)
-def test_what_plays_playbooks_knows_nothing_of_clusters_and_drills(folder: str) -> None:
+def test_the_playbook_engine_does_not_import_cluster_or_drill_packages(folder: str) -> None:
     files = list((PACKAGE / folder).rglob("*.py"))
     assert files
     assert {path: of for path in files if (of := of_drills(path, path.read_text()))} == {}
 
 
-def test_a_module_of_ansible_s_that_asks_a_cluster_is_seen() -> None:
+def test_an_ansible_module_that_imports_the_cluster_is_detected() -> None:
     path = PACKAGE / "modules/ansible/uri.py"
     assert of_drills(path, "from raftfleet.cluster import Control") == {"cluster"}
 
@@ -182,15 +212,15 @@ def test_no_module_hides_a_function_of_its_package() -> None:
 
 def imported_files(path: Path, text: str) -> set[Path]:
     """Files of raftfleet that a module imports, also for annotations only."""
-    found = set()
+    imported = set()
     for node in ast.walk(ast.parse(text)):
         if isinstance(node, ast.ImportFrom):
             folder = path.parents[node.level - 1] if node.level else PACKAGE.parent
             base = folder.joinpath(*(node.module or "").split("."))
             named = [base / alias.name for alias in node.names]
-            files = [one.with_suffix(".py") for one in (base, *named)]
-            found |= {one for one in files if one.is_file()}
-    return found - {path}
+            files = [module.with_suffix(".py") for module in (base, *named)]
+            imported |= {file for file in files if file.is_file()}
+    return imported - {path}
 
 
 @pytest.mark.parametrize(
@@ -204,9 +234,9 @@ def test_the_files_of_a_package_do_not_import_each_other_in_a_cycle(package: str
 
 
 def test_a_planted_cycle_is_seen() -> None:
-    one, other = PACKAGE / "playbook/recap.py", PACKAGE / "playbook/listing.py"
+    first, other = PACKAGE / "playbook/recap.py", PACKAGE / "playbook/listing.py"
     graph = {
-        one: imported_files(one, "from .listing import PlayListing"),
+        first: imported_files(first, "from .listing import PlayListing"),
         other: imported_files(other, "from . import recap"),
     }
     with pytest.raises(graphlib.CycleError):

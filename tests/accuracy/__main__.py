@@ -1,9 +1,9 @@
-"""Whether measured intervals contain the truth, and how wide they are.
+"""Check that raftfleet's measured intervals contain the true times, and report their widths.
 
     python -m tests.accuracy [--trials 200] [--seed 1] [--bias 0.06]
 
-Makes three sandbox hosts with simulated nodes of programmed delays, as root. Exit status 1: the
-intervals of a quantity miss the truth too often, or are too wide.
+Requires root. It runs simulated nodes with programmed delays on three sandbox hosts. The exit
+status is 1 if the intervals of any quantity miss the true value too often or are too wide.
 """
 
 # ruff: noqa: T201
@@ -31,13 +31,13 @@ if TYPE_CHECKING:
 from tests.accuracy.evaluation import Sample
 
 _MOST_FAILED = 0.05
-"""The share of trials that may fail because the cluster did not do what they need."""
+"""The fraction of trials that may abort because the cluster did not reach the required state."""
 
 
 def _trials(
     arguments: argparse.Namespace, box: Sandbox, bench: Bench, trace: Kernel
 ) -> list[Sample]:
-    found: list[Sample] = []
+    collected: list[Sample] = []
     failed = 0
 
     def resolve(name: str, incarnation: Incarnation | None) -> int:
@@ -57,24 +57,26 @@ def _trials(
             new = list(samples(trial, trace.seen(), stamps))
         except (RaftfleetError, RuntimeError, LookupError) as error:
             failed += 1
-            print(f"{number:4} came to nothing: {error!r}", flush=True)
+            print(f"{number:4} aborted: {error!r}", flush=True)
             control = bench.control(drawn.figures)
             control.cluster.describe()
             control.start(control.cluster.names)
             continue
-        found += new
+        collected += new
         _print_trial(number, drawn.signal, new, time.monotonic() - began)
     if failed > max(1, _MOST_FAILED * arguments.trials):
-        raise SystemExit(f"{failed} of {arguments.trials} trials came to nothing")
-    return found
+        raise SystemExit(f"{failed} of {arguments.trials} trials were aborted")
+    return collected
 
 
 def _print_trial(number: int, signal: str, new: list[Sample], seconds: float) -> None:
     parts = []
-    for one in new:
-        span = f"{one.measured.lo:.3f}..{one.measured.hi:.3f}" if one.measured else "nothing"
-        mark = "  MISSED" if one.missed_by else ""
-        parts.append(f"{one.quantity} {one.truth.lo:.3f} in {span}{mark}")
+    for sample in new:
+        span = (
+            f"{sample.measured.lo:.3f}..{sample.measured.hi:.3f}" if sample.measured else "nothing"
+        )
+        mark = "  MISSED" if sample.missed_by else ""
+        parts.append(f"{sample.quantity} {sample.truth.lo:.3f} in {span}{mark}")
     print(f"{number:4} {signal:4} {seconds:4.1f} s  {'; '.join(parts)}", flush=True)
 
 
@@ -95,11 +97,11 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--trials", type=int, default=200)
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--bias", type=float, default=0.0, help="seconds by which to mislead it")
+    parser.add_argument("--bias", type=float, default=0.0, help="clock error to inject, in seconds")
     parser.add_argument("--name", default=f"accuracy-{os.getpid()}")
     arguments = parser.parse_args()
     if os.geteuid() != 0:
-        parser.error("the kernel is arguments what it saw, which takes root")
+        parser.error("kernel tracing requires root")
     print(
         f"{arguments.trials} trials, seed {arguments.seed}, load average {os.getloadavg()[0]:.1f}"
     )
@@ -108,8 +110,8 @@ def main() -> int:
         with Kernel() as trace:
             rows = evaluate(_trials(arguments, box, bench, trace))
     _show(rows)
-    print(f"load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} processors")
-    print("outages: widths beyond twice the writers' period")
+    print(f"load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} CPUs")
+    print("outage widths exclude twice the interval between writes")
     assert {row.quantity for row in rows} == set(QUANTITIES)
     return 0 if all(row.met for row in rows) else 1
 

@@ -27,11 +27,11 @@ if TYPE_CHECKING:
 __all__ = ["STAMPS", "Bench"]
 
 STAMPS = "/opt/robustmq/stamps"
-"""The file on its host in which a node stamps the true times, which raftfleet does not read."""
+"""The host file in which a simulated node logs true event times. raftfleet does not read it."""
 
 
 class Bench:
-    """A running cluster on sandbox hosts; connections stay open from trial to trial."""
+    """A running cluster on sandbox hosts. Connections stay open between trials."""
 
     def __init__(
         self,
@@ -48,7 +48,7 @@ class Bench:
 
     @classmethod
     def of(cls, box: Sandbox, folder: Path, *, bias: float = 0.0, **variables: str) -> Self:
-        """Bring a cluster up on a sandbox, with these variables besides the usual."""
+        """Start a cluster in a sandbox, with additional inventory ``variables``."""
         own = {
             "robustmq_binary": "simulator",
             "robustmq_era": "fast",
@@ -65,13 +65,13 @@ class Bench:
         transports = session.connections.connect_all(hosts)
         return cls(
             session.fleet.system,
-            {one.name: session.fleet.variables(one) for one in hosts},
+            {host.name: session.fleet.variables(host) for host in hosts},
             transports,
             bias,
         )
 
     def control(self, figures: Mapping[str, str]) -> Control:
-        """Return new controls with their own journal, kept in memory."""
+        """Return a new `Control` with an in-memory journal, and apply the simulator's timings."""
         given = {f"RAFTFLEET_SIMULATOR_{name}": text for name, text in figures.items()}
         hosts = {
             name: {**own, "robustmq_environment": {**own["robustmq_environment"], **given}}
@@ -89,11 +89,11 @@ class Bench:
 
 
 def _mislead(cluster: Cluster, bias: float) -> None:
-    """Shift every stamp of a host by so many seconds."""
+    """Add ``bias`` seconds to every host timestamp, to prove that the evaluation detects it."""
     honest = cluster.clocks.ours
 
     def shifted(shell: HostShell, theirs: Interval) -> Interval:
-        found = honest(shell, theirs)
-        return Interval(found.lo + bias, found.hi + bias)
+        interval = honest(shell, theirs)
+        return Interval(interval.lo + bias, interval.hi + bias)
 
     cluster.clocks.ours = shifted  # type: ignore[method-assign]

@@ -1,7 +1,6 @@
-"""Compares measured intervals with the truth: how often they contain it, and how wide they are.
+"""Evaluate how often measured intervals contain the true value, and how wide they are.
 
-Pure functions, so that tests can show that they fail. An event that was not measured counts as a
-miss.
+An event that raftfleet did not measure counts as a miss.
 """
 
 from __future__ import annotations
@@ -21,19 +20,18 @@ __all__ = ["LEAST", "QUANTITIES", "Row", "Sample", "evaluate"]
 QUANTITIES = ("failover", "exit", "outage", "rejoin")
 
 LEAST = 0.99
-"""The share of samples that must contain the truth."""
+"""The minimum fraction of intervals that must contain the true value."""
 
 _WIDEST = {"failover": 0.05, "exit": 0.05, "outage": 0.05, "rejoin": math.inf}
-"""Seconds that the median may be wide; for outages, besides twice the period of the writers."""
+"""The maximum median width in seconds. For outages, it excludes twice the write interval."""
 
 
 @dataclass(frozen=True, slots=True)
 class Sample:
-    """One quantity of one trial, all in seconds.
+    """The true and the measured value of one quantity in one trial, in seconds.
 
-    ``truth`` is an interval too, because the reference measurement has an error too. ``allowance``
-    is by how much the interval may be wider than others of its kind. ``measured`` is None when
-    there was something to measure and it was not.
+    ``truth`` is an interval because the reference measurement also has an error. ``allowance`` is
+    the unavoidable part of the width. ``measured`` is None if raftfleet missed the event.
     """
 
     quantity: str
@@ -45,20 +43,20 @@ class Sample:
 
     @property
     def missed_by(self) -> float:
-        """How far the truth lies outside what was measured, 0 when it does not."""
+        """The distance between the true and the measured interval, or 0 if they overlap."""
         if self.measured is None:
             return math.inf
         return max(0.0, self.measured.lo - self.truth.hi, self.truth.lo - self.measured.hi)
 
     @property
     def width(self) -> float:
-        """How wide the interval is beyond what it may be wider than others."""
+        """The width of the measured interval minus the allowance."""
         return self.measured.width - self.allowance if self.measured else math.inf
 
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """The result of all samples of one quantity; widths are seconds, beyond the allowance."""
+    """Statistics for one quantity. Widths are in seconds and exclude the allowance."""
 
     quantity: str
     count: int
@@ -69,28 +67,33 @@ class Row:
 
     @property
     def contained(self) -> float:
-        """The share of samples that contain the truth."""
+        """The fraction of intervals that contain the true value."""
         return 1 - len(self.misses) / self.count if self.count else 0.0
 
     @property
     def met(self) -> bool:
-        """Whether enough samples contain the truth, and half of them are narrow enough."""
+        """Whether enough intervals contain the true value and the median width is acceptable."""
         return self.count > 0 and self.contained >= LEAST and self.median <= self.limit
 
 
 def evaluate(samples: Iterable[Sample]) -> list[Row]:
-    """Return one row for each quantity, those without a sample included: they are not met."""
+    """Return one row per quantity. A quantity without samples fails its target."""
     kept = list(samples)
-    return [_row(name, [one for one in kept if one.quantity == name]) for name in QUANTITIES]
+    return [
+        _row(name, [sample for sample in kept if sample.quantity == name]) for name in QUANTITIES
+    ]
 
 
 def _row(quantity: str, samples: Sequence[Sample]) -> Row:
-    widths = sorted(one.width for one in samples)
+    widths = sorted(sample.width for sample in samples)
     return Row(
         quantity=quantity,
         count=len(samples),
         misses=tuple(
-            sorted((one for one in samples if one.missed_by > 0), key=lambda one: -one.missed_by)
+            sorted(
+                (sample for sample in samples if sample.missed_by > 0),
+                key=lambda sample: -sample.missed_by,
+            )
         ),
         median=statistics.median(widths) if widths else math.inf,
         p95=widths[math.ceil(0.95 * len(widths)) - 1] if widths else math.inf,

@@ -1,7 +1,7 @@
-"""Trace signals, starts and ends of processes, and listening ports in the kernel (tracefs).
+"""Trace signals, process starts and exits, and listening sockets with tracefs.
 
-Stamps are of the machine's monotonic clock, microseconds, taken where it happened. Processes are
-named by their pid on the machine, which is another than the one within a sandbox host.
+Timestamps come from the kernel's monotonic clock and have microsecond resolution. Processes are
+identified by their pid on this machine, which differs from the pid inside a sandbox host.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _SIGCHLD = 17
 
 @dataclass(frozen=True, slots=True)
 class Seen:
-    """One event: which process did it, when, and the event's own fields."""
+    """A trace event with its process, timestamp and fields."""
 
     pid: int
     t: float
@@ -39,7 +39,7 @@ class Seen:
 
 
 class Kernel:
-    """A separate trace during a ``with`` block; it does not affect other users of tracefs."""
+    """A private tracefs instance, which exists during a ``with`` block."""
 
     def __init__(self) -> None:
         self._instance = _TRACEFS / "instances" / f"raftfleet-accuracy-{os.getpid()}"
@@ -67,24 +67,24 @@ class Kernel:
         (self._instance / name).write_text(text)
 
     def forget(self) -> None:
-        """Forget everything seen so far."""
+        """Clear the trace buffer."""
         self._write("trace", "")
 
     def seen(self) -> list[Seen]:
-        """Return everything seen since, in order."""
-        found = []
+        """Return the events in the trace buffer, oldest first."""
+        records = []
         for line in (self._instance / "trace").read_text(errors="replace").splitlines():
             match = _LINE.search(line)
             if match:
                 pid, t, event, text = match.groups()
                 pairs = (word.partition("=") for word in text.split())
                 fields = {key: value for key, _, value in pairs}
-                found.append(Seen(int(pid), float(t), event, fields))
-        return sorted(found, key=lambda one: one.t)
+                records.append(Seen(int(pid), float(t), event, fields))
+        return sorted(records, key=lambda record: record.t)
 
 
 def pid_of(host: SandboxHost, pid: int) -> int:
-    """Return the pid on the machine of a process that runs on a host with this pid there."""
+    """Translate a pid inside a sandbox host to the pid on this machine."""
     space = Path(f"/proc/{host.init_pid}/ns/pid").readlink()
     for folder in Path("/proc").glob("[0-9]*"):
         try:
@@ -100,32 +100,36 @@ def pid_of(host: SandboxHost, pid: int) -> int:
 def signalled(seen: list[Seen], pid: int, number: int) -> float:
     """Return when a signal was sent to a process."""
     return next(
-        one.t
-        for one in seen
-        if one.event == "signal_generate"
-        and one.fields["sig"] == str(number)
-        and one.fields["pid"] == str(pid)
+        record.t
+        for record in seen
+        if record.event == "signal_generate"
+        and record.fields["sig"] == str(number)
+        and record.fields["pid"] == str(pid)
     )
 
 
 def ended(seen: list[Seen], pid: int) -> float:
-    """Return when a process had ended: when the kernel told its parent so."""
+    """Return when a process exited, which is when the kernel sent SIGCHLD to its parent."""
     return next(
-        one.t
-        for one in seen
-        if one.event == "signal_generate" and one.fields["sig"] == str(_SIGCHLD) and one.pid == pid
+        record.t
+        for record in seen
+        if record.event == "signal_generate"
+        and record.fields["sig"] == str(_SIGCHLD)
+        and record.pid == pid
     )
 
 
 def born(seen: list[Seen], pid: int) -> float:
-    """Return when a process was made."""
+    """Return when a process was forked."""
     return next(
-        one.t
-        for one in seen
-        if one.event == "sched_process_fork" and one.fields["child_pid"] == str(pid)
+        record.t
+        for record in seen
+        if record.event == "sched_process_fork" and record.fields["child_pid"] == str(pid)
     )
 
 
 def listening(seen: list[Seen], pid: int) -> float:
     """Return when a process began to listen on the last of its ports."""
-    return max(one.t for one in seen if one.event == "inet_sock_set_state" and one.pid == pid)
+    return max(
+        record.t for record in seen if record.event == "inet_sock_set_state" and record.pid == pid
+    )

@@ -1,4 +1,4 @@
-"""One trial: a node is stopped under live writers and comes back, measured as in any drill."""
+"""A single trial: stop and restart a node under a write workload, measured as in a drill."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _TIMEOUT = 30.0
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """What a trial does; the figures (seconds) are of the simulator's lives that begin in it."""
+    """The parameters of a trial. ``figures`` are the timings, in seconds, of nodes that it starts."""
 
     number: int
     signal: str
@@ -37,7 +37,7 @@ class Plan:
 
 
 def plan(seed: int, number: int) -> Plan:
-    """Draw a trial; the same seed and number give the same one."""
+    """Return a random plan that depends only on the seed and the trial number."""
     random = Random(f"{seed}/{number}")
     shortest = random.uniform(0.25, 0.5)
     return Plan(
@@ -58,9 +58,9 @@ def plan(seed: int, number: int) -> Plan:
 
 @dataclass(frozen=True, slots=True)
 class Trial:
-    """The result of a trial: its journal, as the window of a drill, and the stopped node.
+    """The result of a trial: its analysed journal and the target node.
 
-    ``wall`` is how far the machine's wall clock is ahead of its monotonic one.
+    ``wall`` is the offset of the wall clock from the monotonic clock.
     """
 
     plan: Plan
@@ -71,9 +71,9 @@ class Trial:
 
 
 def run(bench: Bench, drawn: Plan, resolve: Callable[[str, Incarnation | None], int]) -> Trial:
-    """Carry out a trial; ``resolve(node)`` returns the pid on the machine of what runs now.
+    """Run a trial. ``resolve`` returns the pid on this machine of a node's process.
 
-    Raises `RuntimeError` when the cluster does not do what the trial waits for.
+    Raises `RuntimeError` if a wait for the cluster times out.
     """
     control = bench.control(drawn.figures)
     cluster = control.cluster

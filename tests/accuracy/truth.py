@@ -1,7 +1,7 @@
 """Pair the measured intervals of a trial with the true times from the kernel and the nodes.
 
-Nothing here is read from a stamp of raftfleet's: only which process, group and term is meant, and
-which index counts as caught up.
+The true times never use raftfleet's timestamps. The journal only identifies the process, Raft group
+and term, and the index at which a node counts as caught up.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ if TYPE_CHECKING:
 __all__ = ["Stamp", "read_stamps", "samples"]
 
 _GROUP = "metadata_0"
-"""The group that takes the writers' writes."""
+"""The Raft group that receives the workload's writes."""
 
 
 @dataclass(frozen=True, slots=True)
 class Stamp:
-    """What a node stamped, on the machine's monotonic clock."""
+    """An event that a simulated node logged, timed on this machine's monotonic clock."""
 
     t: float
     what: str
@@ -41,12 +41,12 @@ class Stamp:
 
 
 def read_stamps(text: str, wall: float) -> list[Stamp]:
-    """Read a node's stamps."""
-    found = []
+    """Parse a node's file of true event times."""
+    stamps = []
     for line in text.splitlines():
         t, what, group, number = line.split()
-        found.append(Stamp(int(t) / 1e9 - wall, what, group, int(number)))
-    return found
+        stamps.append(Stamp(int(t) / 1e9 - wall, what, group, int(number)))
+    return stamps
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,38 +70,38 @@ class _Witness:
 
     def led(self, node: str, group: str, term: int) -> float:
         return next(
-            one.t
-            for one in self.stamps[node]
-            if (one.what, one.group, one.number) == ("leads", group, term)
+            stamp.t
+            for stamp in self.stamps[node]
+            if (stamp.what, stamp.group, stamp.number) == ("leads", group, term)
         )
 
     def served(self) -> float:
-        """When another node first led the group of the writers."""
+        """Return when another node first became leader of the workload's Raft group."""
         return min(
-            one.t
+            stamp.t
             for node, stamps in self.stamps.items()
-            for one in stamps
+            for stamp in stamps
             if node != self.trial.victim
-            and (one.what, one.group) == ("leads", _GROUP)
-            and one.t > self.refused()
+            and (stamp.what, stamp.group) == ("leads", _GROUP)
+            and stamp.t > self.refused()
         )
 
     def refused(self) -> float:
-        """When the victim's group of the writers ended: with its process at the latest."""
+        """Return when the target node stopped serving writes, at the latest when it exited."""
         ends = [
-            one.t
-            for one in self.stamps[self.trial.victim]
-            if (one.what, one.group) == ("stopped", _GROUP) and one.t >= self.signalled
+            stamp.t
+            for stamp in self.stamps[self.trial.victim]
+            if (stamp.what, stamp.group) == ("stopped", _GROUP) and stamp.t >= self.signalled
         ]
         return min([*ends, self.gone])
 
     def caught_up(self, marks: Mapping[str, int]) -> float:
-        own = [one for one in self.stamps[self.trial.victim] if one.t >= self.born]
+        since_start = [stamp for stamp in self.stamps[self.trial.victim] if stamp.t >= self.born]
         reached = [
             next(
-                one.t
-                for one in own
-                if (one.what, one.group) == ("applied", group) and one.number >= mark
+                stamp.t
+                for stamp in since_start
+                if (stamp.what, stamp.group) == ("applied", group) and stamp.number >= mark
             )
             for group, mark in marks.items()
         ]
@@ -109,7 +109,7 @@ class _Witness:
 
 
 def samples(trial: Trial, seen: list[Seen], stamps: Mapping[str, list[Stamp]]) -> Iterator[Sample]:
-    """Yield what was measured in a trial, each with its truth."""
+    """Yield each measurement of a trial together with its true value."""
     witness = _Witness(trial, seen, stamps)
     yield from _exit(trial, witness)
     yield from _failovers(trial, witness)
@@ -127,33 +127,39 @@ def _sample(
 
 
 def _exit(trial: Trial, witness: _Witness) -> Iterator[Sample]:
-    found = [one for one in trial.window.exits if one.node == trial.victim]
-    measured = found[0].latency if found else None
+    exits = [exit_ for exit_ in trial.window.exits if exit_.node == trial.victim]
+    measured = exits[0].latency if exits else None
     yield _sample(trial, "exit", witness.gone - witness.signalled, measured)
 
 
 def _failovers(trial: Trial, witness: _Witness) -> Iterator[Sample]:
     groups: set[str] = set()
-    for one in trial.window.leadership_changes.failovers:
-        if one.victim == trial.victim and one.new_leader and one.new_term is not None:
-            truth = witness.led(one.new_leader, one.group, one.new_term) - witness.gone
-            groups.add(one.group)
-            yield _sample(trial, "failover", truth, one.elected)
+    for failover in trial.window.leadership_changes.failovers:
+        if (
+            failover.victim == trial.victim
+            and failover.new_leader
+            and failover.new_term is not None
+        ):
+            truth = (
+                witness.led(failover.new_leader, failover.group, failover.new_term) - witness.gone
+            )
+            groups.add(failover.group)
+            yield _sample(trial, "failover", truth, failover.elected)
     if trial.plan.of_leader and _GROUP not in groups:
         yield _sample(trial, "failover", witness.served() - witness.gone, None)
 
 
 def _outage(trial: Trial, witness: _Witness) -> Sample:
     gone, served = witness.refused(), witness.served()
-    overall = [one for one in trial.window.outages if not one.via]
-    around = [one for one in overall if one.start < served and one.end > gone]
+    overall = [outage for outage in trial.window.outages if not outage.via]
+    around = [outage for outage in overall if outage.start < served and outage.end > gone]
     period = len(trial.window.after.nodes) / RATES.of("register", ("register", "create"))
     measured = around[0].lasted if around else None
     return _sample(trial, "outage", served - gone, measured, 2 * period)
 
 
 def _rejoin(trial: Trial, witness: _Witness) -> Iterator[Sample]:
-    lines = [one for one in timelines(trial.window) if one.victim == trial.victim]
+    lines = [timeline for timeline in timelines(trial.window) if timeline.victim == trial.victim]
     for event, _, after, _ in trial.window.steps:
         if isinstance(event, NodeReady) and event.node == trial.victim:
             marks = watermarks(after)

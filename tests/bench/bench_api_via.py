@@ -1,12 +1,13 @@
-"""What polling a node costs when its API is reached directly, and through SSH.
+"""Measure the cost of polling a node's API directly and through SSH.
 
-    python tests/bench/bench_api_via.py [--seconds 20] [--nodes 3] [--rounds 3]
+    python -m tests.bench.bench_api_via [--seconds 20] [--nodes 3] [--rounds 3]
 
-Three routes, turn by turn in one run, each with one thread a node that asks every 20 ms over a kept
-connection, as the observer does: ``direct`` (a socket), ``channel`` (what `api_via: ssh` does) and
-``listener`` (a forwarded port on this machine, what `Transport.forward` offers). Shown for each:
-the median, the 99th percentile and the maximum of the intervals between the moments two following
-answers were asked for and had, and this process's CPU. The nodes and sshd are other processes.
+Three routes alternate within one run: ``direct`` (a socket), ``channel`` (`api_via: ssh`) and
+``listener`` (a local port from `Transport.forward`). Like the observer, each uses one thread per
+node that polls every 20 ms over a persistent connection.
+
+The output shows the measurement resolution (the time from one request to the response to the next)
+as median, p99 and maximum, and this process's CPU usage. The nodes and sshd are separate processes.
 """
 
 # ruff: noqa: T201
@@ -40,7 +41,7 @@ if TYPE_CHECKING:
 
 PERIOD = 0.02
 ANSWER = {"metrics": "x" * 2500}
-"""As large as the status of a node with three groups."""
+"""A response about as large as the status of a node with three Raft groups."""
 
 
 @contextlib.contextmanager
@@ -70,7 +71,7 @@ def toys(folder: Path, ports: list[int]) -> Iterator[None]:
 
 
 def poll(access: NodeAccess, seconds: float, widths: list[float]) -> None:
-    """Ask on schedule; collect how wide the interval of a change would have been."""
+    """Poll at a fixed rate, and append the time from each request to the next poll's response."""
     due = time.monotonic()
     end = due + seconds
     sent = None
@@ -104,7 +105,7 @@ def measure(routes: dict[int, Route], seconds: float) -> tuple[list[float], floa
     used = (time.process_time() - cpu) / (time.monotonic() - wall)
     for access in accesses:
         access.close()
-    return [one for each in widths for one in each], used
+    return [width for each in widths for width in each], used
 
 
 def main() -> None:
@@ -140,14 +141,14 @@ def main() -> None:
         used: dict[str, list[float]] = {kind: [] for kind in kinds}
         for _ in range(arguments.rounds):
             for kind, routes in kinds.items():
-                found, cpu = measure(routes, arguments.seconds)
-                widths[kind] += found
+                measured, cpu = measure(routes, arguments.seconds)
+                widths[kind] += measured
                 used[kind].append(cpu)
         show(widths, used)
 
 
 def wait_for(routes: dict[int, Route]) -> None:
-    """Wait until every toy answers."""
+    """Wait until every toy server responds."""
     end = time.monotonic() + 20
     for port, route in routes.items():
         node = toy_node("n1", 1, PurePosixPath("/opt/toy"), port)
@@ -164,15 +165,15 @@ def wait_for(routes: dict[int, Route]) -> None:
 
 
 def show(widths: dict[str, list[float]], used: dict[str, list[float]]) -> None:
-    """Print a table; ratios are to direct."""
+    """Print the results. CPU ratios are relative to the direct route."""
     print(f"{'route':10} {'polls':>6} {'median':>9} {'p99':>9} {'max':>9} {'CPU':>7} {'ratio':>6}")
     base = statistics.median(used["direct"])
-    for kind, found in widths.items():
-        ordered = sorted(found)
+    for kind, measured in widths.items():
+        ordered = sorted(measured)
         p99 = ordered[int(0.99 * len(ordered))]
         cpu = statistics.median(used[kind])
         print(
-            f"{kind:10} {len(found):6} {1e3 * statistics.median(ordered):6.2f} ms "
+            f"{kind:10} {len(measured):6} {1e3 * statistics.median(ordered):6.2f} ms "
             f"{1e3 * p99:6.2f} ms {1e3 * ordered[-1]:6.2f} ms {100 * cpu:5.1f} % {cpu / base:6.2f}"
         )
 

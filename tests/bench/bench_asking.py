@@ -1,11 +1,11 @@
-"""What it costs to ask a node 20 times a second on its host, over SSH.
+"""Measure the CPU cost of querying a node on its host 20 times a second over SSH.
 
     python -m tests.bench.bench_asking [--seconds 10] [--rounds 3]
 
-By turns over HTTP, over TCP, through `psql` (with a PostgreSQL server made for this, if there is one)
-and through a shell. Processor time in percent of one core: the process that asks, the program that it
-asks, and this controller, while answers stay the same and while each is another one. Exit status 1: the
-process takes more than `WANTED`.
+Queries use HTTP, TCP, a shell and, if PostgreSQL is installed, `psql`. Each is measured with
+constant and with changing responses. The output shows percent of one core for the query helper on
+the host, the client program and the controller. The exit status is 1 if the helper exceeds
+`WANTED`.
 """
 
 # ruff: noqa: T201
@@ -59,21 +59,21 @@ POSTGRES = Path("/usr/lib/postgresql")
 
 
 def used(pid: int) -> float:
-    """Return the processor seconds of a process so far, precisely."""
+    """Return the CPU seconds that a process has used, from the scheduler's statistics."""
     tasks = Path(f"/proc/{pid}/task").glob("*/schedstat")
-    return sum(int(one.read_text().split()[0]) for one in tasks) / 1e9
+    return sum(int(task.read_text().split()[0]) for task in tasks) / 1e9
 
 
 @contextmanager
 def servers() -> Iterator[dict[str, tuple[Query, Query]]]:
-    """Run something to ask; yield questions, with the same answer each time and with others."""
+    """Start servers, and yield a constant and a changing query for each protocol."""
     http, tcp = free_ports(2)
     with ExitStack() as stack:
         server = subprocess.Popen([sys.executable, "-c", SERVER, str(http), str(tcp)])
         stack.callback(server.wait)
         stack.callback(server.kill)
         shell = ("/bin/sh",)
-        found: dict[str, tuple[Query, Query]] = {
+        queries: dict[str, tuple[Query, Query]] = {
             "HTTP": (HttpQuery(http, "/same"), HttpQuery(http, "/new")),
             "TCP": (TcpQuery(tcp, "same\n", "\n"), TcpQuery(tcp, "new\n", "\n")),
             "shell": (
@@ -85,16 +85,16 @@ def servers() -> Iterator[dict[str, tuple[Query, Query]]]:
             where = stack.enter_context(postgres(programs[-1].parent))
             psql = ("psql", "-XAtq", "-h", where, "-U", "postgres", "postgres")
             mark = rf"\echo {MARK}"
-            found["psql"] = (
+            queries["psql"] = (
                 ProgramQuery(psql, "SELECT pg_is_in_recovery();", mark),
                 ProgramQuery(psql, "SELECT clock_timestamp();", mark),
             )
-        yield found
+        yield queries
 
 
 @contextmanager
 def postgres(programs: Path) -> Iterator[str]:
-    """Run a PostgreSQL server; yield the folder of its socket."""
+    """Run a PostgreSQL server and yield its socket directory."""
     folder = Path(tempfile.mkdtemp(prefix="bench-asking-"))
     as_user = ["runuser", "-u", "postgres", "--"] if os.geteuid() == 0 else []
     if as_user:
@@ -114,7 +114,7 @@ def postgres(programs: Path) -> Iterator[str]:
 
 
 def measure(node: HostQueries, question: Query, seconds: float) -> tuple[float, float, float]:
-    """Return what is used of a core while a question is asked: there, by its program, and here."""
+    """Return the CPU percentages of the query helper, the client program and the controller."""
     shell = ProgramQuery(("/bin/sh",), "echo $PPID", f"echo {MARK}")
     asker = int(node.ask(shell, timeout=10).text)
     node.latest([question], timeout=10)
@@ -133,17 +133,17 @@ def measure(node: HostQueries, question: Query, seconds: float) -> tuple[float, 
         for pid in task.read_text().split()
     ]
     began = time.monotonic(), used(asker), sum(map(used, programs)), time.process_time()
-    time.sleep(seconds)  # what is measured goes on meanwhile
+    time.sleep(seconds)  # the measurement period
     ended = time.monotonic(), used(asker), sum(map(used, programs)), time.process_time()
     over.set()
     listener.join()
     wall, *rest = (b - a for a, b in zip(began, ended, strict=True))
-    there, program, here = (100 * one / wall for one in rest)
+    there, program, here = (100 * cpu / wall for cpu in rest)
     return there, program, here
 
 
 def main() -> int:
-    """Measure and print; 1 when it is more than `WANTED`."""
+    """Run the benchmark. Return 1 if the query helper exceeds `WANTED`."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else None)
     parser.add_argument("--seconds", type=float, default=10)
     parser.add_argument("--rounds", type=int, default=3)
@@ -156,18 +156,18 @@ def main() -> int:
             for way, questions in asked.items():
                 for kind, question in zip(("same", "new"), questions, strict=True):
                     node = HostQueries(toy, transport, DirectRoute("127.0.0.1"), [])
-                    found = measure(node, question, arguments.seconds)
-                    figures.setdefault((way, kind), []).append(found)
+                    usage = measure(node, question, arguments.seconds)
+                    figures.setdefault((way, kind), []).append(usage)
                     node.close()
         transport.close()
-    print(f"{'':12} {'asks':>7} {'program':>8} {'controller':>11}   % of one core")
+    print(f"{'':12} {'helper':>7} {'program':>8} {'controller':>11}   % of one core")
     worst = 0.0
     for (way, kind), rounds in figures.items():
         there, program, here = (statistics.median(column) for column in zip(*rounds, strict=True))
         print(f"{way:6} {kind:5} {there:7.2f} {program:8.2f} {here:11.2f}")
         worst = max(worst, there)
-    print(f"load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} processors")
-    print(f"asking takes {worst:.2f} % of a core, wanted: less than {WANTED:g} %")
+    print(f"load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} CPUs")
+    print(f"the query helper uses {worst:.2f} % of a core, target: less than {WANTED:g} %")
     return 0 if worst < WANTED else 1
 
 

@@ -1,13 +1,13 @@
-"""Connecting to many hosts and running a command on each, beside plain paramiko.
+"""Compare raftfleet with plain paramiko at connecting to many hosts and running a command.
 
     python -m tests.bench.bench_connect_many [--hosts 50] [--forks 20] [--rounds 3] [--bastion]
 
-With --bastion one more host stands in between. Plain paramiko then makes a connection to it for
-each host, eight at once: over a single one it loses them all when that breaks, which it does, and
-more at once are more than an sshd takes that are not logged in (MaxStartups).
+With --bastion, all connections go through an additional jump host. Plain paramiko then opens one
+bastion connection per host, because a single shared connection tends to break. It opens at most
+eight concurrently, to stay within sshd's MaxStartups.
 
-Every round begins without a connection and ends when the last host has answered. Plain paramiko
-gets as many threads and the same ciphers that OpenSSH would choose by itself. Needs root.
+Every round starts without connections and ends when the last host has responded. Plain paramiko
+gets the same number of threads. Requires root.
 """
 
 # ruff: noqa: T201
@@ -39,29 +39,29 @@ def ours(transport: Transport) -> None:
     assert transport.run(Command("true"), timeout=60).ok
 
 
-def plain(one: SshOptions, bastion: paramiko.SSHClient | None = None) -> None:
+def plain(target: SshOptions, bastion: paramiko.SSHClient | None = None) -> None:
     """Connect, run a command and disconnect, with paramiko alone."""
     way = None
     if bastion is not None:
         carrier = bastion.get_transport()
         assert carrier is not None
-        way = carrier.open_channel("direct-tcpip", (one.address, 22), ("127.0.0.1", 0))
-    client = opened(one, way)
+        way = carrier.open_channel("direct-tcpip", (target.address, 22), ("127.0.0.1", 0))
+    client = opened(target, way)
     transport = client.get_transport()
     assert transport is not None
     channel = transport.open_session()
     channel.exec_command("true")
     if channel.recv_exit_status() != 0:
-        raise ConnectionError(one.address)
+        raise ConnectionError(target.address)
     client.close()
 
 
-def stubborn(one: SshOptions, bastion: SshOptions) -> None:
-    """Go through a bastion; try again when it has too many that are not logged in (MaxStartups)."""
+def stubborn(target: SshOptions, bastion: SshOptions) -> None:
+    """Connect through a bastion, and retry if it rejects the connection (MaxStartups)."""
     for attempt in range(5, 0, -1):
         try:
             with opened(bastion) as client:
-                plain(one, client)
+                plain(target, client)
         except (EOFError, OSError, paramiko.SSHException):
             if attempt == 1:
                 raise
@@ -69,27 +69,27 @@ def stubborn(one: SshOptions, bastion: SshOptions) -> None:
             return
 
 
-def opened(one: SshOptions, way: paramiko.Channel | None = None) -> paramiko.SSHClient:
+def opened(target: SshOptions, way: paramiko.Channel | None = None) -> paramiko.SSHClient:
     """Connect with paramiko's own defaults."""
     client = paramiko.SSHClient()
     client.set_missing_host_key_policy(paramiko.AutoAddPolicy())
-    key = str(one.key_file)
-    client.connect(one.address, username="root", key_filename=key, allow_agent=False, sock=way)
+    key = str(target.key_file)
+    client.connect(target.address, username="root", key_filename=key, allow_agent=False, sock=way)
     return client
 
 
 def behind(made: Sandbox, reached: Mapping[str, SshOptions]) -> dict[str, SshOptions]:
-    """Return how all but the last host are reached through the last one."""
+    """Return SSH options that reach all other hosts through the last host."""
     last = reached[made.hosts[-1].name]
     return {
-        name: replace(one, jump=last)
-        for name, one in reached.items()
-        if one.address != last.address
+        name: replace(target, jump=last)
+        for name, target in reached.items()
+        if target.address != last.address
     }
 
 
 def main() -> int:
-    """Measure and print; 1 when ours takes longer than `WANTED`."""
+    """Run the benchmark. Return 1 if raftfleet takes longer than `WANTED`."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else None)
     parser.add_argument("--hosts", type=int, default=50)
     parser.add_argument("--forks", type=int, default=FORKS)
@@ -115,7 +115,7 @@ def main() -> int:
                 if not arguments.bastion:
                     list(pool.map(plain, reached.values()))
                     return
-                list(pool.map(lambda one: stubborn(one, last), reached.values()))
+                list(pool.map(lambda target: stubborn(target, last), reached.values()))
 
         times: dict[str, list[float]] = {"paramiko": [], "raftfleet": []}
         for turn in range(arguments.rounds):
@@ -124,15 +124,15 @@ def main() -> int:
                 times[name].append(timed(call))
     how = "hosts behind one bastion" if arguments.bastion else "hosts"
     print(
-        f"{arguments.hosts} {how} connected and a command run, {arguments.rounds} rounds by turns"
+        f"{arguments.hosts} {how} connected and a command run, {arguments.rounds} alternating rounds"
     )
     for name, values in times.items():
-        shown = " ".join(f"{one:.2f}" for one in sorted(values))
+        shown = " ".join(f"{seconds:.2f}" for seconds in sorted(values))
         print(f"  {name:<10} median {statistics.median(values):5.2f} s ({shown})")
     median = statistics.median(times["raftfleet"])
     ratio = statistics.median(times["paramiko"]) / median
-    print(f"  {ratio:.2f} x as fast as plain paramiko; wanted: {WANTED:g} s for 50 hosts")
-    print(f"  load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} processors")
+    print(f"  {ratio:.2f} x as fast as plain paramiko; target: {WANTED:g} s for 50 hosts")
+    print(f"  load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} CPUs")
     return 0 if median * 50 / arguments.hosts <= WANTED else 1
 
 

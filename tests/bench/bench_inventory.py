@@ -1,10 +1,10 @@
-"""Loading a large inventory, beside ansible-inventory.
+"""Compare raftfleet with ansible-inventory at loading a large inventory.
 
     python -m tests.bench.bench_inventory [--hosts 20000]
 
-Both are asked for the variables of one host, so that what they print is short: whole processes,
-in the same run. The inventory has 100 hosts a group, ten groups a site, and a group of every second
-host; it is written as YAML, which takes longer to read, and as INI.
+Both print the variables of one host, to keep the output short. Times include process startup. The
+inventory has 100 hosts per rack, ten racks per site, and a group with every second host. It is
+measured in YAML and INI format.
 """
 
 # ruff: noqa: T201
@@ -56,7 +56,7 @@ def as_ini(count: int) -> str:
 
 
 def main() -> int:
-    """Measure and print; 1 when it takes longer than is wanted."""
+    """Run the benchmark. Return 1 if it misses its target."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else None)
     parser.add_argument("--hosts", type=int, default=20_000)
     count = parser.parse_args().hosts
@@ -79,8 +79,8 @@ def main() -> int:
             missed = missed or took > MOST_SECONDS * count / 20_000
             print(f"  {file}, {count} hosts: {took:.2f} s, ", end="")
             print(f"ansible-inventory {theirs:.1f} s, {theirs / took:.1f} x")
-    print(f"  wanted under {MOST_SECONDS:g} s for 20000 hosts")
-    print(f"  load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} processors")
+    print(f"  target: under {MOST_SECONDS:g} s for 20000 hosts")
+    print(f"  load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} CPUs")
     return int(missed)
 
 

@@ -1,10 +1,10 @@
-"""How long judging a run takes, and what it holds in memory, beside a plain read of its journal.
+"""Measure the time and memory needed to analyse a journal, compared with only parsing it.
 
     python -m tests.bench.bench_judging [--events 1000000] [--drills 320]
 
-A run of some hours is written down as the observer, the writers and the drills would have: three
-nodes with three groups, polled and written through all the time, and a node stopped and started
-again in every drill. Each step is a process of its own, so its peak of memory is its own too.
+The synthetic journal covers several hours on three nodes with three Raft groups, with constant
+polling and writes. Every drill stops and restarts a node. Each measurement runs in a separate
+process, so that its peak memory is its own.
 """
 
 # ruff: noqa: T201
@@ -57,7 +57,7 @@ print(time.monotonic() - began, busy, max(own.ru_maxrss, others.ru_maxrss) / 102
 
 
 class Run:
-    """Makes the events of a run, second by second; the leader is never stopped."""
+    """Generates the events of a run, second by second. The leader is never stopped."""
 
     def __init__(self) -> None:
         self.t = 100.0
@@ -66,7 +66,7 @@ class Run:
         self.up = set(NODES)
 
     def begin(self) -> Iterator[ev.Event]:
-        """The run, its cluster, and every node as it was found."""
+        """Yield the opening events, which describe the run, the cluster and its nodes."""
         yield ev.RunStarted(run="bench", argv=(), versions={}, seed=0)
         yield story_cluster(NODES, GROUPS, story_cluster(NODES, GROUPS, None).timing)
         for name in NODES:
@@ -88,7 +88,7 @@ class Run:
         return ev.StatusSeen(node=name, since=self.t - 0.02, groups=dict.fromkeys(GROUPS, status))
 
     def second(self) -> Iterator[ev.Event]:
-        """The events of one second: views, writes, the observer's coverage."""
+        """Yield one second of status responses, writes and coverage samples."""
         for step in range(20):
             self.t += 0.05
             self.index += 3
@@ -164,7 +164,7 @@ class Run:
 
 
 def write(path: Path, events: int, drills: int) -> int:
-    """Write a run of about so many events; return how many there are."""
+    """Write a journal of approximately ``events`` events, and return the actual number."""
     run, count = Run(), 0
     seconds = max(3, round(events / drills / 80))
     with path.open("wb") as file:
@@ -184,14 +184,14 @@ def write(path: Path, events: int, drills: int) -> int:
 
 
 def measured(code: str, path: Path) -> tuple[float, ...]:
-    """Run a program over a journal; return its seconds, those of processors, and the most MB of a process."""
+    """Run Python code on a journal, and return wall seconds, CPU seconds and peak memory in MB."""
     words = [sys.executable, "-c", MEASURED, code, str(path)]
     done = subprocess.run(words, check=True, stdout=subprocess.PIPE, text=True)
     return tuple(map(float, done.stdout.split()[-3:]))
 
 
 def main() -> int:
-    """Measure and print; 1 when a million events would take more than is wanted."""
+    """Run the benchmark. Return 1 if it misses its target."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else None)
     parser.add_argument("--events", type=int, default=1_000_000)
     parser.add_argument("--drills", type=int, default=320)
@@ -207,10 +207,10 @@ def main() -> int:
     print(f"{count} events in {options.drills} drills")
     print(f"  read line by line with json: {read:.1f} s, {read_peak:.0f} MB")
     print(f"  read and judged: {judged:.1f} s, {peak:.0f} MB, {judged / read:.1f} times as long")
-    print(f"  processors worked for {busy:.1f} s meanwhile")
-    print(f"  twice the run takes {judged / halved:.1f} times as long as half of it")
+    print(f"  CPU time: {busy:.1f} s")
+    print(f"  doubling the journal takes {judged / halved:.1f} times as long")
     scale = max(1.0, count / 1_000_000)
-    print(f"  wanted: {WANTED_SECONDS:g} s and {WANTED_MB:g} MB for a million events")
+    print(f"  target: {WANTED_SECONDS:g} s and {WANTED_MB:g} MB for a million events")
     return 0 if judged <= WANTED_SECONDS * scale and peak <= WANTED_MB else 1
 
 

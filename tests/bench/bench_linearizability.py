@@ -1,8 +1,8 @@
-"""How long the search for an order takes that explains all answers, beside porcupine's, on histories of real stores.
+"""Compare the speed of the linearizability checker with Porcupine on Jepsen's etcd histories.
 
     python -m tests.bench.bench_linearizability
 
-Both read and judge the same 103 files, in one process each, which counts with its start.
+Each tool reads and checks the same 103 files in one process. Times include process startup.
 """
 
 # ruff: noqa: T201
@@ -27,7 +27,7 @@ for file in histories(Path(sys.argv[1])):
 
 
 def seconds(*command: object, cwd: Path) -> float:
-    """Return the processor time of a command."""
+    """Return the CPU time of a command."""
     before = getrusage(RUSAGE_CHILDREN)
     subprocess.run([str(word) for word in command], cwd=cwd, check=True, stdout=subprocess.DEVNULL)
     after = getrusage(RUSAGE_CHILDREN)
@@ -42,7 +42,7 @@ def main() -> int:
         subprocess.run([str(word) for word in build], cwd=module, check=True)
         theirs = seconds(program, "-test.run", "EtcdJepsen", cwd=module)
         ours = seconds(sys.executable, "-c", OURS, module, cwd=Path(__file__).parents[2])
-    print(f"processor time for 103 histories: raftfleet {ours:.1f} s, porcupine {theirs:.1f} s")
+    print(f"CPU time for 103 histories: raftfleet {ours:.1f} s, porcupine {theirs:.1f} s")
     print(f"ratio: {ours / theirs:.1f}")
     return 0
 

@@ -1,9 +1,9 @@
-"""What many open connections cost while idle: memory, threads and processor time.
+"""Measure the memory, threads and CPU time that many idle SSH connections use.
 
     python -m tests.bench.bench_memory [--connections 200]
 
-Each connection has run a command, so everything it needs has been made. Growth is counted from
-where everything is imported and one connection was made and closed.
+Each connection has run a command, so it is fully initialised. The baseline is taken after all
+imports and after one connection has been opened and closed.
 """
 
 # ruff: noqa: T201
@@ -49,7 +49,7 @@ def opened(options: SshOptions, count: int) -> Fleet:
 
 
 def main() -> int:
-    """Measure and print; 1 when it is more than `WANTED`."""
+    """Run the benchmark. Return 1 if memory usage exceeds `WANTED`."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else None)
     parser.add_argument("--connections", type=int, default=200)
     count = parser.parse_args().connections
@@ -60,14 +60,14 @@ def main() -> int:
         fleet = opened(sshd.options(), count)
         grown, more = resident() - before, threading.active_count() - threads
         began = time.process_time()
-        time.sleep(IDLE)  # what is measured is doing nothing
+        time.sleep(IDLE)  # the idle period that is measured
         share = (time.process_time() - began) / IDLE
         fleet.close()
     print(f"{count} open connections, each has run a command")
     print(f"  {grown:.1f} MiB more than before, {grown * 1024 / count:.0f} KiB each")
-    print(f"  {more} threads more (the pool's 20 among them)")
-    print(f"  idle: {share:.1%} of a processor")
-    print(f"  wanted: less than {WANTED:g} MiB for 200")
+    print(f"  {more} additional threads (including 20 in the pool)")
+    print(f"  idle: {share:.1%} of one core")
+    print(f"  target: less than {WANTED:g} MiB for 200")
     return 0 if grown * 200 / count < WANTED else 1
 
 

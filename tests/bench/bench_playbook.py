@@ -1,11 +1,10 @@
-"""A playbook of no-op commands over sandbox hosts, beside ansible-playbook and pyinfra.
+"""Compare raftfleet with ansible-playbook and pyinfra on a playbook of no-op commands.
 
     python -m tests.bench.bench_playbook [--hosts 5] [--tasks 10] [--rounds 3]
 
-Every figure is that of a whole process, from its start to its end, in the same run and by turns,
-after a round that warms caches up: compiled Python, Ansible's persistent connections. The
-hosts are the same and so are the keys. pyinfra runs the same commands as operations.
-`fabric_alone` shows what is left to gain. Needs root.
+Times include process startup. The tools alternate on the same sandbox hosts, after a warm-up round
+for Python's bytecode cache and Ansible's persistent connections. pyinfra runs the commands as
+operations. `fabric_alone` provides a lower bound. Requires root.
 """
 
 # ruff: noqa: T201
@@ -32,18 +31,18 @@ _FABRIC_ALONE = Path(__file__).with_name("fabric_alone.py")
 
 
 class Peer(NamedTuple):
-    """A way to run the tasks, and how many times as long as ours it must take."""
+    """A tool to compare, and the minimum ratio of its run time to raftfleet's."""
 
     name: str
     command: list[str]
-    wanted: float = 0.0
+    target: float = 0.0
     environment: tuple[tuple[str, str], ...] = ()
 
 
 def lay_out(folder: Path, *sandboxes: Sandbox, tasks: int, names: int = 1) -> None:
-    """Write the inventory, the playbook, and the same for pyinfra.
+    """Write the inventory and playbook, and their equivalents for pyinfra.
 
-    Each host has as many ``names``, and the first names of all hosts come before the second ones.
+    Each host is listed under ``names`` aliases. All first aliases come before all second ones.
     """
     reached = [(host, made) for made in sandboxes for host in made.hosts]
     hosts = {
@@ -93,58 +92,58 @@ def peers(tasks: int) -> list[Peer]:
 
 
 def surroundings(folder: Path) -> dict[str, str]:
-    """Return an environment in which all tools keep their compiled Python files.
+    """Return an environment in which all tools cache their bytecode.
 
-    pip compiles what it installs; ours stands in a checkout and compiles itself when it first runs.
+    pip compiles the other tools at installation, but a raftfleet checkout is compiled on first run.
     """
     kept = {key: value for key, value in os.environ.items() if key != "PYTHONDONTWRITEBYTECODE"}
     return {**kept, "ANSIBLE_CONFIG": str(folder / "ansible.cfg")}
 
 
-def run(one: Peer, folder: Path) -> None:
-    """Run it to its end; raise with what it said when it failed."""
+def run(tool: Peer, folder: Path) -> None:
+    """Run a tool, and raise an error with its output if it fails."""
     done = subprocess.run(
-        one.command,
+        tool.command,
         cwd=folder,
-        env=surroundings(folder) | dict(one.environment),
+        env=surroundings(folder) | dict(tool.environment),
         capture_output=True,
         text=True,
         check=False,
     )
     if done.returncode:
-        raise RuntimeError(f"{one.name}: {done.stdout[-2000:]}{done.stderr[-2000:]}")
+        raise RuntimeError(f"{tool.name}: {done.stdout[-2000:]}{done.stderr[-2000:]}")
 
 
 def main() -> int:
-    """Measure and print; 1 when a ratio is below what is wanted."""
+    """Run the benchmark. Return 1 if a ratio misses its target."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else None)
     parser.add_argument("--hosts", type=int, default=5)
     parser.add_argument("--tasks", type=int, default=10)
     parser.add_argument("--rounds", type=int, default=3)
     arguments = parser.parse_args()
     everybody = peers(arguments.tasks)
-    times: dict[str, list[float]] = {one.name: [] for one in everybody}
+    times: dict[str, list[float]] = {tool.name: [] for tool in everybody}
     with some_hosts(arguments.hosts) as made, tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         lay_out(folder, made, tasks=arguments.tasks)
         for turn in range(arguments.rounds + 1):
-            for one in everybody:
-                took = timed(lambda one=one: run(one, folder))  # type: ignore[misc]
+            for tool in everybody:
+                took = timed(lambda tool=tool: run(tool, folder))  # type: ignore[misc]
                 if turn:
-                    times[one.name].append(took)
+                    times[tool.name].append(took)
     print(
-        f"{arguments.tasks} commands on each of {arguments.hosts} hosts, {arguments.rounds} rounds by turns"
+        f"{arguments.tasks} commands on each of {arguments.hosts} hosts, {arguments.rounds} alternating rounds"
     )
-    own = statistics.median(times[OURS])
+    baseline = statistics.median(times[OURS])
     missed = False
-    for one in everybody:
-        median = statistics.median(times[one.name])
-        ratio = median / own
-        missed = missed or ratio < one.wanted
-        compared = "" if one.name == OURS else f"  {ratio:5.1f} x ours"
-        wanted = f", wanted {one.wanted:g}" if one.wanted else ""
-        print(f"  {one.name:<29} median {median:6.2f} s{compared}{wanted}")
-    print(f"  load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} processors")
+    for tool in everybody:
+        median = statistics.median(times[tool.name])
+        ratio = median / baseline
+        missed = missed or ratio < tool.target
+        compared = "" if tool.name == OURS else f"  {ratio:5.1f} x raftfleet"
+        wanted = f", target {tool.target:g}" if tool.target else ""
+        print(f"  {tool.name:<29} median {median:6.2f} s{compared}{wanted}")
+    print(f"  load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} CPUs")
     return int(missed)
 
 

@@ -1,10 +1,10 @@
-"""One large file to several hosts in one go, beside as many scp at once.
+"""Compare raftfleet with parallel scp at uploading one large file to several hosts.
 
     python -m tests.bench.bench_put_many [--hosts 5] [--megabytes 100] [--rounds 5]
 
-Both sides send to the same sandbox hosts, by turns, so that what else loads the machine falls on
-both. scp opens its connection in every round; ours is kept, as it is in a run. Ours also verifies
-the digest on the host. Needs root.
+The tools alternate on the same sandbox hosts, so that background load affects both. scp connects in
+every round. raftfleet keeps its connections, as in a real run, and also verifies the checksum on
+the host. Requires root.
 """
 
 # ruff: noqa: T201
@@ -26,7 +26,7 @@ TARGET = "/root/program"
 
 
 def main() -> int:
-    """Measure and print; 1 when ours reaches less than `WANTED` of what scp does."""
+    """Run the benchmark. Return 1 if the throughput relative to scp is below `WANTED`."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else None)
     parser.add_argument("--hosts", type=int, default=5)
     parser.add_argument("--megabytes", type=int, default=100)
@@ -57,7 +57,7 @@ def main() -> int:
 
             def clean() -> None:
                 command = Command(f"rm -f {TARGET}; true")
-                list(fleet.each(names, lambda one: one.run(command, timeout=30)))
+                list(fleet.each(names, lambda transport: transport.run(command, timeout=30)))
 
             times: dict[str, list[float]] = {"scp": [], "raftfleet": []}
             cpu: dict[str, list[float]] = {"scp": [], "raftfleet": []}
@@ -70,23 +70,23 @@ def main() -> int:
                     cpu[name].append(spent() - before)
     total = arguments.hosts * arguments.megabytes
     print(
-        f"{arguments.megabytes} MB to {arguments.hosts} hosts at once, {arguments.rounds} rounds by turns"
+        f"{arguments.megabytes} MB to {arguments.hosts} hosts in parallel, {arguments.rounds} alternating rounds"
     )
     for name, values in times.items():
         median = statistics.median(values)
         print(
             f"  {name:<10} median {median:5.2f} s  {total / median:5.0f} MB/s  "
-            f"cpu of ours {statistics.median(cpu[name]):.2f} s"
+            f"sender CPU {statistics.median(cpu[name]):.2f} s"
         )
     ratios = [a / b for a, b in zip(times["scp"], times["raftfleet"], strict=True)]
     ratio = statistics.median(ratios)
-    shown = " ".join(f"{one:.2f}" for one in sorted(ratios))
-    print(f"  {ratio:.2f} x scp (of each pair: {shown}); wanted: {WANTED}")
+    shown = " ".join(f"{value:.2f}" for value in sorted(ratios))
+    print(f"  {ratio:.2f} x scp (per round: {shown}); target: {WANTED}")
     return 0 if ratio >= WANTED else 1
 
 
 def spent() -> float:
-    """Return the processor seconds of this process and the children it waited for."""
+    """Return the CPU seconds of this process and its finished children."""
     own, children = (
         resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)
     )

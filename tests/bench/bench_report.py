@@ -1,9 +1,9 @@
-"""How large the page of a long run is, and how long judging it and drawing it takes.
+"""Measure the size of a long run's HTML report, and the time to analyse and render it.
 
-    python -m tests.bench.bench_report [--minutes 120] [--failovers 100] [--writes 10] [--keep FOLDER]
+    python -m tests.bench.bench_report [--minutes 120] [--failovers 100] [--writes 10] [--keep DIR]
 
-Three nodes with three groups are polled and written through for two hours, as often as drills do, in
-ten drills, and their leader is stopped and started again a hundred times.
+The synthetic run has ten drills on three nodes with three Raft groups. By default it covers two
+hours of polling and writes, and 100 leader restarts.
 """
 
 # ruff: noqa: T201
@@ -37,7 +37,7 @@ WANTED_MB, WANTED_JUDGED, WANTED_DRAWN = 5.0, 10.0, 2.0
 
 
 class MovingLeader(Run):
-    """A run whose leader is stopped again and again."""
+    """A synthetic run whose leader is stopped repeatedly."""
 
     def __init__(self, writes: int) -> None:
         super().__init__()
@@ -58,7 +58,7 @@ class MovingLeader(Run):
         return ev.StatusSeen(node=name, since=self.t - 0.02, groups=dict.fromkeys(GROUPS, status))
 
     def second(self) -> Iterator[ev.Event]:
-        """The events of one second; without a leader no write is taken."""
+        """Yield one second of events. Writes are refused while there is no leader."""
         written = dict.fromkeys(NODES, 0)
         for event in super().second():
             if not isinstance(event, ev.WriteEnded):
@@ -74,7 +74,7 @@ class MovingLeader(Run):
                 yield replace(event, outcome="refused", reason="there is no leader")
 
     def failover(self, seconds: int) -> Iterator[ev.Event]:
-        """The leader stops, another leads two seconds later, and the old one comes back."""
+        """Yield the events of a leader stop, an election two seconds later, and a restart."""
         victim, life = self.leader, self.lives[self.leader]
         yield ev.NodeStopIntent(node=victim, signal="INT", grace=5.0)
         at = Interval(self.t, self.t + 0.001)
@@ -135,12 +135,12 @@ def drawn(page: Path) -> float:
 
 
 def main() -> int:
-    """Measure and print; 1 when anything takes more than is wanted."""
+    """Run the benchmark. Return 1 if any measurement misses its target."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else None)
     parser.add_argument("--minutes", type=int, default=120)
     parser.add_argument("--failovers", type=int, default=100)
-    parser.add_argument("--writes", type=int, default=10, help="how many a second")
-    parser.add_argument("--keep", type=Path, help="leave the run folder there")
+    parser.add_argument("--writes", type=int, default=10, help="writes per second")
+    parser.add_argument("--keep", type=Path, help="keep the run in this directory")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as temporary:
         folder = options.keep or Path(temporary)
@@ -155,9 +155,9 @@ def main() -> int:
         size = page.stat().st_size / 1e6
         shown = drawn(page)
     print(f"{count} events, {len(judgement.failovers) // len(GROUPS)} leaders replaced")
-    print(f"  read and judged in {judged:.1f} s; wanted: {WANTED_JUDGED:g} s")
-    print(f"  the page: made in {made:.1f} s, {size:.2f} MB; wanted: {WANTED_MB:g} MB")
-    print(f"  drawn in {shown:.2f} s; wanted: {WANTED_DRAWN:g} s")
+    print(f"  read and judged in {judged:.1f} s; target: {WANTED_JUDGED:g} s")
+    print(f"  report generated in {made:.1f} s, {size:.2f} MB; target: {WANTED_MB:g} MB")
+    print(f"  rendered in {shown:.2f} s; target: {WANTED_DRAWN:g} s")
     kept = judged <= WANTED_JUDGED and size <= WANTED_MB and shown <= WANTED_DRAWN
     return 0 if kept else 1
 

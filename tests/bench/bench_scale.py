@@ -1,11 +1,13 @@
-"""How wall time grows with hosts, and templates over a large inventory.
+"""Measure how run time scales with the number of hosts, for commands and for templates.
 
     python -m tests.bench.bench_scale [--hosts 250] [--names 4] [--inventory 1000]
 
-Sandbox hosts have several names each, and every name has a connection of its own. Twice as many
-may take no longer than twice the time. The template of 200 variables is rendered for every host of
-an inventory that nothing connects to, by a lookup and as files of their own; ansible-playbook does
-the same. ``--inventory 0`` leaves that out. Needs root.
+Each sandbox host has several inventory names, each with its own connection. Run time must grow at
+most linearly.
+
+A template with 200 variables is then rendered for every host of a large local inventory, both with
+a lookup and into files, and compared with ansible-playbook. ``--inventory 0`` skips this part.
+Requires root.
 """
 
 # ruff: noqa: T201
@@ -30,7 +32,7 @@ OURS = (sys.executable, "-m", "raftfleet", "play")
 
 
 def play(folder: Path, *more: str, program: tuple[str, ...] = OURS, rounds: int = 3) -> float:
-    """Return the seconds of one run, the median of some; raise when one fails."""
+    """Return the median run time of the playbook in seconds. Raise an error if a run fails."""
     command = [*program, "-i", "hosts.yml", "play.yml", *more]
 
     def run() -> None:
@@ -42,7 +44,7 @@ def play(folder: Path, *more: str, program: tuple[str, ...] = OURS, rounds: int 
 
 
 def growth(count: int, names: int) -> bool:
-    """Print how ten commands grow with hosts; whether they take more than their share of time."""
+    """Time ten commands on increasing numbers of hosts. Return True if growth is superlinear."""
     missed = False
     with many_hosts(count) as made, tempfile.TemporaryDirectory() as name:
         folder = Path(name)
@@ -54,7 +56,7 @@ def growth(count: int, names: int) -> bool:
             least = least or took
             missed = missed or took > least * times
             print(f"  {times * count} hosts: {took:.2f} s, {took / least:.1f} x, ", end="")
-            print(f"wanted at most {times} x")
+            print(f"target: at most {times} x")
     return missed
 
 
@@ -66,7 +68,7 @@ def afresh(folder: Path, *program: str) -> float:
 
 
 def templates(count: int) -> bool:
-    """Print how long a template takes for every host; whether that is too long."""
+    """Time the rendering of a template for every host. Return True if it misses its target."""
     names = [f"variable_{number}" for number in range(VARIABLES)]
     rendered = {"set_fact": {"rendered": "{{ lookup('template', 'all.j2') }}"}}
     written = {"template": {"src": "all.j2", "dest": "{{ playbook_dir }}/{{ inventory_hostname }}"}}
@@ -74,7 +76,9 @@ def templates(count: int) -> bool:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         (folder / "ansible.cfg").write_text("")
-        variables = {one: f"value of {one} on {{{{ inventory_hostname }}}}" for one in names}
+        variables = {
+            variable: f"value of {variable} on {{{{ inventory_hostname }}}}" for variable in names
+        }
         hosts = {
             f"h{number}": {
                 "ansible_connection": "local",
@@ -83,8 +87,10 @@ def templates(count: int) -> bool:
             for number in range(count)
         }
         (folder / "hosts.yml").write_text(json.dumps({"all": {"hosts": hosts, "vars": variables}}))
-        (folder / "all.j2").write_text("".join(f"{one} = {{{{ {one} }}}}\n" for one in names))
-        for what, step in (("a lookup", rendered), ("files of their own", written)):
+        (folder / "all.j2").write_text(
+            "".join(f"{variable} = {{{{ {variable} }}}}\n" for variable in names)
+        )
+        for what, step in (("a lookup", rendered), ("separate files", written)):
             plays = [{"hosts": "all", "gather_facts": False, "tasks": [step]}]
             (folder / "play.yml").write_text(json.dumps(plays))
             took = statistics.median(afresh(folder) for _ in range(3))
@@ -93,19 +99,19 @@ def templates(count: int) -> bool:
             print(
                 f"{took:.2f} s (ansible-playbook {theirs:.1f} s, {theirs / took:.1f} x), ", end=""
             )
-            print(f"wanted under {MOST_SECONDS:g} s for 1000")
+            print(f"target: under {MOST_SECONDS:g} s for 1000")
             missed = missed or took > MOST_SECONDS * count / 1000
     return missed
 
 
 def main() -> int:
-    """Measure and print; 1 when something takes longer than is wanted."""
+    """Run the benchmark. Return 1 if any measurement misses its target."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else None)
     parser.add_argument("--hosts", type=int, default=250)
     parser.add_argument("--names", type=int, default=4)
     parser.add_argument("--inventory", type=int, default=1000)
     arguments = parser.parse_args()
-    print(f"  load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} processors")
+    print(f"  load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} CPUs")
     missed = [growth(arguments.hosts, arguments.names)]
     if arguments.inventory:
         missed.append(templates(arguments.inventory))

@@ -1,8 +1,9 @@
-"""`python -m tests.bench.bench_scrape`: a scrape of 50 nodes with 3 groups each, beside its peer.
+"""Measure a Prometheus scrape of 50 nodes with 3 Raft groups each. The target is 100 ms.
 
-The peer is prometheus_client's own server with as many gauges that somebody set: the least that a
-scrape of so many series costs. Both are asked over a real socket, and the fastest of thirty counts:
-what else the machine does is not measured. Wanted: under 100 ms.
+    python -m tests.bench.bench_scrape
+
+The baseline is prometheus_client's own server with the same number of static gauges. Both are
+scraped over a real socket. The fastest of 30 scrapes counts, which excludes background load.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
 WANTED = 0.100
 ROUNDS = 30
 _OLD = 0.25
-"""Seconds between two scrapes: what was made for the one before is too old by then."""
+"""Seconds between scrapes: long enough for the cached response to expire."""
 
 
 def _seconds(address: tuple[str, int], before: Callable[[], None]) -> float:
@@ -45,7 +46,7 @@ def _peer(text: str) -> float:
     registry = CollectorRegistry()
     for family in text_string_to_metric_families(text):
         for name in {sample.name for sample in family.samples}:
-            samples = [one for one in family.samples if one.name == name]
+            samples = [sample for sample in family.samples if sample.name == name]
             gauge = Gauge(name, "As many.", sorted(samples[0].labels), registry=registry)
             for sample in samples:
                 (gauge.labels(**sample.labels) if sample.labels else gauge).set(sample.value)
@@ -59,7 +60,7 @@ def _peer(text: str) -> float:
 
 
 def main() -> int:
-    """Measure, print, and return whether what is wanted was missed."""
+    """Run the benchmark. Return 1 if it misses its target."""
     with TemporaryDirectory() as folder, listen(Address("127.0.0.1", 0)) as sock:
         fleet = LargeFleet(Path(folder), nodes=50, groups=3)
         with WebServer(sock, fleet.pages):

@@ -1,8 +1,8 @@
-"""What a night of exploring takes: time and memory for each run more, room on the disk, and how soon its page is there.
+"""Measure the CPU time, memory, disk space and report load time of a long exploration.
 
-    python -m tests.bench.bench_series [--runs 1000] [--run FOLDER]
+    python -m tests.bench.bench_series [--runs 1000] [--run DIRECTORY]
 
-The runs are copies of a recorded one, or of one of your own, so nothing is waited for but raftfleet itself.
+Every run is a copy of a recorded run, so only raftfleet's own overhead is measured.
 """
 
 # ruff: noqa: T201
@@ -35,12 +35,12 @@ WANTED_MB, WANTED_DRAWN = 1000.0, 2.0
 
 
 def megabytes() -> float:
-    """Return the most memory that this process has had."""
+    """Return the peak memory usage of this process in MB."""
     return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
 
 
 def main() -> int:
-    """Make the series and print what it took; 1 when its folder or its page is too slow or large."""
+    """Run the benchmark. Return 1 if the series is too large or its report loads too slowly."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else None)
     parser.add_argument("--runs", type=int, default=1000)
     parser.add_argument("--run", type=Path, default=RECORDED)
@@ -52,14 +52,14 @@ def main() -> int:
 
         def run(_: object) -> RunResult:
             number = len(list(folder.iterdir()))
-            one = folder / time.strftime("20261222T%H%M%SZ-explore-0000", time.gmtime(number))
-            shutil.copytree(asked.run, one)
-            text = (one / JOURNAL).read_text().replace(recorded, one.name)
-            (one / JOURNAL).write_text(text)
-            journal = read_journal(one)
+            path = folder / time.strftime("20261222T%H%M%SZ-explore-0000", time.gmtime(number))
+            shutil.copytree(asked.run, path)
+            text = (path / JOURNAL).read_text().replace(recorded, path.name)
+            (path / JOURNAL).write_text(text)
+            journal = read_journal(path)
             write_index(folder)
             return RunResult(
-                exit_code=ExitCode.PASSED, judgement=judge(journal), journal=journal, folder=one
+                exit_code=ExitCode.PASSED, judgement=judge(journal), journal=journal, folder=path
             )
 
         def tried(number: int, *_: object) -> None:
@@ -73,7 +73,7 @@ def main() -> int:
         trials = Trials(folder, Runs(folder, run, 0), tried, lambda: len(trials.tried) == count)
         with suppress(OutOfTime):
             Exploration(trials, print).find_failure()
-        size = sum(one.stat().st_size for one in folder.rglob("*") if one.is_file()) / 1e6
+        size = sum(path.stat().st_size for path in folder.rglob("*") if path.is_file()) / 1e6
         with offline_browser() as browser:
             tab = browser.new_page(viewport={"width": 1440, "height": 900})
             began = time.monotonic()
@@ -81,7 +81,7 @@ def main() -> int:
             tab.evaluate("new Promise((done) => requestAnimationFrame(() => setTimeout(done)))")
             drawn = time.monotonic() - began
     print(
-        f"folder {size:.0f} MB (wanted: {WANTED_MB:g}); page drawn in {drawn:.1f} s ({WANTED_DRAWN:g})"
+        f"directory {size:.0f} MB (target: {WANTED_MB:g}); report rendered in {drawn:.1f} s ({WANTED_DRAWN:g})"
     )
     return 0 if size <= WANTED_MB and drawn <= WANTED_DRAWN else 1
 

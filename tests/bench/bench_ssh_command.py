@@ -1,9 +1,9 @@
-"""What a command, a connection and a file cost over SSH, beside plain paramiko and scp.
+"""Compare SSH commands, connections and uploads with plain paramiko and scp.
 
     python -m tests.bench.bench_ssh_command [--commands 200] [--megabytes 100] [--connections 10]
 
-Everything is measured in the same run against the same sshd on loopback, turn by turn, so that the
-ratios hold on a noisy machine where the figures themselves do not.
+The variants alternate against the same sshd on loopback. This keeps the ratios stable on a noisy
+machine, even if the absolute times vary.
 """
 
 # ruff: noqa: T201
@@ -77,7 +77,7 @@ def percentile(values: list[float], share: float) -> float:
 
 
 def bench_commands(sshd: Sshd, count: int) -> bool:
-    """Time the same command on open connections of each kind, one after the other in turn."""
+    """Time the same command on an open connection of each kind, round-robin."""
     transport = make_transport("bench", sshd.options())
     transport.connect(timeout=30)
     shipped, nodelay = (plain_client(sshd, nodelay=flag) for flag in (False, True))
@@ -91,7 +91,7 @@ def bench_commands(sshd: Sshd, count: int) -> bool:
         for name, call in variants.items():
             times[name].append(timed(call))
     base = statistics.median(times["paramiko as shipped"])
-    print(f"a command over an open connection ({count} each, in turn)")
+    print(f"a command over an open connection ({count} each, round-robin)")
     for name, values in times.items():
         median = statistics.median(values)
         print(
@@ -120,7 +120,7 @@ def bench_connections(options: SshOptions, count: int) -> None:
         more = threading.active_count() - threads
         print(f"{count} connections to one sshd")
         print(f"  opened in {opened:.2f} s, a command on all in {once * 1e3:.0f} ms")
-        print(f"  {grown:.0f} KiB each, {more} threads (20 of them the pool's, at most)")
+        print(f"  {grown:.0f} KiB each, {more} threads (including up to 20 in the pool)")
     print(f"  threads left after close: {threading.active_count() - threads}")
 
 
@@ -131,7 +131,7 @@ def on_all(fleet: Fleet, names: list[str], call: Callable[[Transport], object]) 
 
 
 def bench_files(sshd: Sshd, megabytes: int, rounds: int) -> None:
-    """Send one file by turns with put, SFTP and scp."""
+    """Time the upload of one file with raftfleet, SFTP and scp, round-robin."""
     source = sshd.folder / "source"
     source.write_bytes(random_bytes(megabytes * 1_000_000))
     target = PurePosixPath(sshd.folder / "target")
@@ -141,8 +141,14 @@ def bench_files(sshd: Sshd, megabytes: int, rounds: int) -> None:
     scp = [
         "scp",
         "-q",
-        *("-P", str(sshd.port), "-i", str(sshd.key_file)),
-        *("-o", "StrictHostKeyChecking=no", "-o", f"UserKnownHostsFile={sshd.folder}/scp_hosts"),
+        "-P",
+        str(sshd.port),
+        "-i",
+        str(sshd.key_file),
+        "-o",
+        "StrictHostKeyChecking=no",
+        "-o",
+        f"UserKnownHostsFile={sshd.folder}/scp_hosts",
         str(source),
         f"127.0.0.1:{target}",
     ]
@@ -163,7 +169,7 @@ def bench_files(sshd: Sshd, megabytes: int, rounds: int) -> None:
             times[name].append(timed(call))
     unchanged = timed(lambda: transport.put(source, target, mode=0o644, timeout=120))
     base = statistics.median(times["scp"])
-    print(f"{megabytes} MB to a host ({rounds} each, in turn; ours verifies the digest there)")
+    print(f"{megabytes} MB to a host ({rounds} each, round-robin; raftfleet verifies the checksum)")
     for name, values in times.items():
         median = statistics.median(values)
         speed = megabytes / median
@@ -175,7 +181,7 @@ def bench_files(sshd: Sshd, megabytes: int, rounds: int) -> None:
 
 
 def bench_parallel(sshd: Sshd, source: Path, scp: list[str], megabytes: int) -> None:
-    """Send one file to five hosts at once, and by five scp at once."""
+    """Time the upload of one file to five hosts in parallel, with raftfleet and with scp."""
     names = [f"h{number}" for number in range(5)]
     with Fleet(dict.fromkeys(names, sshd.options())) as fleet:
         on_all(fleet, names, lambda t: t.connect(timeout=60))
@@ -199,7 +205,7 @@ def bench_parallel(sshd: Sshd, source: Path, scp: list[str], megabytes: int) -> 
                 times[name].append(timed(call))
     scps, puts = (statistics.median(times[name]) for name in ("scp", "raftfleet"))
     print(
-        f"{megabytes} MB to five at once: scp {5 * megabytes / scps:.0f} MB/s, "
+        f"{megabytes} MB to five hosts in parallel: scp {5 * megabytes / scps:.0f} MB/s, "
         f"raftfleet {5 * megabytes / puts:.0f} MB/s, {scps / puts:.2f} x scp"
     )
 
@@ -220,7 +226,7 @@ def main() -> int:
         fast = bench_commands(sshd, arguments.commands)
         bench_connections(sshd.options(), arguments.connections)
         bench_files(sshd, arguments.megabytes, arguments.rounds)
-    print(f"load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} processors")
+    print(f"load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} CPUs")
     print(f"a command takes {'less' if fast else 'MORE'} than {TARGET_MS:g} ms")
     return 0 if fast else 1
 

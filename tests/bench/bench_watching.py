@@ -1,12 +1,11 @@
-"""What watching three nodes of three groups every 20 ms costs: us, the nodes, and their hosts.
+"""Measure the CPU cost of polling three nodes with three Raft groups every 20 ms.
 
     python -m tests.bench.bench_watching [--seconds 10] [--rounds 3]
 
-On sandbox hosts, with `api_via` direct and ssh, turn by turn in one run: nobody watches, nodes are
-watched, and nodes are watched while a drill samples and writes (10 writes a second). All figures
-are processor time in percent of one core; those of a node and of its host (the node's process and
-whatever else runs there, sshd say) are of the busiest. Exit status 1: watching takes us more than
-`WANTED`.
+For `api_via: direct` and `api_via: ssh`, three states alternate on sandbox hosts: idle, polling,
+and polling with a drill's sampling and workload (10 writes a second). The output shows percent of
+one core for the controller, the busiest node and the busiest host (including sshd). The exit status
+is 1 if polling costs the controller more than `WANTED`.
 """
 
 # ruff: noqa: T201
@@ -43,13 +42,13 @@ Figures = tuple[float, float, float]
 
 
 def used(pid: int) -> float:
-    """Return the processor seconds of a process, its ended children included."""
+    """Return the CPU seconds of a process, including its finished children."""
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     return sum(int(field) for field in fields[11:15]) / _TICKS
 
 
 def on_host(space: Path) -> float:
-    """Return the processor seconds of all that runs in a namespace of pids."""
+    """Return the CPU seconds of all processes in a pid namespace."""
     total = 0.0
     for folder in Path("/proc").glob("[0-9]*"):
         try:
@@ -61,7 +60,7 @@ def on_host(space: Path) -> float:
 
 
 def measure(made: Sandbox, pids: dict[str, int], seconds: float) -> Figures:
-    """Return what is used of a core while some seconds pass."""
+    """Return the CPU usage over the next ``seconds``."""
     spaces = [Path(f"/proc/{host.init_pid}/ns/pid").readlink() for host in made.hosts]
 
     def look() -> tuple[float, list[float], list[float]]:
@@ -69,7 +68,7 @@ def measure(made: Sandbox, pids: dict[str, int], seconds: float) -> Figures:
 
     began, before = time.monotonic(), look()
     controller = time.process_time()
-    time.sleep(seconds)  # what is measured goes on meanwhile
+    time.sleep(seconds)  # the measurement period
     controller, wall = time.process_time() - controller, time.monotonic() - began
     after = look()
     nodes = max(b - a for a, b in zip(before[1], after[1], strict=True))
@@ -91,7 +90,7 @@ def drilled(control: Control) -> Iterator[None]:
 
 
 def rounds(made: Sandbox, bench: Bench, seconds: float, count: int) -> dict[str, list[Figures]]:
-    """Measure each kind of watching by turns."""
+    """Measure the idle, polling and drill states, round-robin."""
     control = bench.control({})
     control.cluster.describe()
     control.look()
@@ -101,27 +100,27 @@ def rounds(made: Sandbox, bench: Bench, seconds: float, count: int) -> dict[str,
         for host in made.hosts
         if (process := cluster_state.node(host.name).incarnation) is not None
     }
-    found: dict[str, list[Figures]] = {"nobody watches": [], "watched": [], "drilled": []}
+    usage: dict[str, list[Figures]] = {"idle": [], "watched": [], "drilled": []}
     for _ in range(count):
-        found["nobody watches"].append(measure(made, pids, seconds))
+        usage["idle"].append(measure(made, pids, seconds))
         with control.cluster.observing():
-            found["watched"].append(measure(made, pids, seconds))
+            usage["watched"].append(measure(made, pids, seconds))
             with drilled(control):
-                found["drilled"].append(measure(made, pids, seconds))
+                usage["drilled"].append(measure(made, pids, seconds))
     _check_polls(control)
-    return found
+    return usage
 
 
 def _check_polls(control: Control) -> None:
-    """Make sure that nodes were asked as often as is claimed."""
+    """Assert that the nodes were polled at the claimed rate."""
     events = control.recorder.journal().events
-    sampled = [one.polls for one in events if isinstance(one, CoverageSampled)]
+    sampled = [event.polls for event in events if isinstance(event, CoverageSampled)]
     each = statistics.median(min(polls.values()) for polls in sampled if polls)
-    assert each >= _LEAST_POLLS, f"{each} polls of a node a second"
+    assert each >= _LEAST_POLLS, f"only {each} polls per node per second"
 
 
 def main() -> int:
-    """Measure and print; 1 when it is more than `WANTED`."""
+    """Run the benchmark. Return 1 if the controller exceeds `WANTED`."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else None)
     parser.add_argument("--seconds", type=float, default=10)
     parser.add_argument("--rounds", type=int, default=3)
@@ -139,9 +138,9 @@ def main() -> int:
                 print(f"{via:8} {kind:15} {controller:10.1f} {node:7.1f} {host:7.1f}")
                 if kind == "watched":
                     watched[via] = controller
-    print(f"load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} processors")
+    print(f"load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} CPUs")
     for via, used_here in watched.items():
-        print(f"watching takes {used_here:.1f} % ({via}), wanted: less than {WANTED[via]:g} %")
+        print(f"polling uses {used_here:.1f} % ({via}), target: less than {WANTED[via]:g} %")
     return 0 if all(watched[via] < WANTED[via] for via in watched) else 1
 
 

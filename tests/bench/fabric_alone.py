@@ -1,8 +1,8 @@
-"""The least that ten commands on every host take with Fabric: no playbook, no journal, no checks.
+"""Run no-op commands on every host with bare Fabric, as a lower bound for `bench_playbook`.
 
     python tests/bench/fabric_alone.py INVENTORY TASKS
 
-It connects to all hosts at once, as `bench_playbook` lists them, and each command has a channel.
+It connects to all hosts in parallel and opens one channel per command.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ gc.set_threshold(100_000)  # as raftfleet does
 
 
 def connect(host: dict[str, str]) -> fabric.Connection:
-    """Log in; without this option of TCP each command would wait 40 ms for an acknowledgement."""
+    """Connect with TCP_NODELAY. Without it, each command waits 40 ms for a delayed ACK."""
     key = {"key_filename": host["ansible_ssh_private_key_file"]}
     connection = fabric.Connection(host["ansible_host"], user="root", connect_kwargs=key)
     connection.open()
@@ -29,7 +29,7 @@ def connect(host: dict[str, str]) -> fabric.Connection:
 
 
 def run(connection: fabric.Connection) -> None:
-    """Run a command to its end."""
+    """Run a command and wait for it to exit."""
     with connection.transport.open_session() as channel:
         channel.exec_command("true")
         if channel.recv_exit_status():

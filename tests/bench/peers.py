@@ -13,10 +13,10 @@ _WANTED = ("ansible-core==2.19.*", "pyinfra>=3")
 
 
 def peer(name: str) -> str:
-    """Return the path of a peer's program; the first call installs all of them."""
+    """Return the path of a comparison tool. The first call installs all of them."""
     ready = _FOLDER / ".ready"
     if not ready.exists():
-        sys.stderr.write("installing the peers\n")
+        sys.stderr.write("installing ansible-core and pyinfra\n")
         subprocess.run([sys.executable, "-m", "venv", _FOLDER], check=True)
         pip = _FOLDER / "bin" / "pip"
         subprocess.run([pip, "install", "--quiet", *_WANTED], check=True)

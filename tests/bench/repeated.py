@@ -1,11 +1,15 @@
-"""`drill crash --repeat` on a real cluster: its percentiles beside a plain client loop, and as the gate of a build.
+"""Validate `drill crash --repeat` on a real cluster, against a client loop or as a CI gate.
 
     python -m tests.bench.repeated etcd|patroni [--runs 50]
     python -m tests.bench.repeated gate [--runs 20] [--builds 20]
 
-The loop times a failover by itself: from the last answer in which the old leader led to the first of the new one.
-The gate is a limit for the median on etcd, halfway to what twice the election timeout gives. These take up to an
-hour, so `make bench` leaves them out. Exit status 1: the figures disagree, or the gate is wrong.
+The first form compares the failover percentiles with those of an independent client. That client
+measures from the old leader's last response as leader to the new leader's first.
+
+The second form sets a limit on etcd's median failover time. The limit must pass the normal election
+timeout and fail a doubled one.
+
+Each form takes up to an hour, so `make bench` omits them. The exit status is 1 on a mismatch.
 """
 
 # ruff: noqa: T201
@@ -34,11 +38,11 @@ LOOPS = {"etcd": (EtcdMember, 0.01), "patroni": (PatroniMember, 0.25)}
 ELECTION_MS = 500
 LIMIT = f"p50 {2 * ELECTION_MS}ms"
 SLACK = 0.05
-"""Seconds that a loop's question may take."""
+"""Seconds allowed for one request of the client loop."""
 
 
 def beside_loop(system: str, runs: int, folder: Path) -> bool:
-    """Print the percentiles of both; return whether they agree within the loop's period at both ends."""
+    """Print both sets of percentiles, and return whether they agree within the polling error."""
     member, period = LOOPS[system]
     cluster = replace(CLUSTER, inventory=f"inventory/{system}-sandbox.yml")
     with deployed(cluster, "", folder, disk_mb=2048) as words:
@@ -52,10 +56,10 @@ def beside_loop(system: str, runs: int, folder: Path) -> bool:
     series = read_series(max(filter(is_series, list_runs(folder / "drill"))))
     print(f"exit code {code}; failovers: {len(series.durations('failover'))}, loop {len(took)}")
     agree = code == ExitCode.PASSED
-    for found in series.percentiles("failover"):
-        ours, theirs = found.seconds, took[math.ceil(len(took) * found.percent / 100) - 1]
+    for percentile in series.percentiles("failover"):
+        ours, theirs = percentile.seconds, took[math.ceil(len(took) * percentile.percent / 100) - 1]
         print(
-            f"p{found.percent:g}: {ours.lo:.2f}-{ours.hi:.2f} s, loop {theirs:.2f} s, "
+            f"p{percentile.percent:g}: {ours.lo:.2f}-{ours.hi:.2f} s, loop {theirs:.2f} s, "
             f"{theirs / ours.hi:.2f} times as long"
         )
         agree = agree and ours.lo <= theirs <= ours.hi + 2 * (period + SLACK)
@@ -63,16 +67,16 @@ def beside_loop(system: str, runs: int, folder: Path) -> bool:
 
 
 def gate(runs: int, builds: int, folder: Path) -> bool:
-    """Return whether the gate fails a build with twice the election timeout, and passes the usual one each time."""
+    """Return whether the limit fails a doubled election timeout and always passes the normal one."""
     codes: dict[int, list[int]] = {}
     for timeout, times in ((2 * ELECTION_MS, 1), (ELECTION_MS, builds)):
         settings = {"etcd_election_timeout": timeout, "etcd_heartbeat_interval": 50}
         cluster = replace(CLUSTER, inventory="inventory/etcd-sandbox.yml", variables=settings)
-        own = folder / str(timeout)
-        with deployed(cluster, "", own) as words:
+        directory = folder / str(timeout)
+        with deployed(cluster, "", directory) as words:
             asked = ("crash", "--repeat", str(runs), "--max-failover", LIMIT, *words)
             for _ in range(times):
-                codes.setdefault(timeout, []).append(raftfleet(own, "drill", *asked))
+                codes.setdefault(timeout, []).append(raftfleet(directory, "drill", *asked))
                 print(f"election timeout {timeout} ms: exit code {codes[timeout][-1]}", flush=True)
     return list(codes.values()) == [[ExitCode.DRILL_FAILED], [ExitCode.PASSED] * builds]
 
@@ -86,7 +90,7 @@ def main() -> int:
     parser.add_argument("--builds", type=int, default=20)
     asked = parser.parse_args()
     folder = Path(tempfile.mkdtemp(prefix="repeated-")) / asked.what
-    print(f"runs and screens: {folder}", flush=True)
+    print(f"run directories and logs: {folder}", flush=True)
     if asked.what == "gate":
         return 0 if gate(asked.runs or 20, asked.builds, folder) else 1
     return 0 if beside_loop(asked.what, asked.runs or 50, folder) else 1

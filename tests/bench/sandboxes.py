@@ -1,4 +1,4 @@
-"""Sandbox hosts for benchmarks: options of ours and command lines of OpenSSH for the same hosts."""
+"""Sandbox hosts for benchmarks, with matching `SshOptions` and scp command lines."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def some_hosts(count: int, *, disk_mb: int = 64) -> Iterator[Sandbox]:
 
 @contextmanager
 def many_hosts(count: int) -> Iterator[list[Sandbox]]:
-    """Make more hosts than one sandbox may have, in several sandboxes."""
+    """Create several sandboxes with ``count`` hosts in total, to exceed the limit per sandbox."""
     with ExitStack() as stack:
         yield [
             stack.enter_context(
@@ -48,7 +48,7 @@ def many_hosts(count: int) -> Iterator[list[Sandbox]]:
 
 
 def options(made: Sandbox) -> dict[str, SshOptions]:
-    """Return how each host is reached."""
+    """Return the SSH options for each host."""
     return {
         host.name: SshOptions(
             address=host.address,

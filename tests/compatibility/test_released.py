@@ -51,11 +51,11 @@ def offered() -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("kind", RELEASED)
-def test_every_name_that_was_released_is_there(kind: str, offered: dict[str, Any]) -> None:
+def test_every_released_name_still_exists(kind: str, offered: dict[str, Any]) -> None:
     assert list(lost(RELEASED[kind], offered[kind])) == []
 
 
-def test_a_name_that_is_missing_is_found(offered: dict[str, Any]) -> None:
+def test_a_missing_name_is_detected(offered: dict[str, Any]) -> None:
     less = copy.deepcopy(offered)
     del less["commands"]["drill"]["--plan"]
     less["checks"].remove("progress")
@@ -121,7 +121,9 @@ def samples_in(text: str) -> dict[str, str]:
     return {name: value for name, value in samples if "_build_info" not in name}
 
 
-def test_the_state_of_metrics_opens_whole(fleet_project: Callable[..., FleetProject]) -> None:
+def test_a_released_metrics_state_loads_completely(
+    fleet_project: Callable[..., FleetProject],
+) -> None:
     project = fleet_project({})
     shutil.copytree(RUN, project.folder / "run")
     state = project.folder / ".raftfleet/metrics/raft.json"

@@ -1,7 +1,8 @@
 """Compare raftfleet with ansible-core on bundles of cases: `python -m tests.conformance FILE ...`.
 
-Without files all bundles are compared. With `--record` ansible-playbook (on the PATH) runs first every case that has no expectation yet,
-and what it did is written into the bundle: read it before you keep it. `--again` records all.
+Without files, all bundles are compared. `--record` first runs ansible-playbook (from the PATH) on
+every case that has no expectation, and writes the result into the bundle. Review it before you
+commit it. `--again` re-records all cases.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
 
 
 def _runs(cases: list[Case], engine: str = "raftfleet") -> Iterator[tuple[Case, Observed]]:
-    """Run the cases of a bundle: two at a time, or one by one on a new sandbox host."""
+    """Run the cases of a bundle: two in parallel, or sequentially if they need a sandbox host."""
     if any(case.needs_host for case in cases):
         with sandbox_host() as made:
             for case in cases:
@@ -47,11 +48,11 @@ def _record(path: Path, cases: list[Case], wanted: list[Case]) -> None:
 
 
 def main() -> int:
-    """Run; return 1 when something differs."""
+    """Compare the selected cases. Return 1 if any differs."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--record", action="store_true")
     parser.add_argument("--again", action="store_true")
-    parser.add_argument("--only", default="", help="cases whose name holds this text")
+    parser.add_argument("--only", default="", help="run only cases whose name contains this text")
     parser.add_argument("--show", action="store_true", help="show what raftfleet printed")
     parser.add_argument("bundles", nargs="*", type=Path)
     options = parser.parse_args()
@@ -60,16 +61,16 @@ def main() -> int:
         cases = read_bundle(path)
         chosen = [case for case in cases if options.only in case.name]
         if options.record:
-            _record(path, cases, [one for one in chosen if options.again or not one.expect])
+            _record(path, cases, [case for case in chosen if options.again or not case.expect])
         for case, seen in _runs(chosen):
             total += 1
-            found = difference(case, seen)
-            if found is not None:
+            mismatch = difference(case, seen)
+            if mismatch is not None:
                 failed += 1
-                print(f"{path.stem} {case.name}: {found}", flush=True)
+                print(f"{path.stem} {case.name}: {mismatch}", flush=True)
             if options.show:
                 print(seen.output)
-    print(f"{total - failed} alike, {failed} different")
+    print(f"{total - failed} matching, {failed} different")
     return 1 if failed else 0
 
 

@@ -33,20 +33,20 @@ CASES = Path(__file__).parent / "cases"
 
 @dataclass(slots=True)
 class Case:
-    """One case: its name, the rule it pins down, its files, and what is expected of it."""
+    """A conformance case: its name, the rule that it tests, its files and the expected result."""
 
     name: str
     rule: str = ""
     files: dict[str, str] = field(default_factory=dict)
     expect: dict[str, Any] = field(default_factory=dict)
     needs_host: bool = False
-    """Whether it may run on a sandbox host only."""
+    """Whether the case must run on a sandbox host."""
     sandbox: str = ""
     """Name of the sandbox on whose host it runs."""
     default_inventory: Path = CASES / "hosts.yml"
 
     def unpack(self, folder: Path) -> None:
-        """Write the case's files into a folder."""
+        """Write the case's files into a directory."""
         for name, text in self.files.items():
             path = folder / name.removesuffix(".escaped")
             path.parent.mkdir(parents=True, exist_ok=True)
@@ -66,7 +66,7 @@ class Case:
 
 @dataclass(frozen=True, slots=True)
 class Observed:
-    """What a run came to."""
+    """The observed result of running a case."""
 
     exit_code: int
     recap: dict[str, dict[str, int]]
@@ -74,7 +74,7 @@ class Observed:
     output: str = ""
 
     def expectation(self, order: str) -> dict[str, Any]:
-        """Return this as a case expects it."""
+        """Return the result in the format of a case's `expect` file."""
         recap = {host: _counted(counters) for host, counters in sorted(self.recap.items())}
         return {"exit": self.exit_code, "recap": recap, "trace": ordered(self.trace, order)}
 
@@ -121,7 +121,7 @@ def _parts(text: str) -> Iterator[tuple[str, str, str]]:
 
 
 def write_bundle(path: Path, cases: list[Case]) -> None:
-    """Write cases into a bundle; reading it again gives the same."""
+    """Write cases into a bundle, in the format that `read_bundle` parses."""
     path.write_text("\n".join(map(_written, cases)), encoding="utf-8")
 
 
@@ -158,10 +158,10 @@ def difference(case: Case, seen: Observed) -> str | None:
 
 
 def our_exit(expect: dict[str, Any]) -> int:
-    """Return the exit code that raftfleet has where ansible has this one.
+    """Translate Ansible's recorded exit code into the exit code expected from raftfleet.
 
-    What is wrong before anything runs is 5 (ansible: 1 or 4), a failed task outranks an
-    unreachable host (ansible: the other way round).
+    Errors before the first task give 5 (Ansible: 1 or 4). A failed task takes precedence over an
+    unreachable host (Ansible: the reverse).
     """
     code: int = expect["exit"]
     if "exit" in expect.get("ours", {}) or code == 0:

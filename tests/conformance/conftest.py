@@ -1,4 +1,4 @@
-"""Runs the chosen cases of a module a few at a time, ahead of the tests that ask for them."""
+"""Run a module's selected cases in a process pool, ahead of the tests that check them."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 @pytest.fixture(scope="module")
 def runs(request: pytest.FixtureRequest) -> Iterator[dict[str, Future[Any]]]:
-    """Return by case name what the module's function `run` gives for each chosen case."""
+    """Yield a future for the result of the module's `run` function on each case, by case name."""
     chosen: list[Any] = [
         item.callspec.params["case"]
         for item in request.session.items

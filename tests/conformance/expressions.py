@@ -1,8 +1,7 @@
-"""Expressions with the value that ansible-core gave each: one a line, `EXPRESSION ==> JSON`.
+"""Jinja expressions with the values recorded from ansible-core, as lines `EXPRESSION ==> JSON`.
 
-`FAILS` stands for a task that failed. A line that ends in `## WHY` differs on purpose: the value
-that follows `==>` is then raftfleet's. The variables that expressions use stand in the play that
-records them.
+The value `FAILS` means that the task failed. A line that ends in `## REASON` is an intentional
+difference, and its value is raftfleet's. The variables are defined in expressions.yml.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ _SPLIT = " ==> "
 
 @dataclass(slots=True)
 class Expression:
-    """One line: the expression, its value as JSON text or FAILS, and why it differs if it does."""
+    """An expression, its value (JSON or FAILS), and the reason for an intentional difference."""
 
     text: str
     value: str | None = None
@@ -32,21 +31,21 @@ class Expression:
 
 def read_expressions() -> list[Expression]:
     """Return all expressions."""
-    found = []
+    expressions = []
     for line in FILE.read_text(encoding="utf-8").splitlines():
         if not line or line.startswith("# "):
             continue
         rest, _, why = line.partition(" ## ")
         text, _, value = rest.partition(_SPLIT)
-        found.append(Expression(text.rstrip(), value or None, why or None))
-    return found
+        expressions.append(Expression(text.rstrip(), value or None, why or None))
+    return expressions
 
 
 def case_of(expressions: list[Expression]) -> Case:
     """Return a case whose trace has the number of each expression and its value, as JSON."""
     tasks: list[dict[str, object]] = [
-        {"name": f"r{number}", "set_fact": {f"r{number}": "{{ " + one.text + " }}"}}
-        for number, one in enumerate(expressions)
+        {"name": f"r{number}", "set_fact": {f"r{number}": "{{ " + expression.text + " }}"}}
+        for number, expression in enumerate(expressions)
     ]
     names = f"{{{{ range({len(expressions)}) | map('regex_replace', '^', 'r') | list }}}}"
     dump = (
@@ -71,6 +70,6 @@ def case_of(expressions: list[Expression]) -> Case:
 
 def values_of(trace: list[str], count: int) -> list[str]:
     """Return each expression's value from the trace of that case."""
-    found = dict(line.split(" ", 1) for line in trace if " " in line)
-    values = [found.get(f"r{number}", "NOTHING") for number in range(count)]
+    by_name = dict(line.split(" ", 1) for line in trace if " " in line)
+    values = [by_name.get(f"r{number}", "NOTHING") for number in range(count)]
     return [value if value == FAILS else json.dumps(json.loads(value)) for value in values]

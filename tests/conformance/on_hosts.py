@@ -1,7 +1,7 @@
-"""Cases that change their host, its accounts or packages: they run on a sandbox host, and nowhere else.
+"""Support for cases that change accounts or packages, and must only run on a sandbox host.
 
-They are in `cases/on_hosts`, may include the task files that are there, and write their trace into
-/trace on the host, so that no task of theirs has to run on this machine.
+The cases are in `cases/on_hosts` and can include the task files there. They write their trace to
+/trace on the host, so that none of their tasks runs on this machine.
 """
 
 from __future__ import annotations
@@ -60,18 +60,18 @@ def placed(case: Case, made: Sandbox) -> Case:
 def host_of(case: Case) -> SandboxHost | None:
     """Return the sandbox host that a case runs on, or None for this machine.
 
-    ValueError where it would change this machine.
+    Raises `ValueError` if the case could modify this machine.
     """
     text = "\n".join(case.files.values())
     if not case.sandbox:
         if case.needs_host:
             raise ValueError(f"{case.name} runs on a sandbox host only, and has none")
-        if found := _CHANGING.search(text):
-            hint = "move it to cases/on_hosts, or rename a variable that is called so"
-            raise ValueError(f"{case.name} uses {found[1]}: {hint}")
+        if match := _CHANGING.search(text):
+            hint = "move it to cases/on_hosts, or rename a variable with that name"
+            raise ValueError(f"{case.name} uses {match[1]}: {hint}")
         return None
-    if found := _ELSEWHERE.search(text.replace("ansible_connection: ssh", "")):
-        raise ValueError(f"{case.name} could leave its sandbox host: {found[1]}")
+    if match := _ELSEWHERE.search(text.replace("ansible_connection: ssh", "")):
+        raise ValueError(f"{case.name} could leave its sandbox host: {match[1]}")
     if "args" in case.files:
         raise ValueError(f"{case.name} has arguments, which could name another inventory")
     hosts = {host.address: host for host in sandbox.load(case.sandbox).hosts if host.alive}

@@ -1,4 +1,4 @@
-"""Run one conformance case with an engine, in a folder of its own, and see what came of it."""
+"""Run a conformance case with raftfleet or Ansible in a temporary directory."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 ANSIBLE = "ansible-playbook"
-_TIMEOUT = 120.0  # seconds, for a run that hangs
+_TIMEOUT = 120.0  # seconds
 _RECAP = re.compile(
     r"^(\S+)\s+: " + r"\s+".join(rf"{name}=(\d+)" for name in COUNTERS), re.MULTILINE
 )
@@ -42,10 +42,10 @@ def run_case(case: Case, engine: str = "raftfleet") -> Observed:
 
 
 def run_folder(folder: Path, arguments: Sequence[str], engine: str = "raftfleet") -> Observed:
-    """Run the play in a folder; the trace is written beside the folder."""
+    """Run play.yml in ``folder``. The trace is written to its parent directory."""
     trace = folder.parent / "trace.log"
     output = folder.parent / "output.log"
-    (folder.parent / "ansible.cfg").touch()  # of the user's settings none may leak in
+    (folder.parent / "ansible.cfg").touch()  # prevents the user's settings from applying
     words = [*arguments, "play.yml"]
     if engine == ANSIBLE:
         done = subprocess.run(
@@ -71,9 +71,9 @@ def run_folder(folder: Path, arguments: Sequence[str], engine: str = "raftfleet"
 
 
 def _environment(folder: Path) -> Mapping[str, str]:
-    """Return the environment of a case; its own ansible.cfg counts, or else an empty one."""
+    """Return the environment for a case, with its own ansible.cfg or else an empty one."""
     work = folder.parent
-    own = folder / "ansible.cfg"
+    config = folder / "ansible.cfg"
     kept = {
         key: value
         for key, value in os.environ.items()
@@ -84,7 +84,7 @@ def _environment(folder: Path) -> Mapping[str, str]:
         "CONFORMANCE": "from the environment",
         "NO_COLOR": "1",
         "ANSIBLE_NOCOLOR": "1",
-        "ANSIBLE_CONFIG": str(own if own.exists() else work / "ansible.cfg"),
+        "ANSIBLE_CONFIG": str(config if config.exists() else work / "ansible.cfg"),
         "ANSIBLE_HOME": str(work / "ansible-home"),
         "ANSIBLE_PIPELINING": "1",
         "ANSIBLE_PYTHON_INTERPRETER": sys.executable,

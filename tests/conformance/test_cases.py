@@ -18,7 +18,7 @@ run = run_case
 
 
 @pytest.mark.parametrize("case", RECORDED, ids=lambda case: case.name)
-def test_does_as_recorded(case: Case, runs: dict[str, Future[Observed]]) -> None:
+def test_case_matches_its_recording(case: Case, runs: dict[str, Future[Observed]]) -> None:
     seen = runs[case.name].result()
     assert difference(case, seen) is None, f"{case.rule}\n{seen.output}"
 
@@ -36,7 +36,7 @@ class TestTheComparison:
     CASE = Case("c", expect={"exit": 4, "recap": {"h": "ok=1 failed=1"}, "trace": ["h a", "h b"]})
 
     @pytest.mark.parametrize(
-        ("change", "told"),
+        ("change", "message"),
         [
             ({}, None),
             ({"trace": ["h b", "h a"]}, "trace line 1"),
@@ -46,10 +46,14 @@ class TestTheComparison:
             ({"exit_code": 4}, "exit code: expected 2, got 4"),
         ],
     )
-    def test_sees_every_difference(self, change: dict[str, object], told: str | None) -> None:
+    def test_sees_every_difference(self, change: dict[str, object], message: str | None) -> None:
         seen = {"exit_code": 2, "recap": {"h": {"ok": 1, "failed": 1}}, "trace": ["h a", "h b"]}
-        found = difference(self.CASE, Observed(**(seen | change)))  # type: ignore[arg-type]
-        assert (found is None) if told is None else (found is not None and told in found)
+        mismatch = difference(self.CASE, Observed(**(seen | change)))  # type: ignore[arg-type]
+        assert (
+            (mismatch is None)
+            if message is None
+            else (mismatch is not None and message in mismatch)
+        )
 
     @pytest.mark.parametrize(("output", "matches"), [("a", True), ("", False), ("a b", False)])
     def test_checks_the_output(self, output: str, matches: bool) -> None:

@@ -30,11 +30,13 @@ def values() -> list[str]:
     list(enumerate(EXPRESSIONS)),
     ids=lambda part: str(getattr(part, "text", "")),
 )
-def test_gives(number: int, expression: Expression, values: list[str]) -> None:
+def test_expression_matches_its_recording(
+    number: int, expression: Expression, values: list[str]
+) -> None:
     assert values[number] == expression.value
 
 
-def test_most_of_what_is_recorded_is_no_failure() -> None:
-    failing = [one for one in EXPRESSIONS if one.value == "FAILS"]
+def test_most_recorded_expressions_succeed() -> None:
+    failing = [expression for expression in EXPRESSIONS if expression.value == "FAILS"]
     assert len(EXPRESSIONS) > 800
     assert 0 < len(failing) < len(EXPRESSIONS) / 5

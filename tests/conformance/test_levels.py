@@ -1,4 +1,4 @@
-"""Variables that are set at several levels at once, against the orders that ansible-core showed."""
+"""Variable precedence matches the orders recorded from ansible-core."""
 
 from __future__ import annotations
 
@@ -23,18 +23,18 @@ def winners_of_pairs(project: str) -> dict[str, dict[str, str]]:
 
 @pytest.mark.parametrize(("project", "place"), PLACES)
 def test_of_each_pair_the_same_level_wins(project: str, place: str) -> None:
-    found, winners = ORDERS[project][place], winners_of_pairs(project)[place]
+    ranking, winners = ORDERS[project][place], winners_of_pairs(project)[place]
     pairs = every_pair(PROJECTS[project][0])
     wrong = {
-        f"{pair}: {winners[name]}, not {wanted(found, pair)}"
+        f"{pair}: {winners[name]}, not {wanted(ranking, pair)}"
         for name, pair in pairs.items()
-        if winners[name] != wanted(found, pair)
+        if winners[name] != wanted(ranking, pair)
     }
     assert not wrong
 
 
 @pytest.mark.parametrize("project", PROJECTS)
-def test_tasks_stand_at_the_same_places(project: str) -> None:
+def test_tasks_run_at_the_same_places_as_in_ansible(project: str) -> None:
     assert list(winners_of_pairs(project)) == list(ORDERS[project])
 
 
@@ -47,5 +47,5 @@ def test_of_many_levels_the_strongest_wins(project: str, data: st.DataObject) ->
     sets = data.draw(st.lists(chosen, min_size=20, max_size=40))
     variables = {f"v{n}": tuple(sorted(some)) for n, some in enumerate(sets)}
     for place, winners in shown(make(variables), variables).items():
-        found = ORDERS[project][place]
-        assert winners == {name: wanted(found, some) for name, some in variables.items()}
+        ranking = ORDERS[project][place]
+        assert winners == {name: wanted(ranking, some) for name, some in variables.items()}

@@ -1,4 +1,4 @@
-"""Cases that change their host, recorded from ansible-core 2.19.14; and that they change no other."""
+"""Cases that modify their host match ansible-core 2.19.14, and only ever run in a sandbox."""
 
 from __future__ import annotations
 
@@ -39,11 +39,11 @@ def run(made: Sandbox) -> Iterator[Callable[[Case], Observed]]:
 
 
 class TestTheHost:
-    def test_is_the_sandboxes(self, run: Callable[[Case], Observed]) -> None:
+    def test_is_the_sandbox_host(self, run: Callable[[Case], Observed]) -> None:
         assert run(Case("named", files={"play.yml": NAMED}, needs_host=True)).trace == ["n1"]
 
     @pytest.mark.parametrize(
-        ("change", "told"),
+        ("change", "message"),
         [
             ({"sandbox": ""}, "has none"),
             ({"sandbox": "", "needs_host": False}, "uses hostname"),
@@ -62,8 +62,8 @@ class TestTheHost:
             ({"files": {"args": "-i\nother.yml\n"}}, "arguments"),
         ],
     )
-    def test_is_no_other(
-        self, made: Sandbox, monkeypatch: pytest.MonkeyPatch, change: dict[str, Any], told: str
+    def test_is_never_another_machine(
+        self, made: Sandbox, monkeypatch: pytest.MonkeyPatch, change: dict[str, Any], message: str
     ) -> None:
         monkeypatch.setattr(running, "run_folder", lambda *_: pytest.fail("an engine was started"))
         play = "- hosts: nobody\n  tasks:\n    - hostname: name=never\n"
@@ -74,12 +74,12 @@ class TestTheHost:
             case.files["hosts.yml"] = case.files["hosts.yml"].replace(
                 made.hosts[0].address, address
             )
-        with pytest.raises(ValueError, match=told):
+        with pytest.raises(ValueError, match=message):
             run_case(replace(case, **change))
 
 
 @pytest.mark.parametrize("case", RECORDED, ids=lambda case: case.name)
-def test_does_as_recorded(case: Case, run: Callable[[Case], Observed]) -> None:
+def test_case_matches_its_recording(case: Case, run: Callable[[Case], Observed]) -> None:
     assert case.expect, "never recorded"
     if "rpm_repository.yml" in case.files["play.yml"]:
         need("dnf", "createrepo_c")

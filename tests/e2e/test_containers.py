@@ -47,9 +47,9 @@ EOF
 mkdir /etcd
 mount -t tmpfs -o size=300m tmpfs /etcd
 mount -t tmpfs tmpfs /sys/fs/cgroup
-for one in devices freezer; do
-  mkdir /sys/fs/cgroup/$one
-  mount -t cgroup -o $one cgroup /sys/fs/cgroup/$one
+for controller in devices freezer; do
+  mkdir /sys/fs/cgroup/$controller
+  mount -t cgroup -o $controller cgroup /sys/fs/cgroup/$controller
 done
 podman --runtime=runc --cgroup-manager=cgroupfs run --detach --name etcd --restart=always \
   --cgroup-parent=/{group} --network=bridge --publish 2379:2379 --publish 2380:2380 --ulimit nofile=1024:1024 --ulimit nproc=1000:1000 \

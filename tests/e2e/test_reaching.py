@@ -127,9 +127,9 @@ def carry(source, target, heard):
             target.sendall(data)
     except OSError:
         pass
-    for one in (source, target):
+    for end in (source, target):
         try:
-            one.shutdown(socket.SHUT_RDWR)
+            end.shutdown(socket.SHUT_RDWR)
         except OSError:
             pass
 def serve(peer):

@@ -87,7 +87,7 @@ def test_a_node_behind_a_slow_link_loses_no_writes(cluster: Fleet) -> None:
 
 def test_a_host_without_a_firewall_has_none_after_a_slow_link(cluster: Fleet) -> None:
     """The host also has no iptables extensions, so nft cannot decode the queue rule."""
-    hide = "for one in /usr/lib/*/xtables; do test ! -d $one || mv $one $one.away; done"
+    hide = "for dir in /usr/lib/*/xtables; do test ! -d $dir || mv $dir $dir.away; done"
     cluster.run("sandbox", "ssh", "--name", cluster.name, "n2", hide)
     before = [firewall(host) for host in hosts_of(cluster)]
     tasks = "[{raft_slow_link: {node: n2, delay: 0.05}}, {raft_heal: }]"

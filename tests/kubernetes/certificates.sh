@@ -1,6 +1,7 @@
 #!/bin/sh
-# Makes certificates as kubeadm does: certificates.sh CAS makes the authorities of a cluster in a folder, and
-# certificates.sh CAS NAME ADDRESS [CLIENTS-ADDRESS] a host's own certificates and admin.conf.
+# Creates certificates as kubeadm does. Usage:
+#   certificates.sh CA_DIRECTORY                                 creates the cluster's CAs
+#   certificates.sh CA_DIRECTORY NAME ADDRESS [CLIENT_ADDRESS]   creates a host's certificates and admin.conf
 set -eu
 umask 077
 cas=$1 pki=/etc/kubernetes/pki

@@ -1,4 +1,4 @@
-"""Sandbox hosts laid out as kubeadm lays out control planes."""
+"""Sandbox hosts that are set up like kubeadm control plane nodes."""
 
 from __future__ import annotations
 
@@ -27,25 +27,26 @@ cp kubelet.py /usr/local/bin/kubelet
 chmod +x /usr/local/bin/kubelet
 setsid -f kubelet --pod-manifest-path=/etc/kubernetes/manifests >/var/log/kubelet.log 2>&1 </dev/null
 """
-"""Starts `kubelet.py`, which does to static pods what the kubelet does."""
+"""Starts `kubelet.py`, a fake kubelet for static pods."""
 
 
 @contextmanager
 def control_planes(
     folder: Path, name: str, built: Path | None = None, *, api: bool = False, k3s: bool = False
 ) -> Iterator[Fleet]:
-    """Run etcd in static pods on three hosts, and with ``api`` the API server; or both as ``k3s`` does.
+    """Run etcd in static pods on three hosts, and with ``api`` also the API server.
 
-    ``built`` has a kubelet and images; without it a stand-in runs the pods.
-
-    The inventory is a folder with the hosts, into which `init` writes the cluster.
+    With ``k3s``, both run in one process instead. ``built`` is a directory with a real kubelet and
+    images. Without it, a fake kubelet runs the pods. The inventory is a directory that lists the
+    hosts, and to which `init` can add the cluster.
     """
     start = (HERE / "real_kubelet.sh").read_text() if built else STAND_IN
     size = "3000" if built else "1000"
     with sandbox_hosts(folder, name, "--disk-mb", size, systemd=bool(built)) as (fleet, text):
         listed = yaml.safe_load(text)["all"]
         addresses = {
-            host: said["ansible_host"] for host, said in listed["children"]["raft"]["hosts"].items()
+            host: variables["ansible_host"]
+            for host, variables in listed["children"]["raft"]["hosts"].items()
         }
         ending = "-1a2b3c4d" if k3s else ""
         members = ",".join(f"{host}{ending}=https://{at}:2380" for host, at in addresses.items())
@@ -59,7 +60,7 @@ def control_planes(
                 if k3s
                 else f"sh manifests.sh {host} {address} {members} {'api' if api else ''}\n{start}",
             ]
-            if not (api or k3s):  # else drills would look for the API servers that it names
+            if not (api or k3s):  # otherwise drills would probe the API servers listed in it
                 lines.append("rm /etc/kubernetes/admin.conf")
             more = [built] if built else []
             with_files(fleet, host, "\n".join(lines), HERE, authorities, *more)
@@ -72,11 +73,14 @@ def control_planes(
 
 
 def with_files(fleet: Fleet, host: str, script: str, *folders: Path) -> None:
-    """Run a script on a host, in a folder with the files of the first of these and the others themselves."""
+    """Upload directories to a host and run a script there.
+
+    The first directory becomes the working directory, and the others become its subdirectories.
+    """
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as archive:
-        for number, one in enumerate(folders):
-            archive.add(one, one.name if number else ".")
+        for number, folder in enumerate(folders):
+            archive.add(folder, folder.name if number else ".")
     line = f"rm -rf /srv/kit && mkdir /srv/kit && cd /srv/kit && tar -x && set -e\n{script}"
     done = subprocess.run(
         fleet.argv("sandbox", "ssh", "--name", fleet.name, host, line),
@@ -91,7 +95,7 @@ def with_files(fleet: Fleet, host: str, script: str, *folders: Path) -> None:
 
 
 def on(fleet: Fleet, host: str, line: str) -> str:
-    """Run a line on a host and return what it printed."""
+    """Run a shell command on a host and return its output."""
     output = fleet.run("sandbox", "ssh", "--name", fleet.name, host, line)
     assert output.code == 0, output.text
     return output.text.strip()

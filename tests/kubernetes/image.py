@@ -1,4 +1,4 @@
-"""Make an image for containerd of programs and the libraries that they need: image.py FILE NAME PROGRAM WORD..."""
+"""Build a container image of a binary and its libraries: image.py FILE NAME BINARY ARGUMENT..."""
 
 from __future__ import annotations
 
@@ -41,13 +41,13 @@ def main(file: str, name: str, program: str, *words: str) -> None:
             layer.addfile(entry)
     data = packed.getvalue()
     digest = hashlib.sha256(data).hexdigest()
-    said = {
+    metadata = {
         "architecture": "amd64",
         "os": "linux",
         "config": {"Entrypoint": [f"/bin/{Path(program).name}", *words], "Env": ["PATH=/bin"]},
         "rootfs": {"type": "layers", "diff_ids": [f"sha256:{digest}"]},
     }
-    config = json.dumps(said).encode()
+    config = json.dumps(metadata).encode()
     config_name = f"{hashlib.sha256(config).hexdigest()}.json"
     layers = [f"{digest}/layer.tar"]
     manifest = [{"Config": config_name, "RepoTags": [name], "Layers": layers}]

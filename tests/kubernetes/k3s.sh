@@ -1,6 +1,7 @@
 #!/bin/sh
-# On a host with systemd, as root: a server laid out as k3s does it, with etcd and the API server in one process.
-# k3s.sh NAME ADDRESS MEMBERS, after certificates.sh. In the working directory: built/k3s-server.
+# Usage: k3s.sh NAME ADDRESS MEMBERS
+# Sets up a k3s-style server, with etcd and the API server in one process. Run it as root on a host with systemd, after
+# certificates.sh. The working directory must contain built/k3s-server.
 set -eu
 name=$1 address=$2 members=$3 data=/var/lib/rancher/k3s
 server=$data/server program=$data/data/current/bin/k3s-server

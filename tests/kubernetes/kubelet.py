@@ -1,8 +1,8 @@
 #!/usr/bin/python3
-"""Does to static pods what a kubelet does: kubelet --pod-manifest-path=FOLDER.
+"""A fake kubelet for static pods: kubelet --pod-manifest-path=DIRECTORY.
 
-Starts what the manifests there describe, again when it ends, and ends what has no manifest any more. Logs and the mounts of
-containers lie where the kubelet has them.
+It starts a process for each manifest, restarts it when it exits, and stops it when the manifest is
+removed. Logs and container mounts use the same paths as the real kubelet.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ class Pod:
         self.ended = 0.0
 
     def look(self) -> None:
-        """Start the container if it does not run; a while after it ended, as the kubelet notices that late."""
+        """Start the container unless it is running. Restarts are delayed, as with the real kubelet."""
         if self.process is not None and self.process.poll() is None:
             self.ended = time.monotonic()
             return
@@ -66,7 +66,7 @@ class Pod:
         threading.Thread(target=self.keep, args=(self.process, path), daemon=True).start()
 
     def keep(self, process: subprocess.Popen[str], path: Path) -> None:
-        """Write what it prints as container runtimes do."""
+        """Write the container's output to a file in the CRI log format."""
         with path.open("a", buffering=1) as file:
             for line in process.stdout:
                 stamp = f"{time.strftime('%Y-%m-%dT%H:%M:%S')}.{time.time_ns() % 10**9:09}Z"
@@ -98,7 +98,7 @@ def main(folder: Path) -> None:
         pods = there
         for pod in pods.values():
             ends = ending.get(pod.id)
-            if ends is None or not ends.is_alive():  # the same pod only begins again then
+            if ends is None or not ends.is_alive():  # restart a pod only after it has terminated
                 pod.look()
         time.sleep(0.05)
 

@@ -34,10 +34,10 @@ $(sed 's/^/    - /')
         cpu: 100m
     volumeMounts:
 END
-  for one; do printf '%s\n' "    - mountPath: $one" "      name: $(volume "$one")"; done
+  for mount; do printf '%s\n' "    - mountPath: $mount" "      name: $(volume "$mount")"; done
   printf '%s\n' "  hostNetwork: true" "  priority: 2000001000" "  priorityClassName: system-node-critical" \
     "  securityContext:" "    seccompProfile:" "      type: Unconfined" "  volumes:"
-  for one; do printf '%s\n' "  - hostPath:" "      path: $one" "      type: DirectoryOrCreate" "    name: $(volume "$one")"; done
+  for mount; do printf '%s\n' "  - hostPath:" "      path: $mount" "      type: DirectoryOrCreate" "    name: $(volume "$mount")"; done
   echo "status: {}"
 }
 

@@ -1,28 +1,29 @@
-# On a sandbox host with systemd, as root: units of containerd and of a kubelet that runs static pods. In the working directory:
-# built/kubelet and built/*.tar, the images; with built/crio and built/pinns CRI-O takes the place of containerd.
+# Installs systemd units for containerd and a kubelet that runs static pods. Run it as root on a sandbox host. The
+# working directory must contain built/kubelet and the images built/*.tar. If it also contains built/crio and
+# built/pinns, CRI-O replaces containerd.
 
-# The kubelet and runc want control groups of version 1, a log of the kernel, and switches of the kernel that they can write.
+# The kubelet and runc need cgroup v1, /dev/kmsg and several writable sysctls.
 cat >/usr/local/sbin/ready-for-pods <<'END'
 #!/bin/sh
 mount -o remount,rw /sys/fs/cgroup
 umount /proc/cgroups
-for one in cpu cpuacct cpuset memory devices freezer blkio pids; do
-  mkdir -p /sys/fs/cgroup/$one
-  mountpoint -q /sys/fs/cgroup/$one || mount -t cgroup -o $one cgroup /sys/fs/cgroup/$one
+for controller in cpu cpuacct cpuset memory devices freezer blkio pids; do
+  mkdir -p /sys/fs/cgroup/$controller
+  mountpoint -q /sys/fs/cgroup/$controller || mount -t cgroup -o $controller cgroup /sys/fs/cgroup/$controller
 done
 touch /run/kmsg
 [ -e /dev/kmsg ] || touch /dev/kmsg
 mount --bind /run/kmsg /dev/kmsg
-for one in vm/overcommit_memory vm/panic_on_oom kernel/panic kernel/panic_on_oops kernel/keys/root_maxkeys kernel/keys/root_maxbytes; do
-  file=/run/switch-$(basename $one)
-  cat /proc/sys/$one >"$file"
-  mount --bind "$file" /proc/sys/$one
+for sysctl in vm/overcommit_memory vm/panic_on_oom kernel/panic kernel/panic_on_oops kernel/keys/root_maxkeys kernel/keys/root_maxbytes; do
+  file=/run/switch-$(basename $sysctl)
+  cat /proc/sys/$sysctl >"$file"
+  mount --bind "$file" /proc/sys/$sysctl
 done
 exit 0
 END
 cat >/usr/local/sbin/runc-here <<'END'
 #!/usr/bin/python3
-"""runc without what this host does not have or allow."""
+"""Run runc without the capabilities and limits that a sandbox host does not support."""
 import json, os, sys
 if "create" in sys.argv:
     path = os.path.join(sys.argv[sys.argv.index("--bundle") + 1], "config.json")
@@ -114,12 +115,12 @@ END
 systemctl daemon-reload
 systemctl enable --now pod-runtime
 timeout 30 sh -c 'until [ -S "$0" ]; do sleep 0.1; done' "$socket"
-for one in built/*.tar; do
+for image in built/*.tar; do
   if [ -e built/crio ]; then
-    name=$(basename "$one" .tar)
-    skopeo copy -q "docker-archive:$one" "containers-storage:[vfs@/var/lib/containers/storage+/run/containers/storage]localhost/$name:1"
+    name=$(basename "$image" .tar)
+    skopeo copy -q "docker-archive:$image" "containers-storage:[vfs@/var/lib/containers/storage+/run/containers/storage]localhost/$name:1"
   else
-    ctr -n k8s.io images import --snapshotter native "$one"
+    ctr -n k8s.io images import --snapshotter native "$image"
   fi
 done
 systemctl enable --now kubelet

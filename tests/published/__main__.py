@@ -1,7 +1,7 @@
-"""`make published`: see whether drills find defects that others have published, and write the table for the manual.
+"""`make published`: check that drills detect published defects, and update the table in the docs.
 
-Exit status 0 when each affected release fails by the check that names its defect, and each fixed one
-passes; else 1.
+The exit status is 0 if each affected release violates the expected check and each fixed release
+passes. Otherwise it is 1.
 """
 
 # ruff: noqa: T201
@@ -21,28 +21,28 @@ from .page import PAGE, defects, first_cell, page, row
 from .trial import outcome
 
 _TRIES = 3
-"""How often a drill is run that stays inconclusive: the machine may be busy."""
+"""Maximum attempts for a drill that is inconclusive, which can happen on a busy machine."""
 
 
 def main() -> int:
-    """Try the defects that are named, or all; return the exit status."""
+    """Test the named defects (default: all), and return the exit status."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))  # hosts are removed
     known = defects()
     parser = argparse.ArgumentParser(prog="python -m tests.published", description=__doc__)
-    parser.add_argument("name", nargs="*", help=f"of: {', '.join(known)}; all without any")
+    parser.add_argument("name", nargs="*", help=f"any of {', '.join(known)} (default: all)")
     names = parser.parse_args().name
     if unknown := [name for name in names if name not in known]:
-        parser.error(f"there is no {unknown[0]}; there are {', '.join(known)}")
+        parser.error(f"unknown defect {unknown[0]}; choose from {', '.join(known)}")
     if os.geteuid() != 0:
         parser.error("sandbox hosts need root")
     folder = Path(tempfile.mkdtemp(prefix="published-"))
-    print(f"runs and screens: {folder}")
+    print(f"run directories and logs: {folder}")
     right = [_tried(name, known[name], folder / name) for name in names or known]
     return 0 if all(right) else 1
 
 
 def _tried(name: str, defect: Defect, folder: Path) -> bool:
-    """Run the drill with each release and write down what came of it; return whether that is right."""
+    """Run the drill on each release, update the docs, and return whether all are as expected."""
     outcomes = {}
     for version in filter(None, (defect.affected, defect.fixed)):
         try:
@@ -57,10 +57,10 @@ def _tried(name: str, defect: Defect, folder: Path) -> bool:
 
 def _conclusive(defect: Defect, version: str, folder: Path) -> str:
     for number in range(1, _TRIES + 1):
-        came = outcome(defect, version, folder / f"{version}-{number}")
-        if came != "inconclusive":
+        verdict = outcome(defect, version, folder / f"{version}-{number}")
+        if verdict != "inconclusive":
             break
-    return came
+    return verdict
 
 
 if __name__ == "__main__":

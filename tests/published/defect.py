@@ -1,4 +1,4 @@
-"""What a published defect is, for the files of this folder."""
+"""The definition of a published defect that `make published` reproduces."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ Variables = Mapping[str, Any]
 
 @dataclass(frozen=True)
 class Defect:
-    """A defect that somebody has published, and the drill that shows it.
+    """A published defect and the drill that reproduces it.
 
-    ``issue`` is its name, and ``link`` where it was published. ``inventory`` has the product's nodes, which
-    get hosts of a sandbox. ``release`` brings a release, and returns the variables with which the
-    nodes get it; ``variables`` are the same for all releases. ``before`` is a playbook that is played once the
-    nodes run. ``drill`` is what follows `raftfleet drill`. It
-    has to fail by the check ``found_by`` with the ``affected`` release, and to pass with the ``fixed`` one,
-    if there is any.
+    ``issue`` and ``link`` identify the report. ``inventory`` lists the nodes, which are mapped to
+    sandbox hosts. ``release`` downloads or builds a version and returns the variables that deploy
+    it. ``variables`` apply to all versions. ``before`` is a playbook to run once the nodes are up.
+
+    ``drill`` contains the arguments of `raftfleet drill`. The drill must violate the check
+    ``found_by`` on the ``affected`` release, and pass on the ``fixed`` release if there is one.
     """
 
     issue: str
@@ -36,7 +36,7 @@ class Defect:
 
 
 def is_right(defect: Defect, outcomes: Mapping[str, str]) -> bool:
-    """Return whether the check that names the defect failed the affected release, and the fixed one passed."""
+    """Return whether the affected release violated the expected check and the fixed one passed."""
     verdict, _, checks = outcomes[defect.affected].partition(": ")
-    found = verdict == "fail" and defect.found_by in checks.split(", ")
-    return found and (not defect.fixed or outcomes[defect.fixed] == "pass")
+    detected = verdict == "fail" and defect.found_by in checks.split(", ")
+    return detected and (not defect.fixed or outcomes[defect.fixed] == "pass")

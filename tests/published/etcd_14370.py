@@ -1,4 +1,4 @@
-"""A node without others acknowledges a write before it has synced it."""
+"""A single-node cluster acknowledges a write before it has been synced to disk."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from .releases import go_program
 
 
 def release(version: str) -> Variables:
-    """Build the server around its module: `go install` refuses one that has `replace` lines."""
+    """Build etcd with a wrapper module, because `go install` rejects `replace` directives."""
     source = (SOURCES / "main.go").read_text()
     program = go_program("etcd", source, {"go.etcd.io/etcd/server/v3": f"v{version}"})
     return {"etcd_binary": str(program)}
@@ -24,7 +24,8 @@ DEFECT = Defect(
     fixed="3.5.5",
     inventory="tests/published/one_etcd.yml",
     release=release,
-    # The database syncs every 0.1 s, too. If that hangs first, no write gets as far.
+    # The backend also syncs every 0.1 s by default. If that sync hangs first, no write reaches the
+    # defect.
     variables={"etcd_config": {"backend-batch-interval": "1m"}},
     drill="tests/published/etcd_14370.yml",
     found_by="writes-survive",

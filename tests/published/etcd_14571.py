@@ -1,4 +1,4 @@
-"""A member that got a snapshot does not know what users may write, and skips it."""
+"""A member restored from a snapshot has no user permissions cached, and skips users' writes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A leader whose disk hung ends leases that its successor has renewed."""
+"""A leader whose disk hung revokes leases that the new leader has renewed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""3.5 notes in only one of its two stores that a learner became a voter, and 3.6 reads the other one."""
+"""etcd 3.5 records a learner's promotion only in its v2 store, but 3.6 reads the v3 store."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from .etcd_14370 import release as etcd
 
 
 def release(version: str) -> Variables:
-    """Build the server, and the one that follows it."""
+    """Build this version, and etcd 3.6 as the upgrade target."""
     return {**etcd(version), "newer_etcd": str(program("3.6"))}
 
 

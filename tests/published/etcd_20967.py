@@ -1,4 +1,4 @@
-"""3.4 restores a snapshot with the members that it had, where only 3.6 looks for them."""
+"""Restoring a snapshot in etcd 3.4 leaves the old members in the v3 store, which 3.6 reads."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from .releases import installed
 
 
 def release(version: str) -> Variables:
-    """Build the releases that Debian's is upgraded to, one after the other."""
+    """Build the sequence of releases to which Debian's etcd is upgraded."""
     for package in ("etcd-server", "etcd-client"):
         installed(package, "3.4.23")
     in_turn = [etcd(version)["etcd_binary"], str(program("3.6"))]

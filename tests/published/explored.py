@@ -1,8 +1,9 @@
-"""See whether `explore` finds a published defect by itself, and nothing with the release that is fixed.
+"""Run `explore` on a release, to see whether it finds a published defect without a given drill.
 
     python -m tests.published.explored zookeeper_4925 [--release 3.9.4] [--for 30m --seed 1 ...]
 
-What it does not know are options of `explore`. It prints the end of what `explore` says, and the drill that it wrote.
+Other options are passed to `explore`. The script prints the end of its output and any drill that it
+saved.
 """
 
 # ruff: noqa: T201
@@ -28,7 +29,7 @@ def main() -> None:
     chosen, options = parser.parse_known_args()
     defect = known[chosen.name]
     folder = Path(tempfile.mkdtemp(prefix="explored-")) / chosen.name
-    print(f"runs and screens: {folder}", flush=True)
+    print(f"run directories and logs: {folder}", flush=True)
     with deployed(defect, chosen.release or defect.affected, folder) as words:
         raftfleet(folder, "explore", *words, *options)
     print(*(folder / "explore.log").read_text().splitlines()[-12:], sep="\n")

@@ -1,4 +1,4 @@
-"""A leader goes on with its heartbeats while its disk hangs."""
+"""A leader keeps sending heartbeats while its disk hangs."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ _STORE = Path(__file__).parent / "raft_store"
 
 
 def release(version: str) -> Variables:
-    """Build a small store around the library."""
+    """Build a small key-value store with this version of the library."""
     requires = {
         "github.com/hashicorp/raft": f"v{version}",
         "github.com/hashicorp/raft-boltdb/v2": "v2.3.1",

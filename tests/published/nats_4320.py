@@ -1,4 +1,4 @@
-"""Two clients create the same key of a bucket at the same moment, and both are told that they did."""
+"""Two clients create the same key concurrently, and both requests succeed."""
 
 from __future__ import annotations
 

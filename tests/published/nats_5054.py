@@ -1,8 +1,8 @@
-"""A server gets a snapshot whose messages were all replaced since, and then cannot apply the entries that follow.
+"""A server cannot apply log entries after a snapshot whose messages have all been replaced.
 
-It came with 2.10.8: 2.10.7 still makes room for them. The key is missing from that server only for a moment, in which
-it answers no client, so the drill goes by what the server says. The description that ships does not, as a server also
-says so when it mends what a power failure took.
+The defect was introduced in 2.10.8. The key is missing from that server only briefly, while it
+serves no clients, so the drill detects the error in the server's log. The bundled description
+ignores this message, because a server also logs it while recovering from a power failure.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Servers that are killed soon after a stream was made take it for a leftover, and delete it."""
+"""Servers that are killed soon after a stream's creation treat it as orphaned and delete it."""
 
 from __future__ import annotations
 

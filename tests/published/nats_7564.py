@@ -1,4 +1,4 @@
-"""JetStream acknowledges what it syncs up to two minutes later."""
+"""JetStream acknowledges messages up to two minutes before it syncs them to disk."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ _SAFE = " with sync_interval: always"
 
 
 def release(version: str) -> Variables:
-    """Build the server, and let it sync each message where the version says so."""
+    """Build the server, and enable `sync_interval: always` if the version string requests it."""
     program = go_installed("github.com/nats-io/nats-server/v2", f"v{version.removesuffix(_SAFE)}")
     settings = {"sync_interval": "always"} if version.endswith(_SAFE) else {}
     return {"server_program": str(program), "jetstream_settings": settings}

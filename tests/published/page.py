@@ -1,4 +1,4 @@
-"""The table of docs/published-defects.md: a row for each file of this folder."""
+"""Generate the table in docs/published-defects.md, with one row per defect in this directory."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ def defects() -> dict[str, Defect]:
 
 def rows(text: str) -> dict[str, str]:
     """Return the rows of the page's table, by the first cell."""
-    found = _TABLE.search(text)
-    lines = found[0].splitlines()[2:] if found else []
+    table = _TABLE.search(text)
+    lines = table[0].splitlines()[2:] if table else []
     return {line.split(" | ")[0].removeprefix("| "): line for line in lines}
 
 
 def row(defect: Defect, outcomes: Mapping[str, str]) -> str:
-    """Return the row of a defect that was tried; ``outcomes`` are those of its releases."""
+    """Return the table row for a defect, given the verdict for each release."""
     affected, fixed = (
         f"{version}: {outcomes[version]}" if version else "-"
         for version in (defect.affected, defect.fixed)
@@ -41,13 +41,13 @@ def row(defect: Defect, outcomes: Mapping[str, str]) -> str:
 
 
 def first_cell(defect: Defect) -> str:
-    """Return what tells the row of a defect from others."""
+    """Return the link that identifies a defect's row."""
     return f"[{defect.issue}]({defect.link})"
 
 
 def page(text: str, tried: Mapping[str, str]) -> str:
-    """Return the page with the rows of those that were tried; others stay as they are."""
+    """Return the page with the rows in ``tried`` updated and all other rows unchanged."""
     known = {**rows(text), **tried}
     wanted = [first_cell(defect) for defect in defects().values()]
-    lines = [_HEAD, *(known[one] for one in wanted if one in known)]
+    lines = [_HEAD, *(known[cell] for cell in wanted if cell in known)]
     return _TABLE.sub(lambda _: "\n".join([*lines, ""]), text, count=1)

@@ -1,4 +1,4 @@
-"""A leader that stood still takes the lock again, and does not see that another one led meanwhile."""
+"""A paused leader reacquires the leader lock without noticing that another node was leader."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from .releases import wheels
 
 
 def release(version: str) -> Variables:
-    """Bring Patroni as Python packages."""
+    """Download this version of Patroni as wheels."""
     packages = [f"patroni[etcd3]=={version}", "psycopg[binary]"]
     return {"wheels_folder": str(wheels(*packages)), "python_packages": packages}
 

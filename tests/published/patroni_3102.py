@@ -1,4 +1,4 @@
-"""PostgreSQL ends on a full disk; Patroni starts it again and again, and keeps the lock meanwhile."""
+"""PostgreSQL crashes on a full disk, and Patroni keeps restarting it while holding the lock."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from .releases import installed
 
 
 def release(version: str) -> Variables:
-    """Take Debian's package."""
+    """Use Debian's package."""
     installed("patroni", version)
     return {}
 
@@ -20,7 +20,7 @@ DEFECT = Defect(
     affected="3.0.2",
     inventory="inventory/patroni-sandbox.yml",
     release=release,
-    # Each second with writes needs a new file of 16 MB, as on a busy server.
+    # Require a new 16 MB WAL segment for every second with writes, as on a busy server.
     variables={"postgresql_parameters": {"archive_timeout": 1}},
     drill="disk-full -e victim=leader -e seconds=120 --max-outage 60s",
     found_by="progress",

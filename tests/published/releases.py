@@ -1,4 +1,4 @@
-"""Brings releases of products from package registries, into the user's cache folder."""
+"""Download or build product releases from package registries, and cache them."""
 
 from __future__ import annotations
 
@@ -24,28 +24,28 @@ _DEPENDENCY = (
 
 
 def installed(package: str, version: str) -> None:
-    """See to it that this machine has a version of one of Debian's packages."""
+    """Raise `RaftfleetError` unless this version of a Debian package is installed."""
     asked = ["dpkg-query", "-W", "-f", "${Version}", package]
-    found = subprocess.run(asked, capture_output=True, text=True, check=False).stdout
-    if not found.startswith(f"{version}-"):
-        raise RaftfleetError(f"{package} {version} is not installed, but {found or 'none'}")
+    actual = subprocess.run(asked, capture_output=True, text=True, check=False).stdout
+    if not actual.startswith(f"{version}-"):
+        raise RaftfleetError(f"{package} {version} is required (installed: {actual or 'none'})")
 
 
 def maven_jars(*artifacts: str, without: Sequence[str] = ()) -> Path:
-    """Return a folder with these jars (GROUP:NAME:VERSION) and those that they need."""
-    wanted = "".join(_DEPENDENCY.format(*one.split(":")) for one in artifacts)
+    """Return a directory with these jars (GROUP:NAME:VERSION) and their dependencies."""
+    wanted = "".join(_DEPENDENCY.format(*artifact.split(":")) for artifact in artifacts)
     copy = f"mvn -q -B dependency:copy-dependencies -DoutputDirectory=made -DexcludeArtifactIds={','.join(without)}"
     return _made("-".join(artifacts[0].split(":")[1:]), {"pom.xml": _POM.format(wanted)}, copy)
 
 
 def wheels(*requirements: str) -> Path:
-    """Return a folder with Python packages and what they need, built for this machine's Python."""
+    """Return a directory with wheels of these packages and their dependencies."""
     build = f"{sys.executable} -m pip wheel --quiet --wheel-dir made {join(requirements)}"
     return _made(f"wheels-{re.sub(r'[^a-z0-9.]+', '-', requirements[0])}", {}, build)
 
 
 def go_program(name: str, source: str, requires: Mapping[str, str]) -> Path:
-    """Return the program that Go builds of a file and the modules that it requires."""
+    """Build a Go source file with the given module requirements, and return the binary."""
     lines = "\n".join(f"require {module} {version}" for module, version in requires.items())
     files = {"main.go": source, "go.mod": f"module raftfleet/published\n\ngo 1.21\n\n{lines}\n"}
     build = "CGO_ENABLED=0 go build -mod=mod -o made"
@@ -53,13 +53,13 @@ def go_program(name: str, source: str, requires: Mapping[str, str]) -> Path:
 
 
 def go_installed(package: str, version: str) -> Path:
-    """Return the program that `go install` makes of a package."""
+    """Run `go install` for a package, and return the binary."""
     install = f"GOBIN=$PWD/bin CGO_ENABLED=0 go install {package}@{version} && mv bin/* made"
     return _made(f"{package.replace('/', '-')}-{version}", {}, install)
 
 
 def _made(name: str, files: Mapping[str, str], command: str) -> Path:
-    """Return what a command calls `made`, in a folder with these files; it runs only the first time."""
+    """Run a build command in a directory with ``files``, and cache its output, `made`."""
     target = cache_folder() / name
     if target.exists():
         return target
@@ -71,15 +71,15 @@ def _made(name: str, files: Mapping[str, str], command: str) -> Path:
         command, shell=True, cwd=folder, capture_output=True, text=True, check=False
     )
     if ran.returncode:
-        said = (ran.stderr or ran.stdout).strip().splitlines() or [f"exit code {ran.returncode}"]
-        raise RaftfleetError(f"{name} could not be made: {said[-1]}")
+        lines = (ran.stderr or ran.stdout).strip().splitlines() or [f"exit code {ran.returncode}"]
+        raise RaftfleetError(f"{name} could not be built: {lines[-1]}")
     (folder / "made").rename(target)
     shutil.rmtree(folder)
     return target
 
 
 def zookeeper(version: str) -> dict[str, str]:
-    """Bring a server and what it needs, but for what writes logs: Debian's files do that."""
+    """Download ZooKeeper and its dependencies, except for logging, which Debian's jars provide."""
     jars = maven_jars(
         f"org.apache.zookeeper:zookeeper:{version}",
         "io.dropwizard.metrics:metrics-core:4.1.12.1",

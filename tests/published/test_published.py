@@ -1,4 +1,4 @@
-"""Every file about a published defect can be tried, and stands in the manual's table.
+"""Every published defect has a valid definition and a row in the table in the docs.
 
 The drills themselves run in `make published`.
 """
@@ -23,7 +23,7 @@ DEFECTS = defects()
 
 
 @pytest.mark.parametrize("defect", DEFECTS.values(), ids=DEFECTS)
-def test_each_is_found_by_a_check_that_decides_its_drill(defect: Defect) -> None:
+def test_each_defect_names_a_check_that_its_drill_enforces(defect: Defect) -> None:
     drill = shlex.split(defect.drill)[0]
     (play,) = load_yaml(path=ROOT / (drill if "/" in drill else f"playbooks/{drill}.yml"))
     always = ("locks-hold", "reads-and-writes-in-order")
@@ -35,8 +35,8 @@ def test_each_is_found_by_a_check_that_decides_its_drill(defect: Defect) -> None
     assert (ROOT / defect.inventory).is_file()
 
 
-def test_the_table_has_all_of_them_and_no_others() -> None:
-    assert list(rows(PAGE.read_text())) == [first_cell(one) for one in DEFECTS.values()]
+def test_the_table_lists_exactly_the_defined_defects() -> None:
+    assert list(rows(PAGE.read_text())) == [first_cell(defect) for defect in DEFECTS.values()]
 
 
 @pytest.mark.parametrize(
@@ -49,20 +49,20 @@ def test_the_table_has_all_of_them_and_no_others() -> None:
         ("fail: writes-survive", "inconclusive", False),
     ],
 )
-def test_only_the_check_that_names_a_defect_shows_it(
+def test_only_the_expected_check_counts_as_detecting_a_defect(
     affected: str, fixed: str, *, right: bool
 ) -> None:
-    one = DEFECTS["etcd_14370"]
-    assert is_right(one, {one.affected: affected, one.fixed: fixed}) == right
+    defect = DEFECTS["etcd_14370"]
+    assert is_right(defect, {defect.affected: affected, defect.fixed: fixed}) == right
 
 
 def test_a_row_is_replaced_when_its_defect_was_tried_again() -> None:
     first, second = list(DEFECTS.values())[:2]
     text = "Some text.\n\n<!-- make published -->\n\nMore."
-    for said in ("pass", "fail: starts"):
-        for one in (second, first):
-            tried = row(one, dict.fromkeys((one.affected, one.fixed), said))
-            text = page(text, {first_cell(one): tried})
+    for verdict in ("pass", "fail: starts"):
+        for defect in (second, first):
+            tried = row(defect, dict.fromkeys((defect.affected, defect.fixed), verdict))
+            text = page(text, {first_cell(defect): tried})
     assert list(rows(text)) == [first_cell(first), first_cell(second)]
     assert f"| {first.affected}: fail: starts |" in text
     assert ": pass" not in text

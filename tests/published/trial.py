@@ -1,4 +1,4 @@
-"""Runs the drill that shows a defect, on sandbox hosts with one release of the product."""
+"""Run a defect's drill against one release of the product on sandbox hosts."""
 
 from __future__ import annotations
 
@@ -26,28 +26,30 @@ if TYPE_CHECKING:
 
 ROOT = Path(__file__).parents[2]
 _DONE = {"up": {0}, "play": {0}, "drill": {0, 3, 6}, "explore": {0, 3, 6}}
-"""The exit codes of commands that ran to their end: a drill has a verdict then."""
+"""The exit codes with which each command has run to completion."""
 
 
 def outcome(defect: Defect, version: str, folder: Path) -> str:
-    """Return the verdict on a release, with the checks that failed the drill: `fail: CHECK, CHECK`.
+    """Return the verdict for a release. A failure lists its checks: `fail: CHECK, CHECK`.
 
-    What ran and was said is in ``folder``. Raises `RaftfleetError` when the release cannot be had, or does not
-    start.
+    Run directories and logs are stored in ``folder``. Raises `RaftfleetError` if the release cannot
+    be obtained or does not start.
     """
     with deployed(defect, version, folder) as words:
         raftfleet(folder, "drill", *words, *shlex.split(defect.drill))
     summary = json.loads((folder / "drill" / "latest" / "summary.json").read_text())
-    found = [one["check"] for one in summary["findings"] if one["severity"] == "violation"]
+    checks = [
+        finding["check"] for finding in summary["findings"] if finding["severity"] == "violation"
+    ]
     verdict: str = summary["verdict"]
-    return f"{verdict}: {', '.join(dict.fromkeys(found))}" if verdict == "fail" else verdict
+    return f"{verdict}: {', '.join(dict.fromkeys(checks))}" if verdict == "fail" else verdict
 
 
 @contextmanager
 def deployed(
     defect: Defect, version: str, folder: Path, disk_mb: int = 1024
 ) -> Iterator[list[str]]:
-    """Run a release on sandbox hosts; yield the words by which commands know its nodes."""
+    """Deploy a release on sandbox hosts, and yield the command-line options that select it."""
     variables = {**defect.variables, **defect.release(version)}
     folder.mkdir(parents=True)
     groups = yaml.safe_load((ROOT / defect.inventory).read_text())["all"]["children"]
@@ -74,16 +76,16 @@ def _hosts(made: Sandbox, groups: Mapping[str, Any]) -> dict[str, Any]:
         group: {
             "hosts": {
                 node: {"ansible_host": at}
-                for node, at in zip(said["hosts"], addresses, strict=True)
+                for node, at in zip(content["hosts"], addresses, strict=True)
             }
         }
-        for group, said in groups.items()
+        for group, content in groups.items()
     }
     return {"all": {**given, "children": children}}
 
 
 def raftfleet(folder: Path, command: str, *words: str) -> int:
-    """Run a command as users do and return its exit code; raise `RaftfleetError` when it did not run to its end."""
+    """Run a raftfleet command and return its exit code. Raise `RaftfleetError` if it aborted."""
     argv = [sys.executable, "-m", "raftfleet", command, *words, "--runs", str(folder / command)]
     log = folder / f"{command}.log"
     with log.open("ab") as output:

@@ -1,4 +1,4 @@
-"""The disk is full when a new log file begins: its header is missing, and nobody can read the file."""
+"""If the disk is full when a transaction log is created, it has no header and is unreadable."""
 
 from __future__ import annotations
 
@@ -16,10 +16,12 @@ DEFECT = Defect(
     release=zookeeper,
     variables={
         "zoo_cfg": {
-            # A log file for each block of the disk, so that the disk is full when one begins.
+            # Start a new log file for every disk block, so that one is created while the disk is
+            # full.
             "txnLogSizeLimitInKb": 2,
             "preAllocSize": 0,
-            # It soon needs a snapshot, and ends because that has no room. If it lived on, it would lose writes (ZOOKEEPER-4882).
+            # Force an early snapshot, which fails and stops the server. If it kept running, it
+            # would lose writes (ZOOKEEPER-4882).
             "commitLogCount": 50,
             "snapshotSizeFactor": -1,
         }

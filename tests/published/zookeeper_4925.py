@@ -1,4 +1,4 @@
-"""What a server gets as it joins is missing from what it sends to others once it leads."""
+"""Transactions that a server receives while joining are not forwarded once it becomes leader."""
 
 from __future__ import annotations
 

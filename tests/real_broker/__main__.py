@@ -1,7 +1,7 @@
-"""`make real-broker`: run the shipped drills on the real RobustMQ, and say whether each verdict is right.
+"""`make real-broker`: run the bundled drills on the real RobustMQ and check their verdicts.
 
-What is right stands in expected.toml, with the reason. Exit status 0 when every verdict is right, 1 when
-one is not, 5 when nothing could be run.
+expected.toml lists the expected verdicts and the reasons. The exit status is 0 if all verdicts are
+as expected, 1 if any is not, and 5 if the drills could not be run.
 """
 
 # ruff: noqa: T201
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 
 def main() -> int:
-    """Run the chosen drills, print the table, and record what came out right."""
+    """Run the selected drills, print the results, and optionally record the expected ones."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))  # hosts are removed
     options = _options()
     try:
@@ -46,9 +46,11 @@ def main() -> int:
 
 def _options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m tests.real_broker", description=__doc__)
-    parser.add_argument("drill", nargs="*", help="shipped drills; all without any")
-    parser.add_argument("--times", type=_count, default=1, help="how often each is run (default 1)")
-    parser.add_argument("--clusters", type=_count, default=2, help="how many at a time (default 2)")
+    parser.add_argument("drill", nargs="*", help="bundled drills to run (default: all)")
+    parser.add_argument("--times", type=_count, default=1, help="runs per drill (default 1)")
+    parser.add_argument(
+        "--clusters", type=_count, default=2, help="clusters to run in parallel (default 2)"
+    )
     parser.add_argument(
         "--broker",
         type=Path,
@@ -56,22 +58,22 @@ def _options() -> argparse.Namespace:
         help="the broker-server binary (default: $RAFTFLEET_TEST_BROKER), or `simulator`",
     )
     parser.add_argument(
-        "--record", action="store_true", help="keep the runs that came out right as test data"
+        "--record", action="store_true", help="store runs with the expected verdict as test data"
     )
-    parser.add_argument(
-        "--judge", action="store_true", help="run nothing: judge the recorded runs anew"
-    )
+    parser.add_argument("--judge", action="store_true", help="only re-analyse the recorded runs")
     return parser.parse_args()
 
 
 def _count(text: str) -> int:
     if not text.isdecimal() or int(text) < 1:
-        raise argparse.ArgumentTypeError(f"{text!r} is not a number from 1 on")
+        raise argparse.ArgumentTypeError(f"{text!r} is not a positive integer")
     return int(text)
 
 
 def _run(options: argparse.Namespace) -> int:
-    drills = [(one, number) for number in range(options.times) for one in chosen(options.drill)]
+    drills = [
+        (expected, number) for number in range(options.times) for expected in chosen(options.drill)
+    ]
     if os.geteuid() != 0:
         raise UsageError("sandbox hosts need root")
     if options.broker is None or not (options.broker == SIMULATOR or options.broker.is_file()):
@@ -80,23 +82,23 @@ def _run(options: argparse.Namespace) -> int:
             hint="run: make real-broker BROKER=/path/to/broker-server",
         )
     if options.broker == SIMULATOR and options.record:
-        raise UsageError("what is recorded must be the real broker, not the simulator")
+        raise UsageError("--record requires the real broker, not the simulator")
     folder = Path(tempfile.mkdtemp(prefix="real-broker-"))
-    print(f"runs and screens: {folder}", file=sys.stderr)
+    print(f"run directories and logs: {folder}", file=sys.stderr)
     results = _drilled(drills, options.clusters, folder, options.broker)
     print("\n".join(lines(results)))
     if options.record:
-        for one in results:
-            if one.is_right:
-                record(one.expected, one.folder)
+        for result in results:
+            if result.is_right:
+                record(result.expected, result.folder)
         _write_down()
-    return 0 if all(one.is_right for one in results) else 1
+    return 0 if all(result.is_right for result in results) else 1
 
 
 def _drilled(
     drills: Sequence[tuple[Expected, int]], clusters: int, folder: Path, program: Path
 ) -> list[Drilled]:
-    """Run the drills; each cluster takes the next one when it is done with its last."""
+    """Run the drills on several clusters, which take them from a shared queue."""
     waiting, results = iter(list(enumerate(drills))), dict[int, Drilled]()
     running: list[Cluster] = []
     began = time.monotonic()
@@ -107,14 +109,14 @@ def _drilled(
             running.append(cluster)
             for place, (expected, turn) in waiting:
                 results[place] = done = cluster.drill(expected, turn)
-                words = f"{expected.name}: {done.answers.verdict}; right: {done.in_words}"
+                words = f"{expected.name}: {done.answers.verdict}; as expected: {done.in_words}"
                 print(f"{time.monotonic() - began:5.0f} s  {words}", file=sys.stderr)
 
     with ThreadPoolExecutor(clusters) as pool:
         try:
             list(pool.map(work, range(1, min(clusters, len(drills)) + 1)))
         except BaseException:
-            deque(waiting, 0)  # none is left
+            deque(waiting, 0)  # drain the queue
             for cluster in running:
                 cluster.give_up()
             raise
@@ -122,7 +124,7 @@ def _drilled(
 
 
 def _write_down() -> None:
-    """Write what is found in the recorded runs: into their list, and into the documentation."""
+    """Update findings.json and the table in the docs from the recorded runs."""
     write_findings()
     PAGE.write_text(page(PAGE.read_text()))
 

@@ -1,4 +1,4 @@
-"""The real broker on three sandbox hosts, and drills on it by the command line, as users run them."""
+"""Run the real broker on three sandbox hosts, and drill it through the command line."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ _VARIABLES = """ansible_user: root
 
 
 class Drilled(NamedTuple):
-    """A drill that was run: what was expected of it, its run folder, and the answers about it."""
+    """A finished drill with its expectation, run directory and verdict summary."""
 
     expected: Expected
     folder: Path
@@ -43,12 +43,12 @@ class Drilled(NamedTuple):
 
     @property
     def is_right(self) -> bool:
-        """Whether it came to the verdict that is right."""
+        """Whether the drill has the expected verdict for the expected reason."""
         return self.expected.is_met(self.answers)
 
     @property
     def in_words(self) -> str:
-        """The same for people: yes, or what would be right."""
+        """A table cell: "yes", or "NO" followed by the expected verdict."""
         if self.is_right:
             return "yes"
         same = self.answers.verdict is self.expected.verdict
@@ -61,7 +61,7 @@ def judged(journal: Journal) -> DrillSummary:
 
 
 class Cluster:
-    """Three hosts with the broker; every drill but the first begins with emptied data."""
+    """Three hosts that run the broker. Data is wiped before every drill except the first."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
@@ -69,7 +69,7 @@ class Cluster:
         self._command: subprocess.Popen[bytes] | None = None
 
     def raftfleet(self, *words: str, screen: str) -> int:
-        """Run a command of raftfleet, its output into a file, and return its exit code."""
+        """Run a raftfleet command, write its output to the file ``screen``, and return its exit code."""
         argv = [sys.executable, "-m", "raftfleet", *words, "-i", "hosts.yml"]
         environment = {**os.environ, "PYTHONPATH": str(ROOT), "NO_COLOR": "1"}
         with (self._folder / screen).open("wb") as output:
@@ -79,14 +79,14 @@ class Cluster:
             return self._command.wait()
 
     def give_up(self) -> None:
-        """End the command that is under way; what it leaves behind goes with the hosts."""
+        """Kill the running command. Its residue disappears with the sandbox."""
         if self._command:
             self._command.kill()
 
     def drill(self, expected: Expected, number: int = 1) -> Drilled:
-        """Run a drill and judge it; one that left no run is judged as an empty one."""
+        """Run and judge a drill. A drill without a run directory is judged on an empty journal."""
         name = f"{expected.slug}-{number}"
-        variables = [word for one in expected.variables for word in ("-e", one)]
+        variables = [word for variable in expected.variables for word in ("-e", variable)]
         clean = ["--clean"] if self._used else []
         self._used = True
         self.raftfleet(
@@ -98,9 +98,9 @@ class Cluster:
 
 @contextmanager
 def running_cluster(name: str, folder: Path, program: Path) -> Iterator[Cluster]:
-    """Make hosts, start the broker on them, and remove them at the end.
+    """Create sandbox hosts, start the broker on them, and remove them afterwards.
 
-    The simulator has the defects that the broker has.
+    If the simulator is used instead, it reproduces the broker's known defects.
     """
     folder.mkdir(parents=True, exist_ok=True)
     if program != SIMULATOR:

@@ -1,4 +1,4 @@
-"""What each drill must come to on the real broker, read from expected.toml."""
+"""The expected verdict of each drill on the real broker, read from expected.toml."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ FILE = Path(__file__).with_name("expected.toml")
 
 
 class Expected(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """One drill with its variables, as on a command line, and the verdict that is right.
+    """A drill with its variables and its expected verdict.
 
-    ``decided_by`` are shell patterns of "check: message": whatever decides a verdict other than pass
-    must match one of them, or it is the right verdict for a wrong reason. ``why`` tells readers.
-    ``chance``: what decides it does not happen every time, so a pass is right too.
+    ``decided_by`` contains shell patterns for "check: message". Every finding that causes a verdict
+    other than pass must match one of them. ``why`` is the explanation for the docs. ``chance``
+    marks a problem that occurs only sometimes, so that a pass is also accepted.
     """
 
     drill: str
@@ -41,20 +41,20 @@ class Expected(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def name(self) -> str:
-        """The drill with its variables, as people read it."""
+        """The drill's name followed by its variables."""
         return " ".join([self.drill, *self.variables])
 
     @property
     def slug(self) -> str:
-        """The name as part of a file's name."""
+        """The name in a form that is safe for file names."""
         return re.sub(r"[^a-z0-9]+", "-", self.name)
 
     def is_met(self, answers: DrillSummary) -> bool:
-        """Whether a drill came to the right verdict, for the right reason."""
+        """Return whether a drill has the expected verdict for the expected reason."""
         if answers.verdict is Verdict.PASS:
             return self.chance or self.verdict is Verdict.PASS
         decides = Severity.VIOLATION if answers.verdict is Verdict.FAIL else Severity.GAP
-        deciders = [one for one in answers.look_at if one.severity is decides]
+        deciders = [finding for finding in answers.look_at if finding.severity is decides]
         return (
             answers.verdict is self.verdict
             and bool(deciders)
@@ -72,9 +72,9 @@ def read_expected(path: Path = FILE) -> list[Expected]:
 
 
 def chosen(names: Sequence[str]) -> list[Expected]:
-    """Return the entries of these drills, all without any name; UsageError for an unknown one."""
+    """Return the entries for these drills (default: all). Raise `UsageError` for an unknown name."""
     every = read_expected()
-    known = dict.fromkeys(one.drill for one in every)
+    known = dict.fromkeys(entry.drill for entry in every)
     for name in names:
         if name not in known:
             close = nearest(name, known)
@@ -82,4 +82,4 @@ def chosen(names: Sequence[str]) -> list[Expected]:
                 f"there is no drill {name!r} in {FILE.name}",
                 hint=f"did you mean {close}?" if close else f"drills: {', '.join(known)}",
             )
-    return [one for one in every if not names or one.drill in names]
+    return [entry for entry in every if not names or entry.drill in names]

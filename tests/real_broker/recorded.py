@@ -1,7 +1,7 @@
-"""Recorded runs of the real broker: journals made small, and what is found in them.
+"""Compressed journals of runs on the real broker, and the findings expected from them.
 
-A changed check shows at once in what it finds here. findings.json holds that; after a change that is
-right, `python -m tests.real_broker --judge` writes it anew.
+findings.json makes the effect of any change to a check visible. After an intended change, update it
+with `python -m tests.real_broker --judge`.
 """
 
 from __future__ import annotations
@@ -42,8 +42,8 @@ _UNREAD = (
 
 
 def recorded_drills() -> list[Expected]:
-    """Return the drills of which a run is recorded."""
-    return [one for one in read_expected() if _file(one).exists()]
+    """Return the drills that have a recorded run."""
+    return [expected for expected in read_expected() if _file(expected).exists()]
 
 
 def _file(expected: Expected) -> Path:
@@ -58,20 +58,24 @@ def recorded_answers(expected: Expected) -> DrillSummary:
 
 
 def record(expected: Expected, run: Path) -> None:
-    """Keep the journal of a run without what no check reads; raises JournalError if that matters."""
+    """Store a run's journal without the events that no check reads.
+
+    Raises `JournalError` if omitting them changes the judgement.
+    """
     whole = read_journal(run)
     kept = [event for event in whole.events if not isinstance(event, _UNREAD)]
-    small = Journal(tuple(replace(one, seq=number) for number, one in enumerate(kept, 1)))
+    small = Journal(tuple(replace(event, seq=number) for number, event in enumerate(kept, 1)))
     if judgement_json(judge(small)) != judgement_json(judge(whole)):
         raise JournalError(
-            f"{run} is judged otherwise without {_UNREAD}", hint="a check reads them"
+            f"{run} is judged differently without {_UNREAD}",
+            hint="a check now reads one of these events",
         )
     lines = (encode(_without_paths(event)) + b"\n" for event in small.events)
     _file(expected).write_bytes(lzma.compress(b"".join(lines), preset=9 | lzma.PRESET_EXTREME))
 
 
 def _without_paths(event: events.Event) -> events.Event:
-    """Return an event without the names of files on the machine that recorded it."""
+    """Return an event without file paths from the recording machine."""
     match event:
         case events.RunStarted():
             return replace(event, argv=())
@@ -81,7 +85,7 @@ def _without_paths(event: events.Event) -> events.Event:
 
 
 def found(answers: DrillSummary) -> list[str]:
-    """Return what is found in a run, without times and words: one line for each kind of finding."""
+    """Return a run's verdict, failovers and kinds of findings, without times or wording."""
     failovers = (*answers.failovers, *answers.not_replaced)
     return [
         f"verdict: {answers.verdict}",
@@ -94,6 +98,6 @@ def found(answers: DrillSummary) -> list[str]:
 
 
 def write_findings() -> None:
-    """Write down what is found in all recorded runs."""
-    listed = {one.name: found(recorded_answers(one)) for one in recorded_drills()}
+    """Write the findings of all recorded runs to findings.json."""
+    listed = {expected.name: found(recorded_answers(expected)) for expected in recorded_drills()}
     FINDINGS.write_text(json.dumps(listed, indent=1) + "\n")

@@ -1,4 +1,4 @@
-"""What the drills came to, as a table for the screen."""
+"""Format the results of `make real-broker` as a table for the terminal."""
 
 from __future__ import annotations
 
@@ -19,28 +19,28 @@ _WIDTH = 100
 
 
 def lines(results: Sequence[Drilled]) -> Iterator[str]:
-    """Yield the table, then why some verdicts are right, then where to look at those that are not."""
-    rows = [["drill", *_MEASURED, "right", "decided by"]]
-    for one in results:
-        words = table_cells(one.answers)
+    """Yield the table, the explanations of expected verdicts, and reports of unexpected ones."""
+    rows = [["drill", *_MEASURED, "as expected", "decided by"]]
+    for result in results:
+        words = table_cells(result.answers)
         measured = [words[name] for name in _MEASURED]
-        rows.append([one.expected.name, *measured, one.in_words, _decider(one)])
+        rows.append([result.expected.name, *measured, result.in_words, _decider(result)])
     yield from aligned(rows)
-    reasons = {one.expected.name: one.expected for one in results if one.expected.why}
+    reasons = {result.expected.name: result.expected for result in results if result.expected.why}
     if reasons:
-        yield "\nwhat is right, and why:"
+        yield "\nexpected verdicts:"
     for name, expected in reasons.items():
         yield f"  {name}: {expected.verdict}. {expected.why}"
-    wrong = [one for one in results if not one.is_right]
+    wrong = [result for result in results if not result.is_right]
     if wrong:
-        yield "\nnot right:"
-    for one in wrong:
-        yield f"  {one.expected.name}: {one.folder / 'report.html'}"
+        yield "\nunexpected verdicts:"
+    for result in wrong:
+        yield f"  {result.expected.name}: {result.folder / 'report.html'}"
 
 
-def _decider(one: Drilled) -> str:
-    """Return the finding that decided; nothing decides a pass."""
-    first = next(iter(one.answers.look_at), None)
-    if first is None or one.answers.verdict == "pass":
+def _decider(result: Drilled) -> str:
+    """Return the finding that determined the verdict, or "-" for a pass."""
+    first = next(iter(result.answers.look_at), None)
+    if first is None or result.answers.verdict == "pass":
         return "-"
     return shortened(one_line(f"{first.check}: {first.message}"), _WIDTH)

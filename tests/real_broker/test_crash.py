@@ -24,10 +24,11 @@ def test_the_real_broker_replaces_a_leader_that_is_killed(tmp_path: Path) -> Non
     with running_cluster(f"crash-{os.getpid()}", tmp_path, BROKER) as cluster:
         done = cluster.drill(expected)
     answers = done.answers
-    assert answers.verdict is not Verdict.FAIL, (
-        answers.look_at
-    )  # a busy machine may watch too little
+    # A busy machine can make the drill inconclusive.
+    assert answers.verdict is not Verdict.FAIL, answers.look_at
     assert answers.failovers
-    assert all(one.predicted for one in answers.failovers), "its version tells the timing"
+    assert all(failover.predicted for failover in answers.failovers), (
+        "its version determines the timing"
+    )
     assert not answers.unexpected
     assert list(answers.lost.values()) == [0, 0, 0]

@@ -1,4 +1,4 @@
-"""A verdict is right only if it is the expected one, for the expected reason."""
+"""An expectation is met only by the expected verdict for the expected reason."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from .table import lines
 (DEFECT,) = chosen(["crash-in-snapshot"])
 
 
-def test_another_verdict_is_not_right() -> None:
+def test_a_different_verdict_does_not_meet_the_expectation() -> None:
     assert CRASH.is_met(recorded_answers(CRASH))
     assert not CRASH.is_met(recorded_answers(DEFECT))
     assert not replace(CRASH, verdict=Verdict.FAIL, decided_by=("*",)).is_met(
@@ -27,13 +27,15 @@ def test_another_verdict_is_not_right() -> None:
     )
 
 
-def test_the_verdict_for_another_reason_is_not_right() -> None:
+def test_the_same_verdict_for_another_reason_does_not_meet_the_expectation() -> None:
     assert DEFECT.is_met(recorded_answers(DEFECT))
     assert not replace(DEFECT, decided_by=("progress: *",)).is_met(recorded_answers(DEFECT))
 
 
-def test_the_table_names_what_is_not_right_and_where_to_look() -> None:
-    results = [Drilled(one, Path(one.drill), recorded_answers(DEFECT)) for one in (DEFECT, CRASH)]
+def test_the_table_lists_unexpected_verdicts_with_their_reports() -> None:
+    results = [
+        Drilled(entry, Path(entry.drill), recorded_answers(DEFECT)) for entry in (DEFECT, CRASH)
+    ]
     text = "\n".join(lines(results))
     good, bad = (line.split() for line in text.splitlines()[1:3])
     assert (good[:2], good[5]) == (["crash-in-snapshot", "fail"], "yes")
@@ -43,7 +45,7 @@ def test_the_table_names_what_is_not_right_and_where_to_look() -> None:
     assert "crash-in-snapshot/report.html" not in text
 
 
-def test_a_drill_that_is_not_there_is_named_with_the_nearest() -> None:
+def test_an_unknown_drill_gets_a_suggestion() -> None:
     with pytest.raises(UsageError, match="crsh") as caught:
         chosen(["crsh"])
     assert "did you mean crash?" in str(caught.value.hint)

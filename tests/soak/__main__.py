@@ -1,12 +1,14 @@
-"""Measure whether `raftfleet serve` uses more and more memory, threads or handles in an hour.
+"""Check that `raftfleet serve` does not leak memory, threads or file descriptors.
 
     python -m tests.soak [--minutes 60] [--name soak-PID]
 
-As root: it makes three sandbox hosts with simulated nodes. In every round of five minutes (of a
-quarter of the time when that is shorter) the daemon drills the cluster, another command drills it
-too, a host is off the network for a while, every file is read anew, and two pages are asked for
-every five seconds. Exit status 1: handles, threads or memory have grown by more than
-`usage.BOUNDS` from the second quarter to the last.
+Requires root. It runs simulated nodes on three sandbox hosts. Each round lasts five minutes, or a
+quarter of the total time if that is shorter. A round includes a scheduled drill, a drill from
+another process, a disconnected host and a configuration reload. Two endpoints are scraped every
+five seconds.
+
+The exit status is 1 if usage grows by more than `usage.BOUNDS` between the second and the last
+quarter of the test.
 """
 
 # ruff: noqa: T201
@@ -44,7 +46,7 @@ def _fleet(box: Sandbox, folder: Path) -> Fleet:
 
 
 def _round(day: SimulatedDay, seconds: float) -> list[Usage]:
-    """Do everything once within so many seconds; return the usage between drills."""
+    """Run one round that lasts ``seconds``, and return the resource usage samples."""
     ends = time.monotonic() + seconds
     day.drill_beside()
     seen = day.scrape(seconds / 5)
@@ -57,7 +59,7 @@ def _print_usage(minute: float, seen: list[Usage]) -> None:
     last = seen[-1]
     print(
         f"{minute:5.0f} min  {last.handles:3.0f} handles  {last.threads:3.0f} threads"
-        f"  {last.memory:6.1f} MiB  {last.cpu:6.1f} s of processor time",
+        f"  {last.memory:6.1f} MiB  {last.cpu:6.1f} s of CPU time",
         flush=True,
     )
 
@@ -88,10 +90,10 @@ def main() -> int:
         print(
             f"{what}: {usage.handles:g} handles, {usage.threads:g} threads, {usage.memory:.1f} MiB"
         )
-    print(f"{len(seen)} looks, {drilled} scheduled drills, exit code {code}; allowed: {BOUNDS}")
+    print(f"{len(seen)} samples, {drilled} scheduled drills, exit code {code}; allowed: {BOUNDS}")
     wrong = [*troubles, *grown(before, after)]
     wrong += [] if drilled else ["no scheduled drill ran"]
-    print("\n".join(wrong) or "nothing has grown")
+    print("\n".join(wrong) or "no leak detected")
     return 1 if wrong or code not in {0, ExitCode.INTERRUPTED} else 0
 
 

@@ -37,7 +37,7 @@ FEW, MANY = 5, 20
 
 
 def held(cycle: Callable[[], object], times: int) -> tuple[int, int, int]:
-    """Return the handles, threads and objects there are after so many cycles."""
+    """Run ``times`` cycles, and return the numbers of file descriptors, threads and objects."""
     for _ in range(times):
         cycle()
     gc.collect()
@@ -46,19 +46,19 @@ def held(cycle: Callable[[], object], times: int) -> tuple[int, int, int]:
 
 
 def assert_flat(cycle: Callable[[], object]) -> None:
-    """One more of anything in every cycle is too many.
+    """Assert that no resource count grows by one or more per cycle.
 
-    What comes once, as with a module that is imported late, does not come in both halves.
+    Only growth in both halves counts, which excludes one-time allocations such as lazy imports.
     """
     counts = [held(cycle, times) for times in (FEW, MANY // 2, MANY // 2)]
     names = ("handles", "threads", "objects")
-    found = {n: min(b - a, c - b) for n, a, b, c in zip(names, *counts, strict=True)}
-    more = {name: count for name, count in found.items() if count >= MANY // 2}
+    growth = {n: min(b - a, c - b) for n, a, b, c in zip(names, *counts, strict=True)}
+    more = {name: count for name, count in growth.items() if count >= MANY // 2}
     assert not more, f"more after each {MANY // 2} cycles: {more}"
 
 
 def in_own_process(measure: Callable[..., None], *args: object) -> None:
-    """Threads that earlier tests left in this process make objects too, whenever they like."""
+    """Run a measurement in a new process, where threads from earlier tests cannot affect it."""
     with ProcessPoolExecutor(1, mp_context=get_context("spawn")) as pool:
         pool.submit(measure, *args).result()
 
@@ -80,11 +80,15 @@ def test_drills_leave_nothing_in_memory() -> None:
 
 
 def served(bench: Bench, trio: Cluster) -> None:
-    """Watch the cluster anew, as a reload does, and answer every page from it."""
+    """Start a new watcher, as a reload does, and request every endpoint."""
     clock = SystemClock()
     transports = {name: make_transport(name, LocalOptions()) for name in trio.names}
     watch = Watch(
-        *("bench", trio.system, trio.nodes, transports, clock),
+        "bench",
+        trio.system,
+        trio.nodes,
+        transports,
+        clock,
         period=0.02,
         root=str(bench.state),
     )
@@ -93,7 +97,9 @@ def served(bench: Bench, trio: Cluster) -> None:
     accesses = {name: watch.cluster.access(name) for name in trio.names}
     pages = Pages(
         [watch.live.metric_values, self_metrics.metric_values],
-        *(self_metrics.answered, Users({}), clock),
+        self_metrics.answered,
+        Users({}),
+        clock,
         targets=lambda _: Target("bench", trio.system, trio.nodes, accesses, trio.names),
         groups=("bench",),
         healthy=lambda: None,
@@ -127,12 +133,12 @@ def measure_open_files(file: Path) -> None:
         assert_flat(lambda: kept.enter_context(file.open("w")))
 
 
-def test_one_handle_more_in_every_cycle_is_seen(tmp_path: Path) -> None:
+def test_a_leak_of_one_file_descriptor_per_cycle_is_detected(tmp_path: Path) -> None:
     with pytest.raises(AssertionError, match="handles"):
         in_own_process(measure_open_files, tmp_path / "x")
 
 
-def test_what_grows_from_quarter_to_quarter_is_told() -> None:
+def test_growth_between_quarters_is_reported() -> None:
     flat = [Usage(20, 10, 60.0)] * 4
     leaking = [Usage(20 + i, 10, 60.0 + 5 * i) for i in range(16)]
     assert grown(*halves(flat)) == []

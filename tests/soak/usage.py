@@ -18,7 +18,7 @@ _TICKS = os.sysconf("SC_CLK_TCK")
 
 @dataclass(frozen=True, slots=True)
 class Usage:
-    """What a process holds at one moment; ``cpu`` is all it has used so far."""
+    """A sample of a process's resource usage. ``cpu`` is cumulative."""
 
     handles: float
     threads: float
@@ -27,7 +27,7 @@ class Usage:
 
     @classmethod
     def of(cls, pid: int) -> Usage:
-        """Look at a process: memory in MiB, processor time in seconds."""
+        """Sample a process. Memory is in MiB and CPU time in seconds."""
         process = Path(f"/proc/{pid}")
         status = dict(
             line.split(":", 1) for line in (process / "status").read_text("ascii").splitlines()
@@ -42,29 +42,29 @@ class Usage:
 
 
 BOUNDS = Usage(handles=3, threads=3, memory=8.0)
-"""By how much the later half may hold more: a scrape or a connection may be open at the moment."""
+"""The allowed growth. It is not zero because a scrape or connection may be in progress."""
 
 
 def halves(seen: Sequence[Usage]) -> tuple[Usage, Usage]:
-    """Return what is usual in the second quarter of the time, and in the last.
+    """Return the median usage in the second and in the last quarter of the samples.
 
-    The first quarter does not count: modules are imported and pools filled until then.
+    The first quarter is a warm-up, during which modules are imported and pools are filled.
     """
     quarter = len(seen) // 4
-    assert quarter, "too few looks to tell anything"
+    assert quarter, "at least four samples are required"
     return _usual(seen[quarter : 2 * quarter]), _usual(seen[-quarter:])
 
 
 def _usual(seen: Sequence[Usage]) -> Usage:
     return Usage(
-        statistics.median(one.handles for one in seen),
-        statistics.median(one.threads for one in seen),
-        statistics.median(one.memory for one in seen),
+        statistics.median(usage.handles for usage in seen),
+        statistics.median(usage.threads for usage in seen),
+        statistics.median(usage.memory for usage in seen),
     )
 
 
 def grown(before: Usage, after: Usage, bounds: Usage = BOUNDS) -> list[str]:
-    """Return what is held more of than the bounds allow."""
+    """Return a description of each resource that has grown by more than ``bounds``."""
     return [
         f"{name}: {getattr(before, name):g}, later {getattr(after, name):g}"
         for name in ("handles", "threads", "memory")
