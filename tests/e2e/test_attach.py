@@ -150,7 +150,7 @@ def test_init_finds_the_cluster_and_changes_nothing(members: Fleet) -> None:
     assert group["vars"] == needed
     again = members.run("init", *HOSTS, "-o", "found.yml")
     assert again.code == 5
-    assert "found.yml exists already" in again.text
+    assert "found.yml already exists" in again.text
 
 
 def test_an_unprivileged_user_runs_a_drill_with_the_documented_privileges(attached: Fleet) -> None:
