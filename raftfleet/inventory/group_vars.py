@@ -45,7 +45,7 @@ def _load_variables(path: Path) -> dict[str, Any]:
 
 
 class VarsFolder:
-    """The `group_vars` and `host_vars` under one directory.
+    """Reads variables from the `group_vars` and `host_vars` subdirectories of one directory.
 
     For a group or host, the first existing path of `name`, `name.yml`, `name.yaml` and `name.json`
     is used. If that is a directory, its files are read in sorted order. Directory listings and
@@ -85,7 +85,7 @@ class VarsFolder:
         return list(_inside(path)) if path.is_dir() else [path]
 
     def _entries(self, kind: str) -> dict[str, str]:
-        """List a directory, indexing each entry also by its lower-case extension (`all.YML`)."""
+        """Return a directory's entries by name. `all.YML` can also be looked up as `all.yml`."""
         if kind not in self._listed:
             folder = self.root / kind
             names = [entry.name for entry in folder.iterdir()] if folder.is_dir() else []

@@ -93,7 +93,7 @@ class Tree(Record):
             children.append(child)
 
     def note_source(self, source: Path) -> None:
-        """Record this inventory source for every host that does not have a source yet."""
+        """Record ``source`` as the inventory file of all hosts that no earlier file defined."""
         self.sources = dict.fromkeys(self.hosts, source) | self.sources
 
     def join(self, host: str, groups: Sequence[str], variables: Mapping[str, Any]) -> None:

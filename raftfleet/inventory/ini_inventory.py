@@ -156,7 +156,10 @@ class _Reader:
 
 
 def _names_hosts(word: str) -> bool:
-    """Return whether a word starting with `[` is an IPv6 address or starts with a host range."""
+    """Return whether a word that starts with `[` names hosts instead of opening an INI section.
+
+    It names hosts if it is a bracketed IPv6 address or starts with a range such as `[1:3]`.
+    """
     return not split_port(word)[0].startswith("[") or _RANGE_FIRST.match(word) is not None
 
 

@@ -27,8 +27,9 @@ class Inventory:
     """All hosts and inventory groups, in the order of the inventory files.
 
     ``groups`` starts with `all` and `ungrouped`. ``warnings`` holds one-line messages for the user.
-    ``implicit`` creates a host for a name that is not in the inventory. ``reload`` and ``joined``
-    implement `beside` and `with_host`.
+    ``implicit`` creates a host for a name that is not in the inventory. ``reload`` builds a copy
+    that includes a playbook's variables files. ``joined`` builds a copy with a host added to
+    groups.
     """
 
     hosts: Mapping[str, Host]

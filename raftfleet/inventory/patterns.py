@@ -24,7 +24,7 @@ _GLOB: Final = frozenset("*?[.")
 
 
 class HostsAndGroups(Protocol):
-    """The part of an inventory that host patterns are matched against."""
+    """The interface that host pattern matching needs from an inventory: its hosts and groups."""
 
     @property
     def hosts(self) -> Mapping[str, Host]: ...  # noqa: D102
@@ -141,10 +141,10 @@ def _groups(inventory: HostsAndGroups, name: str) -> list[str]:
 
 
 def _named(inventory: HostsAndGroups, name: str) -> list[Host]:
-    """Return the hosts of all matching groups, and the matching hosts themselves.
+    """Return the hosts that a name, glob or regular expression selects, by group or by host name.
 
-    Host names are not matched if the name is a plain group name. A host in several matching groups
-    appears several times, and a subscript counts each occurrence.
+    A plain name that matches an inventory group is not also tried as a host name. A host in several
+    matching groups appears several times, and a subscript such as `[2]` counts each occurrence.
     """
     groups = _groups(inventory, name)
     hosts = [inventory.hosts[host] for group in groups for host in inventory.groups[group].hosts]

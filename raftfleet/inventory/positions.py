@@ -52,7 +52,7 @@ def _line_starts(source: str) -> list[int]:
 
 
 class _Walk(Record):
-    """Steps through a parsed string and its YAML source in lockstep."""
+    """A cursor that maps the characters of a parsed YAML string to indexes in the source text."""
 
     source: str
     index: int
@@ -62,7 +62,7 @@ class _Walk(Record):
 
     @classmethod
     def to(cls, source: str, index: int, text: str) -> _Walk:
-        """Start at the string's first character, skipping anchors, quotes and block headers."""
+        """Return a cursor at the string's first character, after any anchor, quote or block header."""
         if match := _PROPERTIES.match(source, index):
             index = match.end()
         if header := _HEADER.match(source, index):
@@ -90,7 +90,11 @@ class _Walk(Record):
         return self.index
 
     def _step(self, at: int) -> int | None:
-        """Consume one character or a run of line breaks. Return how far the string advanced."""
+        """Advance in the source by one character, escape sequence or run of line breaks.
+
+        Return the number of characters that this covers in the parsed string, starting at index
+        ``at``. Return None if the source and the parsed string differ.
+        """
         if self.quote == '"' and (match := _CONTINUED.match(self.source, self.index)):
             self.index = match.end()
             return 0
@@ -109,11 +113,14 @@ class _Walk(Record):
         return 1
 
     def _line_end(self) -> re.Match[str] | None:
-        """Match a line break. Spaces before it are part of the string only in a block scalar."""
+        """Return the match for a line break at the cursor, or None.
+
+        Outside block scalars the match includes spaces before the break, because YAML drops them.
+        """
         return (_BREAK if self.indent is not None else _BREAKS).match(self.source, self.index)
 
     def _next_lines(self, at: int) -> int:
-        """Skip line breaks, which YAML folds into one space or into fewer line breaks."""
+        """Skip blank lines in the source, and return how many characters YAML folded the breaks into."""
         ends = 1
         self.indented()
         while match := self._line_end():

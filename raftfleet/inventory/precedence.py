@@ -139,7 +139,10 @@ class _Assembly:
         return Host(name, variables, groups, own_variables, self._tree.sources.get(name))
 
     def _own_variables(self, group: str) -> dict[str, Any]:
-        """Return a group's variables, including `ansible_group_priority` unless it is 1."""
+        """Return the variables defined on an inventory group itself, without inherited variables.
+
+        `ansible_group_priority` is included only if it differs from its default of 1.
+        """
         own_variables = {**self._tree.groups[group].variables, _PRIORITY: self._priority(group)}
         if own_variables[_PRIORITY] == 1:
             del own_variables[_PRIORITY]

@@ -74,7 +74,11 @@ class InventoryPrinter(Record, frozen=True):
         return {"all": body} if body else {}
 
     def _below(self, group: Group, shown: set[str]) -> dict[str, Any]:
-        """Return a group's content. Groups and hosts that were already shown get only their name."""
+        """Return an inventory group's hosts, variables and children as in a YAML inventory.
+
+        ``shown`` collects the hosts and groups printed so far. A repeated host or group is listed
+        by name only.
+        """
         children: dict[str, Any] = {}
         for name in group.children:
             child = f"group {name}"
@@ -90,7 +94,7 @@ class InventoryPrinter(Record, frozen=True):
         return self._body(group, hosts, children)
 
     def _direct(self, group: Group) -> Iterator[str]:
-        """Yield the direct hosts of a group. None are listed for `all`."""
+        """Yield the hosts listed directly in an inventory group. Yield nothing for the group `all`."""
         if group.name != "all":
             yield from (name for name in group.direct if name in self.hosts)
 

@@ -45,7 +45,7 @@ def _line(mark: Mark) -> str:
 
 
 def _unquoted_template(mark: Mark) -> Mark | None:
-    """Find an unquoted template at the start of a value, on this line or the previous line."""
+    """Return the position of an unquoted `{{` that starts a value on or just above ``mark``'s line."""
     lines = mark.lines
     for number in (mark.line, mark.line - 1):
         if 1 <= number <= len(lines) and (match := _TEMPLATE_START.search(lines[number - 1])):
@@ -54,7 +54,7 @@ def _unquoted_template(mark: Mark) -> Mark | None:
 
 
 def _tab(mark: Mark) -> Mark | None:
-    """Find a tab in the indentation of the line."""
+    """Return the position of a tab in the indentation of ``mark``'s line, or None."""
     line = _line(mark)
     indent = line[: len(line) - len(line.lstrip())]
     return (
@@ -75,7 +75,7 @@ def name_character(character: str) -> str:
 
 
 def lookalike_space(mark: Mark) -> SourceError | None:
-    """Return an error if the line has a Unicode lookalike where YAML needs a space."""
+    """Return an error if the line has a no-break space or similar where YAML needs a plain space."""
     line = _line(mark)
     match = next(
         (space for space in _LOOKALIKE_SPACE.finditer(line) if _separates(line, space)), None
@@ -158,7 +158,10 @@ def explain(error: yaml.YAMLError, file: str, text: str) -> SourceError:
 
 
 def _error_mark(mark: yaml.Mark, file: str, text: str) -> Mark:
-    """Convert a parser position. For errors at the end, libyaml points past the last line."""
+    """Convert a YAML parser position to a `Mark`, keeping it inside the file.
+
+    For an error at the end of the file, libyaml points past the last line.
+    """
     position = Mark(file, mark.line + 1, mark.column + 1, text)
     if position.line <= len(position.lines):
         return position
@@ -166,7 +169,10 @@ def _error_mark(mark: yaml.Mark, file: str, text: str) -> Mark:
 
 
 def _control_character(error: yaml.reader.ReaderError, file: str, text: str) -> SourceError:
-    """Report a control character. Search for it here, because libyaml's offset is in bytes."""
+    """Return the error for a control character in a YAML file.
+
+    The text is searched for the character again, because libyaml reports a byte offset.
+    """
     match = yaml.reader.Reader.NON_PRINTABLE.search(text)
     if match is None:
         return SourceError(f"not valid YAML: {error.reason}", Mark(file, 1, 1, text))
@@ -178,7 +184,10 @@ def _control_character(error: yaml.reader.ReaderError, file: str, text: str) -> 
 
 
 def _indentation(error: yaml.MarkedYAMLError, mark: Mark) -> SourceError | None:
-    """Check for the most common causes: a tab, a lookalike space or an unquoted template."""
+    """Return a specific error if a common mistake explains a YAML parser error, else None.
+
+    Examples are a tab in the indentation, a no-break space and an unquoted template.
+    """
     if tab := _tab(mark):
         return SourceError(
             "a tab in the indentation", tab, hint="indent with spaces: YAML does not allow tabs"

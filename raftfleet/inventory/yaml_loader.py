@@ -179,7 +179,10 @@ class _Anchored(Record, frozen=True):
 
 
 class _Reader:
-    """Builds values from parser events, so that nesting is limited before the C stack is."""
+    """Builds Python values with source positions from the events of the YAML parser.
+
+    It enforces a nesting limit, so that a deeply nested file cannot overflow the C stack.
+    """
 
     def __init__(self, file: str, text: str, *, json: bool) -> None:
         self._file = file
@@ -374,7 +377,10 @@ def _is_empty(event: Any) -> bool:
 
 
 def _merged(mapping: MarkedDict, others: list[MarkedDict]) -> MarkedDict:
-    """Apply `<<` merge keys. Explicit keys win, then earlier merged mappings."""
+    """Return ``mapping`` merged with the mappings that its YAML merge key (`<<`) refers to.
+
+    The mapping's own keys win conflicts. Among ``others``, the earlier mapping wins.
+    """
     if not others:
         return mapping
     items: dict[Any, Any] = {}
