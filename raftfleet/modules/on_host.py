@@ -23,7 +23,7 @@ __all__ = ["OnHost", "failure", "failure_reason", "word"]
 
 
 def word(path: str) -> str:
-    """Quote a path for the shell, prefixing relative paths so that none looks like an option."""
+    """Quote a path for the shell. A relative path gets `./`, so it cannot be read as an option."""
     return quote(path if path.startswith("/") else f"./{path}")
 
 
@@ -51,7 +51,8 @@ class OnHost:
     connection is lost, or if the host does not respond to the request to stop a command.
 
     ``fenced`` wraps each command so that the host rejects it unless this run holds the cluster
-    lock. ``retries`` counts the commands that were run again because the connection broke.
+    lock, which keeps two runs from changing one cluster. ``retries`` counts the commands that were
+    run again because the connection broke.
     """
 
     def __init__(

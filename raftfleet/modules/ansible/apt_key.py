@@ -48,7 +48,7 @@ class _Key(Record, frozen=True):
         return self.digits[-8:]
 
     def is_in(self, keys: list[str]) -> bool:
-        """Return whether the key is in a list of 16-digit IDs (8-digit IDs for a short key ID)."""
+        """Return whether this key is among ``keys``, comparing at most its last 16 hex digits."""
         return self.digits[-16:] in keys
 
 

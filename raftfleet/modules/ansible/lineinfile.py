@@ -216,7 +216,10 @@ class _LineEdit(Record, frozen=True, kw_only=True):
         return existing, position
 
     def _is_in_place(self, lines: list[str], position: int) -> bool:
-        """Return whether the line already follows the anchor. `firstmatch` stops the scan before it."""
+        """Return whether the wanted line is already directly after the `insertafter` match.
+
+        This needs its own check, because with `firstmatch` the search stops at that match.
+        """
         return not self.before and position < len(lines) and _bare(lines[position]) == self.line
 
     def _new(self, line: str) -> str:

@@ -103,7 +103,7 @@ def _shown(wall: float) -> str:
 
 
 def pause_for(context: ModuleContext, seconds: float) -> None:
-    """Sleep on the context's clock.
+    """Sleep for ``seconds``, checking regularly whether the run was interrupted.
 
     Raise `TaskError` if the duration exceeds the task's timeout, and `InterruptedRun` if the run is
     interrupted.

@@ -86,7 +86,11 @@ def _split(text: str) -> tuple[str, str]:
 
 
 def _invocation(line: str, arguments: Mapping[str, Any]) -> Invocation:
-    """Describe the command. As in Ansible, output is not stripped and `creates` gives "skipped"."""
+    """Return the `Invocation` that runs the uploaded script.
+
+    As in Ansible, the output keeps its trailing newlines, and the task's status is "skipped" if
+    `creates` or `removes` prevents the run.
+    """
     return Invocation(
         line, arguments["cmd"], strip=False, skipped_status=Status.SKIPPED, relative=False
     )

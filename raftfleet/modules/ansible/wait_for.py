@@ -127,7 +127,10 @@ class WaitFor(TaskModule):
 
 
 def _expected(arguments: Mapping[str, Any], observation: _Observation) -> str:
-    """Describe the unmet condition in Ansible's wording, which users search for."""
+    """Return the text that follows "Timeout when waiting for" in the failure message.
+
+    The wording is Ansible's, because users search for it.
+    """
     port, path, state = arguments["port"], arguments["path"], arguments["state"]
     address = path if port is None else f"{arguments['host']}:{port}"
     if state == "drained":
@@ -154,7 +157,10 @@ def _check(arguments: Mapping[str, Any]) -> None:
 
 
 def _wait(host: OnHost, observe: Callable[[float], _Observation], timeout: float) -> _Observation:
-    """Poll on the host in slices of a few seconds, checking for an interruption in between."""
+    """Poll until the condition holds or the timeout expires, and return the last observation.
+
+    Each call of ``observe`` lasts only a few seconds, so that an interruption is noticed promptly.
+    """
     context = host.context
     end = Deadline.after(min(timeout, host.left), context.clock)
     while True:
@@ -167,7 +173,10 @@ def _wait(host: OnHost, observe: Callable[[float], _Observation], timeout: float
 
 
 def _observer(host: OnHost, arguments: Mapping[str, Any]) -> Callable[[float], _Observation]:
-    """Return a function that polls for a number of seconds and returns its last observation."""
+    """Return a function that polls the task's port or path for up to a given number of seconds.
+
+    The function returns whether the condition was met, and a description for messages.
+    """
     gone = arguments["state"] in _ABSENT
     max_interval = arguments["sleep"]
     if arguments["port"] is not None:
@@ -245,12 +254,12 @@ class Watch(Record, frozen=True):
 
 
 def watch_path(path: str, *, absent: bool, max_interval: float) -> Watch:
-    """Return a watch that waits for a path to exist, or to be absent."""
+    """Return a polling loop that waits for a path to exist or, with ``absent``, to disappear."""
     return Watch(f"{'! ' if absent else ''}[ -e {word(path)} ]", max_interval)
 
 
 def watch_content(path: str, *, max_interval: float) -> Watch:
-    """Return a watch that waits for a file to change, then prints its signature and content.
+    """Return a polling loop that waits for a file to change, then prints its signature and text.
 
     The signature consists of the device, inode, size and mtime, or is ``none`` for a missing file.
     Only the end of a large file is printed.
@@ -264,7 +273,7 @@ def watch_content(path: str, *, max_interval: float) -> Watch:
 def _watch_port(
     host: str, port: int, *, closed: bool, max_interval: float, connect: float
 ) -> Watch:
-    """Return a watch that waits for a TCP port to accept connections, or to stop doing so."""
+    """Return a polling loop that waits for a TCP port to open or, with ``closed``, to close."""
     with_bash = (
         f"timeout {connect:g} bash -c ': <\"/dev/tcp/$0/$1\"' {quote(host)} {port} 2>/dev/null"
     )
@@ -379,7 +388,7 @@ _MAPPED: Final = "0000000000000000FFFF0000"
 
 
 def _watch_connections(arguments: Mapping[str, Any], *, max_interval: float) -> Watch:
-    """Return a watch that waits for all connections to a local port to close.
+    """Return a polling loop that waits for all connections to a local port to close.
 
     /proc/net/tcp and tcp6 show addresses in hexadecimal, with each group of four bytes reversed
     (see proc(5)). Raise `TaskError` for invalid arguments.

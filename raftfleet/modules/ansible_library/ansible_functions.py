@@ -105,7 +105,10 @@ class AnsibleFunctions:
 
 
 class _Process:
-    """An `ansible-playbook` process that evaluates calls until it is closed or collected."""
+    """An `ansible-playbook` subprocess that evaluates filters, tests and lookups on request.
+
+    It runs until it is closed or this object is garbage-collected.
+    """
 
     def __init__(self, environment: Mapping[str, str]) -> None:
         command = ansible_playbook()

@@ -122,7 +122,10 @@ def redirected(kind: str) -> Mapping[str, str]:
 
 @functools.cache
 def missing_collection(kind: str, name: str, playbook_dir: Path) -> str | None:
-    """Return the collection that a module or plugin needs if it is not installed, else None."""
+    """Return the name of the collection that a module or plugin needs, if it is not installed.
+
+    Return None if the collection is installed, or if no collection is needed.
+    """
     namespace, _, rest = redirected(kind).get(name, name).partition(".")
     collection, dot, _ = rest.partition(".")
     if not dot or (namespace == "ansible" and collection in {"builtin", "legacy"}):

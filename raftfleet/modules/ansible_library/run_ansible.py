@@ -75,9 +75,10 @@ class AnsibleRun:
         *,
         with_variables: bool = False,
     ) -> Iterator[tuple[int, Result]]:
-        """Run the module for every call, and yield (call index, result) as results arrive.
+        """Run the module for several hosts, and yield (index in ``calls``, result) as each finishes.
 
-        ``with_variables`` also passes the task's variables and files, which action plugins can use.
+        ``calls`` holds the arguments and the context of each host. ``with_variables`` also passes
+        the task's variables and files to Ansible, because action plugins can use them.
         """
         contexts = [context for _, context in calls]
         with tempfile.TemporaryDirectory(prefix="raftfleet-ansible-") as name:

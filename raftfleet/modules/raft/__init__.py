@@ -46,5 +46,9 @@ _MODULES: Final[Mapping[str, str]] = {
 
 
 def raft_modules(control: Callable[[], Control]) -> LazyModules:
-    """Return the `raft_*` modules by name. ``control`` is not called until a module runs."""
+    """Return the `raft_*` task modules by name.
+
+    ``control`` returns the object through which the modules act on the cluster. It is not called
+    until a module runs, so a playbook can be loaded without a cluster.
+    """
     return LazyModules(_MODULES, control)

@@ -21,7 +21,8 @@ __all__ = ["RaftModule"]
 class RaftModule(TaskModule):
     """A task module that acts on the cluster. By default it runs once per task, not per host.
 
-    ``control`` is not called until the module runs, so a playbook can be loaded without a cluster.
+    The constructor takes a function that returns the cluster's `Control`. It is not called until
+    the module runs, so a playbook can be loaded without a cluster.
     """
 
     once = True
@@ -31,15 +32,19 @@ class RaftModule(TaskModule):
 
     @property
     def control(self) -> Control:
-        """The `Control` of this run's cluster. Raises `UsageError` if the inventory has no cluster."""
+        """The object through which tasks query the cluster and inject faults.
+
+        Raises `UsageError` if the inventory defines no cluster.
+        """
         return self._control()
 
     def control_as(self, context: ModuleContext) -> Control:
-        """Return the cluster's `Control` after validating the task's `become` user.
+        """Return the cluster's `Control`, after checking that `become` matches the nodes' Unix user.
 
-        Every module calls this first, also in check mode. The inventory sets the user that manages
-        a node, because the cluster lock and commands without a playbook (`heal`, `down`) must use
-        the same user. Raises `TaskError` if the task or its play would become a different user.
+        Raises `TaskError` if the task or its play would become a different user. That user has to
+        be set in the inventory, because commands without a playbook (`raftfleet heal`, `raftfleet
+        down`) and the cluster lock must use the same user. Every module calls this first, also in
+        check mode.
         """
         control = self.control
         wanted = context.become
@@ -54,10 +59,10 @@ class RaftModule(TaskModule):
         return control
 
     def deployable(self, context: ModuleContext) -> Control:
-        """Return the cluster's `Control`, like `control_as`, for a module that changes node files.
+        """Return the cluster's `Control`, after checking that raftfleet manages the nodes' files.
 
-        Raises `TaskError` if any node is externally managed, because raftfleet never changes the
-        files of such nodes.
+        Raises `TaskError` if any node is externally managed, that is, deployed by another tool.
+        Also raises it if `become` does not match the nodes' Unix user.
         """
         control = self.control_as(context)
         for node in control.nodes:
@@ -71,7 +76,11 @@ class RaftModule(TaskModule):
         return control
 
     def without(self, part: str) -> Result:
-        """Skip the task because the adapter does not implement ``part``. The drill is inconclusive."""
+        """Return a skipped result because the product's adapter does not support this task.
+
+        ``part`` is the missing feature, e.g. `writes` or `membership`. A running drill is marked
+        inconclusive.
+        """
         return self.skipped(f"the adapter of {self.control.system.name} has no part {part}")
 
     def skipped(self, reason: str) -> Result:

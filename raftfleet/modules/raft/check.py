@@ -26,7 +26,7 @@ _TIMEOUT = 20.0
 
 
 class RaftCheck(RaftModule):
-    """Validate the settings of all nodes, the binary and every host.
+    """Check the node settings, the product's binary and every host before a deployment.
 
     The module takes no arguments. The result has the key `nodes` (a list of names). It never
     changes anything, and behaves the same in check mode.

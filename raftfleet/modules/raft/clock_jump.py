@@ -44,7 +44,7 @@ class RaftClockJump(FaultModule):
     arguments = fault_arguments(ahead=Argument("int", default=3600), seconds=SECONDS)
 
     def check(self, arguments: Mapping[str, Any]) -> None:
-        """Raise `TaskError` if ``ahead`` is too small to be confirmed, or too large."""
+        """Raise `TaskError` if the clock offset ``ahead`` is too large, or too small to detect."""
         ahead = arguments["ahead"]
         if not _MIN_OFFSET <= abs(ahead) <= _MAX_OFFSET:
             raise TaskError(

@@ -1,4 +1,4 @@
-"""`raft_config`: write each node's configuration files, as rendered by the system's adapter."""
+"""`raft_config`: write the product's configuration files for each node."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ class RaftConfig(RaftModule):
     def _write(
         self, node: str, path: PurePosixPath, content: bytes, context: ModuleContext
     ) -> Result:
-        """Write one file if it differs. The cluster lock is acquired only in that case."""
+        """Write a configuration file if it differs, acquiring the cluster lock only before a write."""
         looking = OnHost(replace(context, check_mode=True))
         wanted = Attributes(mode=_MODE)
         folder_exists = looking.run(f"test -d {word(str(path.parent))}").ok

@@ -34,7 +34,11 @@ WAITING: Final = MappingProxyType(
 
 
 def fault_arguments(**declared: Argument) -> Mapping[str, Argument]:
-    """Return a fault module's argument specification: ``node``, ``declared`` and `WAITING`."""
+    """Return the argument specification of a task module that injects a fault.
+
+    It consists of the module's own arguments (``declared``) and the common arguments `node`,
+    `while`, `who` and `within`.
+    """
     return MappingProxyType({"node": Argument("raw", required=True), **declared, **WAITING})
 
 
@@ -80,7 +84,10 @@ class FaultModule(RaftModule):
         return Result(msg="waiting in the background while the next tasks run")
 
     def _inject_now(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Inject the fault now. For ``node: any``, report the chosen node so a rerun can use it."""
+        """Inject the fault without waiting for a `while` condition.
+
+        With `node: any`, a warning names the chosen node, so that the user can repeat the run.
+        """
         view = self.look()
         led = context.check_mode or None not in view.leaders.values()
         selectors = [arguments["node"], *filter(None, [arguments.get("others")])]
@@ -104,7 +111,10 @@ class FaultModule(RaftModule):
     def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Inject the module's fault into the nodes that ``arguments`` select from ``view``."""
+        """Inject this module's fault into the target nodes, and return the task's result.
+
+        ``view`` is the cluster state in which selectors such as `node: leader` are resolved.
+        """
         raise NotImplementedError
 
     def _refuse_waiting(self, arguments: Mapping[str, Any], context: ModuleContext) -> None:

@@ -22,8 +22,8 @@ __all__ = ["RaftHeal"]
 class RaftHeal(RaftModule):
     """Undo this run's faults, start the nodes that it stopped and add back removed members.
 
-    A drill does this automatically at its end. The module does not delete the drill's keys, because
-    they are still needed to verify the nodes' data.
+    A drill does this automatically at its end. The module does not delete the keys that the drill
+    wrote, because they are still needed to verify the nodes' data.
 
     Arguments:
         node: The nodes whose faults are undone (default: all).

@@ -24,8 +24,9 @@ __all__ = ["RaftInstall"]
 class RaftInstall(RaftModule):
     """Install the binary for the current host's node. All hosts are handled in parallel.
 
-    The module first creates the installation and data directories, each with raftfleet's marker
-    file. A file is uploaded atomically, and only if its checksum or mode differs.
+    The module first creates the installation and data directories, each with a marker file that
+    identifies it as created by raftfleet. A file is uploaded atomically, and only if its checksum
+    or mode differs.
 
     The module takes no arguments. The result has the key `files`, which maps each path to its
     SHA-256. It reports "changed" only if a file or directory had to be written. Check mode reports
@@ -53,7 +54,10 @@ class RaftInstall(RaftModule):
         return Result(Status.CHANGED if changed else Status.OK, values={"files": files})
 
     def _fenced(self, node: str, context: ModuleContext) -> OnHost:
-        """Acquire the cluster lock and return a host whose commands carry the lock's token."""
+        """Acquire the cluster lock, and return a command runner for the node's host.
+
+        The host rejects the runner's commands if this run no longer holds the lock.
+        """
         control = self.control
         control.acquire_lock()
         return OnHost(context, fenced=control.cluster.process(node).shell.fenced)
@@ -74,7 +78,11 @@ class RaftInstall(RaftModule):
         return True
 
     def _claim(self, node: str, directory: PurePosixPath, context: ModuleContext) -> bool:
-        """Create a directory with raftfleet's marker. Fail if it is unmarked and not empty."""
+        """Create a directory with a marker file that identifies it as created by raftfleet.
+
+        Return False if the marker file already exists. Raise `TaskError` if the directory has other
+        content but no marker file.
+        """
         path, marker = word(str(directory)), word(str(directory / MARKER))
         if OnHost(context).run(f"test -e {marker}").ok:
             return False

@@ -1,4 +1,4 @@
-"""`raft_lose_store`: partition nodes from the coordinator that chooses their leader."""
+"""`raft_lose_store`: partition nodes from the service that chooses their leader, such as etcd."""
 
 from __future__ import annotations
 
@@ -20,10 +20,11 @@ __all__ = ["RaftLoseStore"]
 
 
 class RaftLoseStore(FaultModule):
-    """Drop the traffic between nodes and their coordinator (a DCS or Sentinels).
+    """Drop the traffic between nodes and the external service that chooses their leader.
 
-    The nodes still reach each other. In a drill, the task fails if the fault would break the
-    quorum. If raftfleet is killed, the hosts undo the fault automatically.
+    That service is Patroni's DCS (such as etcd) or a set of Sentinels. The nodes still reach each
+    other. In a drill, the task fails if the fault would break the quorum. If raftfleet is killed,
+    the hosts undo the fault automatically.
 
     Arguments:
         node: The target nodes (required).
@@ -40,6 +41,6 @@ class RaftLoseStore(FaultModule):
     def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Partition the selected nodes from their coordinator."""
+        """Partition the selected nodes from the service that chooses their leader (DCS or Sentinels)."""
         nodes = self.within_limit(n for n in select(view, arguments["node"]) if n in view.up)
         return for_a_while(self.control, nodes, LoseStore(nodes), arguments["seconds"], context)

@@ -49,7 +49,7 @@ class RaftPartition(FaultModule):
     def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Partition the selected nodes from ``others``."""
+        """Partition the selected nodes from the nodes in the `others` argument (default: all others)."""
         nodes = self.within_limit(select(view, arguments["node"]))
         chosen = view.nodes if arguments["others"] is None else select(view, arguments["others"])
         others = [name for name in chosen if name not in nodes]

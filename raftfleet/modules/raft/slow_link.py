@@ -62,7 +62,7 @@ class RaftSlowLink(FaultModule):
     def inject_fault(
         self, view: RaftView, arguments: Mapping[str, Any], context: ModuleContext
     ) -> Result:
-        """Delay the traffic from ``others`` to the selected nodes."""
+        """Add latency and packet loss to the traffic that the selected nodes receive from their peers."""
         delay, jitter, loss = (arguments[name] for name in ("delay", "jitter", "loss"))
         nodes = self.within_limit(select(view, arguments["node"]))
         chosen = view.nodes if arguments["others"] is None else select(view, arguments["others"])

@@ -25,7 +25,7 @@ class RaftStart(RaftModule):
     """Start stopped nodes, waiting until each one is up before starting the next.
 
     A node is up when the started process is still running, it listens on all its ports, and every
-    running node reports it as a voter of every Raft group. Log messages are not used as evidence.
+    running node reports it as a voter of every Raft group. The node's log is not consulted.
 
     Arguments:
         node: The nodes to start (default ``down``). Nodes that are already up are skipped.

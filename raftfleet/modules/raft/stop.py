@@ -47,9 +47,11 @@ class RaftStop(FaultModule):
     )
 
     def look(self) -> RaftView:
-        """Return the cluster state, freshly queried only if the quorum guard is active.
+        """Return the cluster state in which node selectors such as `leader` are resolved.
 
-        Otherwise `inject_fault` runs its own query, which tolerates unreachable hosts.
+        The nodes are queried only if the drill checks that each fault preserves the quorum.
+        Otherwise the last known state is returned, and `inject_fault` later runs a query that
+        tolerates unreachable hosts.
         """
         return self.control.look() if self.control.guarded else self.control.view
 

@@ -1,4 +1,4 @@
-"""`raft_stop_store`: stop members of the DCS temporarily."""
+"""`raft_stop_store`: temporarily stop members of the DCS (Patroni's configuration store)."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ __all__ = ["RaftStopStore"]
 
 
 class RaftStopStore(RaftModule):
-    """Stop members of the DCS that holds the leader lock, and restart them later.
+    """Stop members of the DCS (the store that holds Patroni's leader lock), then restart them.
 
     The DCS is a separate cluster, defined by the inventory group `store` or by the inventory group
     named in `store_group`. If raftfleet is killed, the hosts restart the members automatically.
@@ -39,7 +39,7 @@ class RaftStopStore(RaftModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Stop the DCS members, wait for ``seconds`` and start them again."""
+        """Stop members of the DCS (Patroni's configuration store), and restart them after ``seconds``."""
         control = self.control_as(context)
         if not control.system.votes(control.nodes[0]).elsewhere:
             name = control.system.name

@@ -56,7 +56,7 @@ class RaftUpgrade(RaftModule):
     )
 
     def run(self, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Carry out the phase in ``state`` for each selected node."""
+        """Validate, begin, finish or roll back each selected node's upgrade, as `state` requests."""
         control, state = self.control_as(context), arguments["state"]
         nodes = self.within_limit(select(control.view, arguments["node"]))
         if state == "planned":

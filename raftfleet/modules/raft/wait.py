@@ -47,7 +47,7 @@ class RaftWait(RaftModule):
       began.
     - ``caught_up``: The same as ``converged``, but only for ``node``.
     - ``recovered``: ``node`` has acknowledged new writes and caught up, and all nodes agree.
-    - ``fault``: The faults that wait in the background have been injected (see `FaultModule`).
+    - ``fault``: All fault tasks started with `while` and `poll: 0` have injected their faults.
 
     ``timeout`` is in seconds, and by default derived from the system's timing. A background fault
     uses its own timeout instead.

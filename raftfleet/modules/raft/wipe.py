@@ -21,7 +21,7 @@ __all__ = ["RaftWipe"]
 
 
 class RaftWipe(RaftModule):
-    """Delete a node's data. Only directories that contain raftfleet's marker file are emptied.
+    """Delete the data of stopped nodes. Only directories that raftfleet created are emptied.
 
     The module refuses to wipe a running node, or a member that could not rejoin without its data.
     After all nodes are wiped, the next start creates a new cluster.
@@ -46,7 +46,10 @@ class RaftWipe(RaftModule):
         return Result(status, values={"nodes": wanted}, acted_on=tuple(wanted))
 
     def _check_members(self, nodes: list[str]) -> None:
-        """Raise `TaskError` for a current member, unless the system lets empty nodes rejoin."""
+        """Raise `TaskError` if a node is still a cluster member, as it could not restart without data.
+
+        The check is skipped if the product's adapter does not support membership changes.
+        """
         if self.control.system.membership is None:
             return
         for node in nodes:

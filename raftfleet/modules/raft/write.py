@@ -29,8 +29,9 @@ class RaftWrite(RaftModule):
         kind: ``create`` writes each key once, and ``register`` overwrites a few keys repeatedly
             (default: ``create`` if the system supports it).
         node: The nodes to write through (default: all that are up).
-        exceed_budget: Whether to allow more writes than ``write_budget`` while a node is down,
-            which can force a snapshot transfer (default: no).
+        exceed_budget: Whether to allow more writes than a node that is down can catch up on from
+            the Raft log (the drill's ``write_budget``). This can force a snapshot transfer
+            (default: no).
 
     The result has the key `acknowledged` (a count). Check mode writes nothing.
     """

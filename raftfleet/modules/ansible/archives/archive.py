@@ -39,7 +39,10 @@ class Member(Record, frozen=True):
 
     @property
     def test(self) -> str:
-        """A shell test for whether the member exists on the host. It does not compare content."""
+        """A shell condition that is true if this archive entry exists on the host with its type.
+
+        It does not compare the content of files.
+        """
         path = quote(f"./{self.name}")
         if self.kind == "directory":
             return f"[ -d {path} ]"
@@ -73,7 +76,10 @@ class Archive(Record, frozen=True):
 
     @property
     def test(self) -> str:
-        """A script to run in the destination. It exits with 0 if all members match, else with 1."""
+        """A shell script that exits with 0 if the current directory already matches the archive.
+
+        It exits with 1 if an archive entry is missing or differs.
+        """
         lines = [f"{member.test} || exit 1" for member in self.members]
         sums = [f"{m.digest}  ./{m.name}" for m in self.members if m.kind == "file"]
         if sums:

@@ -38,7 +38,7 @@ echo $? >status.new && mv status.new status
 def start(
     host: OnHost, line: str, seconds: float, *, stdin: bytes = b"", cwd: str | None = None
 ) -> dict[str, Any]:
-    """Start a shell command in the background, and return the task values with its job ID."""
+    """Start a shell command in the background, and return result fields such as `ansible_job_id`."""
     job = secrets.token_hex(8)
     directory = f"{host.path(_JOB_DIRECTORY)}/{job}"
     inside = f"cd {word(cwd)} && {{ {line}\n}}" if cwd else line

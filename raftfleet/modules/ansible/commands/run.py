@@ -179,7 +179,7 @@ def _failure(outcome: Exited | Signalled) -> str:
 
 
 def _times(began: float, ended: float) -> dict[str, str]:
-    """Return start, end and delta in wall-clock time. Measurements use the journal instead."""
+    """Return the `start`, `end` and `delta` fields of a command's result, in wall-clock time."""
     start = dt.datetime.fromtimestamp(began, tz=dt.UTC)
     end = dt.datetime.fromtimestamp(max(began, ended), tz=dt.UTC)
     return {"start": f"{start:%F %T.%f}", "end": f"{end:%F %T.%f}", "delta": str(end - start)}

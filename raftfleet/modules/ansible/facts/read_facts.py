@@ -43,7 +43,7 @@ _READERS: Final[Mapping[str, Callable[[str, Mapping[str, Any]], dict[str, Any]]]
 
 
 def read_facts(output: str) -> dict[str, Any]:
-    """Parse the output of `script` into facts, named without the prefix ``ansible_``.
+    """Parse the fact-gathering script's output into facts, named without the `ansible_` prefix.
 
     If the output of a snippet cannot be parsed, only the facts of that snippet are omitted.
     """

@@ -253,10 +253,11 @@ def _members(subset: str) -> set[str]:
 def script(
     snippets: Iterable[Snippet], *, python: str = "", local: str = "", limit: float = 10
 ) -> str:
-    """Return a script that runs the snippets. Each output follows its NUL-delimited name.
+    """Return one shell script that runs the given fact-gathering snippets.
 
-    ``python`` and ``local`` must already be shell-quoted. ``limit`` is the timeout in seconds for
-    commands that could hang.
+    The script prints each snippet's name between NUL bytes, followed by its output. ``python`` (the
+    interpreter) and ``local`` (the directory of `*.fact` files) must already be shell-quoted.
+    ``limit`` is the timeout in seconds for commands that could hang.
     """
     lines = ["exec 2>/dev/null", f"rf_python={python}", f"rf_local={local}", f"rf_limit={limit:g}"]
     for snippet in snippets:

@@ -69,7 +69,10 @@ def resolve_mode(wanted: str | int, current: int, *, directory: bool = False) ->
 
 
 def _change(mode: int, classes: str, operator: str, letters: str, *, directory: bool) -> int:
-    """Apply one symbolic change to each user class in turn, so later classes see earlier results."""
+    """Return ``mode`` after applying one chmod-style clause, such as `go-w`.
+
+    The user classes (u, g, o) are changed in turn, so a later class sees the earlier changes.
+    """
     for user_class in "ugo" if not classes or "a" in classes else classes:
         bits = _bits(mode, user_class, letters, directory=directory, masked=not classes)
         if operator == "=":
@@ -103,13 +106,13 @@ class Attributes(Record, frozen=True):
         return cls(arguments.get("mode"), arguments.get("owner"), arguments.get("group"))
 
     def like(self, source: Path) -> Attributes:
-        """Return a copy in which mode "preserve" is replaced by the mode of a controller file."""
+        """Return a copy with `mode: preserve` resolved to the mode of ``source`` on the controller."""
         if self.mode != "preserve":
             return self
         return replace(self, mode=as_octal(stat.S_IMODE(source.stat().st_mode)))
 
     def as_of(self, existing: RemoteFile) -> Attributes:
-        """Return a copy in which mode "preserve" is replaced by the mode of a file on the host."""
+        """Return a copy with `mode: preserve` resolved to the mode of ``existing`` on the host."""
         return replace(self, mode=as_octal(existing.mode)) if self.mode == "preserve" else self
 
     def mode_for(self, current: RemoteFile) -> int:

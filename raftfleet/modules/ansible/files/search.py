@@ -166,7 +166,11 @@ class Filter(Record, frozen=True, kw_only=True):
         )
 
     def tests(self) -> str:
-        """Return find(1) tests that narrow the search without dropping a file that `accepts` keeps."""
+        """Return find(1) options, such as `-type f`, that pre-filter the files on the host.
+
+        They never exclude a file that meets the task's criteria. The exact filtering happens on the
+        controller.
+        """
         tests = [] if self.hidden else ["! -name '.*'"]
         if self.file_type in _TYPES and not self.follow:
             tests.append(f"-type {_TYPES[self.file_type]}")
@@ -177,7 +181,7 @@ class Filter(Record, frozen=True, kw_only=True):
         return " ".join(tests)
 
     def accepts(self, file: RemoteFile, now: float) -> bool:
-        """Return whether a file meets the criteria."""
+        """Return whether a file meets the `find` task's criteria for name, type, mode, age and size."""
         name = posixpath.basename(file.path)
         if self.patterns and not any(pattern.match(name) for pattern in self.patterns):
             return False

@@ -307,8 +307,9 @@ def _ownership_command(
 def install_file(host: OnHost, content: Content, target: str, mode: int) -> None:
     """Write content of any size to a path on the host.
 
-    If commands are fenced by the cluster lock, the file is uploaded under a temporary name. The
-    upload can take long, so the lock is checked by the command that renames the file.
+    If the host's commands require this run to hold the cluster lock, the file is uploaded under a
+    temporary name and then renamed. The rename checks the lock, which could have been lost during a
+    long upload.
     """
     if isinstance(content, HostFile):
         part = word(f"{target}.part")

@@ -206,9 +206,10 @@ class Packages:
             self.failures.append(f"{name} {error}")
 
     def mark_upgrade(self, name: str, *, upgrade: bool) -> bool | None:
-        """Mark an installed package for upgrade if that is requested.
+        """Mark an installed package for upgrade if ``upgrade`` is set.
 
-        Return True if no installation is needed, False if it is, and None if the package is absent.
+        Return True if nothing has to be installed, and None if the package is not installed. Return
+        False for a glob or a permitted downgrade, which the caller has to install.
         """
         subject = dnf.subject.Subject(name)
         if dnf.util.is_glob_pattern(name):
@@ -225,7 +226,7 @@ class Packages:
         return True
 
     def is_newer(self, subject: Any) -> bool:
-        """Return whether a version is requested and a newer version is already installed."""
+        """Return whether the package spec names a version older than the installed version."""
         solution = subject.get_best_solution(self.base.sack)
         query, named = solution["query"], solution["nevra"]
         if not query or named is None or named.has_just_name():
