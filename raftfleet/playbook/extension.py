@@ -16,7 +16,7 @@ __all__ = ["PlayExtension", "PlayInfo"]
 
 
 class PlayInfo(Record, frozen=True, kw_only=True):
-    """The information that a `PlayExtension` receives about the play that is about to run.
+    """The details of a play that the code behind an extra keyword such as `drill:` receives.
 
     ``hosts`` are the play's hosts that match `--limit` and have not failed. ``everyone`` holds all
     hosts that match the play's pattern, ignoring `--limit`. ``variables(host_name)`` returns a

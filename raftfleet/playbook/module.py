@@ -206,8 +206,9 @@ class RunsForAllHosts(Protocol):
     def run_all(
         self, calls: Sequence[tuple[Mapping[str, Any], ModuleContext]]
     ) -> Iterator[tuple[int, Result]]:
-        """Run the module for every call, and yield (call index, result) as results arrive.
+        """Run the module for several hosts, and yield (index in ``calls``, result) as each finishes.
 
-        An exception applies to all calls that do not have a result yet.
+        ``calls`` holds the arguments and the context of each host. If this method raises an
+        exception, it applies to all hosts that have no result yet.
         """
         ...

@@ -39,7 +39,10 @@ __all__ = ["Engine", "PlaybookResult"]
 
 
 class PlaybookResult(Record, frozen=True):
-    """The result of running a playbook. ``defects`` are exceptions caused by raftfleet bugs."""
+    """The result of running a playbook.
+
+    ``defects`` holds unexpected exceptions, which indicate bugs in raftfleet or in a module.
+    """
 
     recap: Recap
     exit_code: ExitCode

@@ -43,7 +43,7 @@ def add_handlers(
 
 
 def add_role_handlers(state: PlayState, roles: Iterable[UsedRole], scope: Scope) -> None:
-    """Append the handlers of each role use, after the handlers of the role's dependencies."""
+    """Append the handlers of the given roles to the play's handlers, dependencies first."""
     for role in roles:
         for use, inherited in (*dependencies_of(role), role):
             add_handlers(state, use.role.handlers, inherited, scope, role=use.role.name)
@@ -57,11 +57,11 @@ def _name(name: str | None, scope: Scope) -> str | None:
 
 
 def notify(state: PlayState, names: Sequence[str], host: Host, *, flushing: bool) -> None:
-    """Queue notifications for a host. Raise `SourceError` for a name without a handler.
+    """Queue a host's `notify` names. Raise `SourceError` if a name matches no handler.
 
-    A name is only resolved when handlers are flushed, because an included role can still add
-    another handler with that name. ``flushing`` means that a flush is in progress, so the names are
-    resolved immediately.
+    The handlers for a name are chosen only at the next flush, because an included role can still
+    add another handler with that name. If a flush is in progress (``flushing``), they are chosen
+    immediately.
     """
     for name in names:
         if not list(_notified_by(state, name)):
@@ -73,7 +73,7 @@ def notify(state: PlayState, names: Sequence[str], host: Host, *, flushing: bool
 
 
 def assign_notifications(state: PlayState, hosts: Sequence[Host]) -> None:
-    """Resolve the pending notifications of these hosts to handlers."""
+    """Mark the handlers that these hosts have notified, so that the next flush runs them."""
     for host in hosts:
         for name in state.pending.pop(host.name, {}):
             for entry in _notified_by(state, name):
@@ -81,10 +81,11 @@ def assign_notifications(state: PlayState, hosts: Sequence[Host]) -> None:
 
 
 def _notified_by(state: PlayState, notification: str) -> Iterator[HandlerEntry]:
-    """Yield the handler with this name, and all handlers that `listen` to it.
+    """Yield the handler named ``notification``, and all handlers that `listen` to that name.
 
-    Among handlers with the same name, the source added last wins, so a play's handler overrides a
-    role's. Within one source, the first handler wins.
+    If several roles, or a role and the play, define the same handler name, the one loaded last
+    wins. A play's handler therefore overrides a role's. Within one play or role, the first
+    definition wins.
     """
     by_source = sorted(state.handlers, key=lambda entry: -entry.source)
     for entry in by_source:

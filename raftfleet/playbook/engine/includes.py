@@ -68,7 +68,11 @@ class Includes:
         self._run_nodes = run_nodes
 
     def run(self, job: Job, hosts: Sequence[Host], inherited: Inherited) -> set[str]:
-        """Resolve the include on each host and run the inclusions in turn. Return failed hosts."""
+        """Run an `include_tasks` or `include_role` task, and return the names of the failed hosts.
+
+        The file or role name is templated for each host. Hosts that include the same content run it
+        together.
+        """
         failed: set[str] = set()
         inclusions: list[_Inclusion] = []
         for host in hosts[:1] if self._once(job, hosts[0]) else hosts:
@@ -98,7 +102,10 @@ class Includes:
         return connection.flag(job.inherited.value("run_once"), job.scope(host), key="run_once")
 
     def _collect(self, job: Job, host: Host, inclusions: list[_Inclusion]) -> None:
-        """Add a host's inclusions, one per loop item, and register the task's result."""
+        """Add the files or roles that one host includes, one per loop item, to ``inclusions``.
+
+        If the include task has `register`, its result is stored too.
+        """
         scope, loop = job.scope(host), job.task.loop
         if loop is None:
             outcome = _include_item(job, host, scope, {}, inclusions)
@@ -143,7 +150,7 @@ class Includes:
     def _nodes(
         self, job: Job, inclusion: _Inclusion, inherited: Inherited
     ) -> tuple[Sequence[Node], Inherited]:
-        """Return the included tasks or role, and the keywords and variables that they inherit."""
+        """Load an included file or role. Return its tasks and the keywords and variables they inherit."""
         task = job.task
         passed = {**task.settings.variables, **inclusion.passed}
         loader = job.services.loader
@@ -188,7 +195,10 @@ class Includes:
 def _include_item(
     job: Job, host: Host, scope: Scope, passed: dict[str, Any], inclusions: list[_Inclusion]
 ) -> Outcome:
-    """Add a host's inclusion for one loop item, and return the result for `register`."""
+    """Add the file or role that a host includes for one loop item to ``inclusions``.
+
+    Return the item's result, which is "skipped" if its `when` is false.
+    """
     failing = first_false(job.inherited.settings.conditions, scope)
     if failing is not None:
         outcome = Outcome.skipped(failing)
@@ -212,7 +222,7 @@ def _include_item(
 
 
 def _registered(job: Job, inclusion: _Inclusion) -> dict[str, Any]:
-    """Return the values that `register` stores for an inclusion."""
+    """Return the values that `register` stores for an `include_tasks` or `include_role` task."""
     if job.task.action == "include_tasks":
         return {"include": inclusion.name, "include_args": {}}
     given = job.task.arguments.keys() - {"apply"}

@@ -42,12 +42,12 @@ class Inherited(Record, frozen=True):
     in_handler: bool = False
 
     def enter(self, settings: Settings) -> Inherited:
-        """Return the inherited context inside a block or task with these keywords."""
+        """Return a copy that also has the keywords and variables of a nested block or task."""
         layers = (settings.variables, *self.layers) if settings.variables else self.layers
         return replace(self, settings=self.settings.with_inner(_bare(settings)), layers=layers)
 
     def enter_role(self, use: RoleUse) -> Inherited:
-        """Return the inherited context inside a role.
+        """Return the keywords and variables that the tasks of the given role inherit.
 
         A role that imports or includes another role passes on its own parameters. They take
         precedence over the parameters of the other role's dependencies.
@@ -58,7 +58,7 @@ class Inherited(Record, frozen=True):
         return replace(inner, uses=(*self.uses, use), passed=passed)
 
     def including(self, passed: Mapping[str, Any], apply: Settings | None) -> Inherited:
-        """Return the inherited context inside an included file or role.
+        """Return the keywords and variables that the tasks of an included file or role inherit.
 
         The included tasks only inherit the include's variables and the keywords under `apply`.
         """
@@ -66,7 +66,7 @@ class Inherited(Record, frozen=True):
         return inherited.enter(apply) if apply else inherited
 
     def in_block(self, *, rescue: bool, always: bool) -> Inherited:
-        """Return the inherited context inside a block, noting its `rescue` and `always`."""
+        """Return a copy that records whether a `rescue` or `always` section runs after a failure."""
         return replace(
             self, has_rescue=self.has_rescue or rescue, always_follows=self.always_follows or always
         )
@@ -118,5 +118,5 @@ class Inherited(Record, frozen=True):
 
 
 def _bare(settings: Settings) -> Settings:
-    """Return the settings without their variables, which `Inherited` keeps as layers."""
+    """Return the keywords of a block or task without its `vars`, which are inherited separately."""
     return replace(settings, variables={}) if settings.variables else settings

@@ -159,7 +159,7 @@ class ModuleCall(Record, frozen=True):
         return context
 
     def _run_other(self, name: str, arguments: Mapping[str, Any], context: ModuleContext) -> Result:
-        """Run another module as if the task had named it."""
+        """Run the module ``name`` in place of the task's own module, as `package` does with `apt`."""
         given = MarkedDict(arguments, self.job.task.mark)
         task = replace(self.job.task, module=TemplatedAction(name), arguments=given)
         other = replace(self, job=replace(self.job, task=task))._complete().job.task  # noqa: SLF001 - same class
@@ -204,7 +204,7 @@ class ModuleCall(Record, frozen=True):
         return connection.number(background.seconds, self.scope, key="async") if background else 0
 
     def _leave_after(self) -> float | None:
-        """Return the time limit of a task with `poll: 0`, or None if the task is waited for."""
+        """Return the `async` time limit in seconds if the task has `poll: 0`, else None."""
         return None if self._poll() else self._async() or None
 
     def _poll(self) -> float:
@@ -303,7 +303,7 @@ class ModuleCall(Record, frozen=True):
             outcome.values |= {"failed": True, key: str(error), "msg": str(error)}
 
     def _with_result(self, outcome: Outcome) -> Scope:
-        """Return the task's variables with this outcome already registered."""
+        """Return the task's variables, with ``outcome`` stored under the task's `register` name."""
         name = self.job.task.register
         return self.scope.over({name: outcome.values}) if name else self.scope.over()
 

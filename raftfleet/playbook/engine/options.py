@@ -49,7 +49,11 @@ class Options(Record, frozen=True, kw_only=True):
 
     @classmethod
     def named(cls, given: Mapping[str, Any]) -> Options:
-        """Build options from a mapping. Keys that are not options become keyword defaults."""
+        """Build playbook options from a mapping of names to values.
+
+        A key that is not a field of `Options` becomes the default for the playbook keyword of that
+        name.
+        """
         options = {name: value for name, value in given.items() if name in cls.__struct_fields__}
         keywords = {
             name: value

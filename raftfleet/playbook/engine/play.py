@@ -57,7 +57,10 @@ class PlayRun:
         return header_of(play, roles_of(play), self._services.variables, self._services.loader)
 
     def run(self) -> None:
-        """Run the play inside its extensions. Their errors and `InterruptedRun` propagate."""
+        """Run the play, wrapped in the setup and cleanup of extra keywords such as `drill:`.
+
+        Errors from that setup and cleanup propagate, as does `InterruptedRun`.
+        """
         options = self._services.options
         inventory = self._services.variables.live_inventory.inventory
         pattern = pattern_of(self._play, self._header)
@@ -178,7 +181,7 @@ class PlayRun:
         )
 
     def _gather_facts(self, strategy: LinearStrategy, state: PlayState) -> bool:
-        """Run `setup` if the play gathers facts. Return whether fact gathering applied."""
+        """Run the `setup` module if the play gathers facts. Return False if gathering is skipped."""
         wanted = self._play.gather_facts
         gathering = self._services.options.gathering
         if wanted is False or (wanted is None and gathering == "explicit"):

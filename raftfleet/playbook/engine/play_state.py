@@ -21,7 +21,7 @@ __all__ = ["HandlerEntry", "PlayState"]
 
 
 class HandlerEntry(Record, eq=False):
-    """A handler with its inherited context, and the hosts that notified it since it last ran."""
+    """A handler, the keywords and variables that it inherits, and the hosts waiting to run it."""
 
     handler: Handler
     inherited: Inherited
@@ -100,11 +100,14 @@ class PlayState(Record):
             self.all_hosts = [*self.all_hosts, Host(name)]
 
     def mark_active(self, role: Role, name: str) -> None:
-        """Record that a task of the role ran on a host instead of being skipped."""
+        """Record that the host ``name`` ran at least one task of a role instead of skipping them all."""
         self.active.setdefault(role.path, set()).add(name)
 
     def leave_block(self, failed: set[str]) -> set[str]:
-        """Leave the innermost block, and return the failed hosts that skip its `rescue`."""
+        """Return and forget the hosts that failed only because another host failed a `run_once` task.
+
+        Call this when a block, role or play section ends. These hosts skip the block's `rescue`.
+        """
         failed_run_once = self.failed_run_once & failed
         self.failed_run_once -= failed_run_once
         return failed_run_once

@@ -1,4 +1,4 @@
-"""List the roles of a play in Ansible's order, each with the context that its tasks inherit."""
+"""List the roles of a play in Ansible's order, with the keywords and variables they inherit."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ __all__ = ["UsedRole", "dependencies_of", "imported_by", "roles_of", "used_roles
 
 
 class UsedRole(NamedTuple):
-    """A use of a role, together with the keywords and variables that its tasks inherit."""
+    """A role at one place in a play, with the keywords and variables that its tasks inherit there."""
 
     use: RoleUse
     inherited: Inherited
@@ -37,7 +37,7 @@ def used_roles(play: Play, inherited: Inherited) -> tuple[list[UsedRole], list[U
 
 
 def roles_of(play: Play) -> list[RoleUse]:
-    """Return all role uses of a play: the `roles:` entries first, then the imported roles."""
+    """Return all roles of a play: the `roles:` entries first, then the roles that tasks import."""
     entries, imports = used_roles(play, Inherited(play.settings))
     return [used.use for used in (*entries, *imports)]
 

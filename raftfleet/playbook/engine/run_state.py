@@ -49,7 +49,7 @@ class Transports(Protocol):
 
 
 class Services(Record, frozen=True, kw_only=True):
-    """The dependencies that all parts of the engine share during a run."""
+    """The objects that the whole playbook engine shares, such as options, clock and connections."""
 
     options: Options
     clock: Clock
@@ -100,7 +100,7 @@ class RunState(Record):
 
 
 class Job(Record, frozen=True, kw_only=True):
-    """A task that is ready to run, with the context that is the same for all its hosts.
+    """A task that is ready to run, with its hosts, inherited keywords and the play's state.
 
     ``shared_call`` coordinates modules that handle all hosts in a single call.
     """

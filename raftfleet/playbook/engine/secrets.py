@@ -50,7 +50,10 @@ def masked(value: Any, secrets: Collection[str]) -> Any:
 
 
 def masked_diff(diff: Any, secrets: Collection[str]) -> Any:
-    """Mask the secrets in one or more diffs, and label lines whose secret changed."""
+    """Return a module's `--diff` data with secrets masked.
+
+    A masked secret on a changed line is labelled "(new)", so that the change remains visible.
+    """
     if isinstance(diff, list | tuple):
         return [masked_diff(entry, secrets) for entry in diff]
     shown = masked(diff, secrets)
@@ -63,7 +66,7 @@ def masked_diff(diff: Any, secrets: Collection[str]) -> Any:
 
 
 def _mark_new_lines(before: str, after: str, shown: str) -> str:
-    """Label masked lines whose real content is new, because they would look unchanged."""
+    """Append "(new)" to the masked secret on each changed line, so the change is visible."""
     real, lines = after.splitlines(keepends=True), shown.splitlines(keepends=True)
     if len(real) != len(lines):
         return shown  # a multi-line secret was collapsed into one line

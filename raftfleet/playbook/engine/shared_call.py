@@ -85,13 +85,13 @@ class SharedCall:
         return call.result
 
     def finish(self) -> None:
-        """Wait for the module to finish the cleanup that follows its last result."""
+        """Wait until the module has cleaned up after returning its result for the last host."""
         for work in self._work:
             work.join()
 
     @property
     def _complete(self) -> bool:
-        """Whether the batch is complete: no other host can call until it has run."""
+        """Whether the batch can start, because no further host can add a module call to it."""
         full = not self._expected or self._present >= self._max_parallel
         return full and len(self._waiting) == self._present
 

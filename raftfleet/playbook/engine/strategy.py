@@ -44,7 +44,10 @@ class LinearStrategy:
         self._meta = Meta(run, state, self.flush)
 
     def section(self, nodes: Sequence[Node]) -> None:
-        """Run a section of the play, then flush its handlers. Failed hosts leave the play."""
+        """Run `pre_tasks`, `tasks` or `post_tasks`, then the notified handlers.
+
+        Hosts that fail are excluded from the rest of the play.
+        """
         state = self.state
         before = set(state.failed)
         failed = self.body(nodes, state.active_hosts(), state.inherited)
@@ -93,7 +96,7 @@ class LinearStrategy:
         return self._any_selected((task,), inherited.settings.tags)
 
     def _always_runs(self, inherited: Inherited) -> bool:
-        """Return whether tasks tagged `always` run here, or `--skip-tags` excludes them."""
+        """Return whether a task with the tag `always` and these inherited tags would be selected."""
         return self.run.services.options.selection.takes(inherited.settings.tags | _ALWAYS)
 
     def _any_selected(self, nodes: Sequence[Node], tags: frozenset[str]) -> bool:

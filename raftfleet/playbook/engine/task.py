@@ -36,7 +36,10 @@ __all__ = ["TaskRun", "in_check_mode", "make_job", "record_start", "result_hosts
 
 
 def make_job(run: RunState, state: PlayState, task: Task, inherited: Inherited) -> Job:
-    """Create the `Job` for a task. ``inherited`` has to include the task's own keywords."""
+    """Bundle a task with the state that it needs to run on the play's hosts.
+
+    ``inherited`` must already include the task's own keywords.
+    """
     return Job(
         number=run.next_task(),
         task=task,
@@ -233,7 +236,11 @@ class TaskRun:
         facts["ansible_failed_result"] = result.outcome.values
 
     def _failed_together(self, failed: set[str], lost: set[str]) -> set[str]:
-        """Return the failed hosts, plus the hosts that fail with them (`any_errors_fatal`)."""
+        """Return all hosts that count as failed after this task, and update the play's state.
+
+        With `any_errors_fatal`, or above `max_fail_percentage`, this includes hosts on which the
+        task succeeded. ``lost`` names the unreachable hosts.
+        """
         all_hosts = {host.name for host in self._hosts}
         has_rescue = self._job.inherited.has_rescue
         fatal = self._fatal and bool(failed or lost)
@@ -267,7 +274,10 @@ def _has_status(result: HostResult, status: Status) -> bool:
 
 
 def _register_output(outcome: Outcome) -> None:
-    """Mask the output and facts of a `no_log` task in the debug log, as later tasks can use them."""
+    """Register the output and facts of a `no_log` task as secrets to mask in the debug log.
+
+    A later task without `no_log` could otherwise log them.
+    """
     for part in (outcome, *outcome.parts):
         output = [part.values.get(key) for key in ("stdout", "content", "json")]
         register_secrets({"values": [*output, *part.facts.values(), part.included]}, secret=True)

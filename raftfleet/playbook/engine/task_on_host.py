@@ -64,7 +64,10 @@ class HostTask:
         return HostResult(self._host, outcome, self._clock.monotonic() - began)
 
     def _run_and_finish(self, work: Callable[[], Outcome], scope: Scope) -> Outcome:
-        """Run ``work``, convert errors into results, and apply result-dependent keywords."""
+        """Call ``work`` and return its result after applying `ignore_errors`, `notify` and the like.
+
+        An error in ``work`` becomes a failed result.
+        """
         return self._apply_keywords(self._errors_as_results(work, scope), scope)
 
     def _apply_keywords(self, outcome: Outcome, scope: Scope) -> Outcome:
@@ -197,7 +200,10 @@ class HostTask:
 
 
 def _defect(error: Exception, action: str, *, secret: bool) -> Outcome:
-    """Convert an unexpected exception into a failure. It is reported again when the run ends."""
+    """Log an unexpected exception as an internal error, and return a failed result for the task.
+
+    The exception is reported again when the run ends.
+    """
     frames = traceback.extract_tb(error.__traceback__)
     where = f"{frames[-1].filename}:{frames[-1].lineno}" if frames else "?"
     detail = CENSORED if secret else str(error)

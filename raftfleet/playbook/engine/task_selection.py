@@ -60,10 +60,10 @@ class Selection(Record, frozen=True):
 
 
 def evaluate_play_tags(play: Play, scope: Scope) -> Play:
-    """Return the play with all templated tags evaluated, except the ignored tags of handlers.
+    """Return the play with the templates in all its `tags` evaluated.
 
-    ``scope`` has no host variables, because a task's tags are the same on all hosts. Raises
-    `SourceError`.
+    Handlers are left unchanged, because their tags have no effect. ``scope`` has no host variables,
+    because a task's tags are the same on all hosts. Raises `SourceError`.
     """
     return replace(
         play,

@@ -74,7 +74,10 @@ class Lazy(Mapping[str, Any]):
 
 
 def magic_of_host(host: Host, variables: Variables) -> dict[str, Callable[[], Any]]:
-    """Return functions for the magic variables of a host that do not depend on a play."""
+    """Return a host's magic variables, such as `inventory_hostname`, that do not depend on a play.
+
+    Each value is a function that computes the variable on demand.
+    """
     options = variables.options
     magic: dict[str, Callable[[], Any]] = {
         "inventory_hostname": lambda: host.name,
@@ -129,7 +132,10 @@ def _without_prefix(gathered: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def magic_of_play(state: PlayState, inherited: Inherited) -> dict[str, Callable[[], Any]]:
-    """Return functions for the magic variables of the play and of the task's role."""
+    """Return the magic variables that describe the current play and role, such as `role_path`.
+
+    Each value is a function that computes the variable on demand.
+    """
     magic: dict[str, Callable[[], Any]] = {
         "play_hosts": state.hosts_in_batch,
         "ansible_play_hosts": state.hosts_in_play,
@@ -160,7 +166,10 @@ def magic_of_play(state: PlayState, inherited: Inherited) -> dict[str, Callable[
 
 
 class Provided(Lazy):
-    """Thread-safe lazy variables that are computed at most once per task, for all its hosts."""
+    """A thread-safe mapping of variables, such as `raft`, that are computed on first access.
+
+    All hosts of a task share one instance, so each variable is computed at most once per task.
+    """
 
     def __init__(self, providers: Mapping[str, Callable[[], object]]) -> None:
         super().__init__(providers)

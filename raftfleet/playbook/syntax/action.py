@@ -78,7 +78,10 @@ class ActionReader:
         self._defaults: tuple[MarkedDict, ...] = ()
 
     def note_defaults(self, settings: Settings) -> None:
-        """Validate `module_defaults`, and allow later tasks to omit the arguments that it sets."""
+        """Validate and remember the `module_defaults` of a play, block or task.
+
+        Tasks that are parsed later can then omit required arguments that these defaults supply.
+        """
         if settings.module_defaults:
             check_names(settings.module_defaults, self._available.all)
             self._defaults += settings.module_defaults
@@ -164,7 +167,11 @@ class ActionReader:
     def _with_arguments(
         self, module: Module, value: Any, more: MarkedDict, mark: Mark | None
     ) -> tuple[Module, MarkedDict]:
-        """Parse a module's arguments. Fall back to Ansible's module for an unsupported argument."""
+        """Return the module to run and its parsed arguments.
+
+        If raftfleet's module does not support one of the arguments, the module of the same name
+        from the installed Ansible is returned instead.
+        """
         try:
             return module, read_arguments(module, value, more, mark)
         except SourceError as error:
@@ -176,7 +183,11 @@ class ActionReader:
     def _for_background(
         self, module: Module, background: Background | None, mark: Mark | None
     ) -> Module:
-        """Return a module that supports the task's `poll: 0`, falling back to Ansible's module."""
+        """Return the module that will run a task, taking `async` with `poll: 0` into account.
+
+        If raftfleet's module cannot run in the background, the installed Ansible's module is used.
+        Raises `SourceError` if that is not possible either.
+        """
         if not _may_detach(background) or getattr(module, "can_run_in_background", False):
             return module
         on_host = not (module.local or module.once)

@@ -41,7 +41,7 @@ _INCLUDES: Final = ("include_tasks", "include_role")
 
 
 class Reached(enum.IntEnum):
-    """How certain it is that a run reaches a task, from most to least certain."""
+    """How certain it is that a task will run, from unconditional to conditional or allowed to fail."""
 
     SURELY = 0
     AFTER_AN_EVENT = 1  # a handler, or a task in `rescue`
@@ -50,7 +50,7 @@ class Reached(enum.IntEnum):
 
 
 class ModuleUse(Record, frozen=True):
-    """A task's use of a module, with its position and how certainly the task is reached."""
+    """One task's module, with the task's source position and how certain the task is to run."""
 
     module: Module
     mark: Mark
@@ -77,7 +77,7 @@ def check_includes(
 
     This finds invalid arguments before any host is touched. A missing file is only reported at run
     time. An unsupported feature behind a condition only causes a warning, because the condition
-    might never be true. Returns the module uses of all tasks. Raises `SourceError`.
+    might never be true. Returns the module that each task uses. Raises `SourceError`.
     """
     check = _Check(loader, playbook_dir)
     for play in plays:
@@ -110,7 +110,7 @@ def _raise_argument_errors(uses: Iterable[ModuleUse]) -> None:
 
 
 def _reachability(settings: Settings, outer: Reached) -> Reached:
-    """Return how certainly a node with these settings is reached, given its parent's value."""
+    """Return how certain a task, block or role is to run, given its `when` and its parent."""
     return Reached.IF_A_CONDITION_HOLDS if settings.conditions else outer
 
 
@@ -141,7 +141,7 @@ def check_vars_files(play: Play, warnings: PlaybookWarnings) -> None:
 
 
 class _Place(Record, frozen=True):
-    """A task, block or role to check, with its role's directory and how certainly it is reached."""
+    """A task, block or role to validate, with its role's directory and how certain it is to run."""
 
     node: Node
     role_path: Path | None
@@ -158,7 +158,7 @@ class _Check:
         self.uses: list[ModuleUse] = []
 
     def all(self, places: Iterable[_Place]) -> None:
-        """Check all nodes in execution order."""
+        """Validate the given tasks, blocks and roles and everything inside them, in execution order."""
         waiting = [*places][::-1]
         while waiting:
             waiting += [*self._inside(waiting.pop())][::-1]

@@ -126,7 +126,7 @@ def _walk(nodes: Iterable[Node], *, skipped: bool = False) -> Iterator[tuple[Nod
 
 
 def _static_roles(play: Play) -> list[RoleUse]:
-    """Return every statically known role use of the play, in execution order."""
+    """Return the play's roles in execution order, except those that are included at run time."""
     nodes = (node for section in play.sections for node in walk(section))
     return [node for node in nodes if isinstance(node, RoleUse)]
 

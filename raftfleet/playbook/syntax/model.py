@@ -198,7 +198,11 @@ class RoleUse(Record, frozen=True):
 
     @property
     def identity(self) -> str:
-        """The key for deduplicating role uses. For an import, `when` and tags do not count."""
+        """A key that is equal for two uses of a role that Ansible treats as duplicates.
+
+        It covers the role's path, parameters and variables. It also covers `when` and tags, unless
+        a task imports or includes the role.
+        """
         differences: tuple[object, ...] = (self.parameters, self.variables, self.imported)
         if not self.imported:
             differences = (*differences, self.settings.conditions, sorted(self.settings.tags))

@@ -81,7 +81,7 @@ class Location(Record, frozen=True):
 
 
 def exists(path: Path, kind: Callable[[Path], bool]) -> bool:
-    """Apply a test such as `Path.is_file`. An invalid path, such as an overlong one, is False."""
+    """Return ``kind(path)``, such as `Path.is_file`, or False if the OS rejects the path."""
     try:
         return kind(path)
     except OSError:

@@ -42,7 +42,7 @@ _COPY: Final = "copy the playbook into the project, and import it by file name"
 class Playbook(Record, frozen=True):
     """A parsed and validated playbook. ``loader`` loads its dynamic includes at run time.
 
-    ``warnings`` holds one-line messages for the user. ``uses`` lists the module uses of all tasks,
+    ``warnings`` holds one-line messages for the user. ``uses`` lists the module of every task,
     including those in included files whose names are not templates.
     """
 

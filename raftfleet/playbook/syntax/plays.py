@@ -110,7 +110,10 @@ class PlayReader:
         return wanted
 
     def _extended(self, reader: Reader) -> dict[str, object]:
-        """Parse the keyword of each play extension, and reject keywords that conflict with it."""
+        """Parse a play's non-Ansible keywords, such as `drill:`, and return their values by keyword.
+
+        Raises `SourceError` if the play also has a keyword that cannot be combined with them.
+        """
         parsed: dict[str, object] = {}
         for key, extension in self._extensions.items():
             if key not in reader:

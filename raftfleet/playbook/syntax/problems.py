@@ -41,7 +41,10 @@ class ErrorCollector:
             self._fatal = True
 
     def note(self, error: SourceError) -> None:
-        """Store an error of a task that might not be reached. It is only raised with other errors."""
+        """Store a non-fatal error, for a task that might never run.
+
+        It is reported only if the playbook also has a fatal error.
+        """
         self._errors.append(error)
 
     def raise_all(self) -> None:

@@ -295,9 +295,9 @@ class RoleReader:
 
 
 def _validated(role: Role, parameters: Mapping[str, Any] | None) -> Role:
-    """Return the role with ``parameters`` added to its argument validation.
+    """Return a copy of the role whose `argument_specs` validation task also checks ``parameters``.
 
-    If ``parameters`` is None, the validation task is removed.
+    If ``parameters`` is None, the validation task is removed instead.
     """
     first = role.tasks[0] if role.checks_arguments else None
     if not isinstance(first, Task) or parameters == {}:

@@ -165,7 +165,11 @@ class TaskReader:
         return Block(node.settings, body, name=reader.text("name"), mark=reader.mark)
 
     def settings(self, reader: Reader) -> Settings:
-        """Parse the common keywords. Their `module_defaults` apply to all tasks parsed later."""
+        """Parse the keywords that plays, blocks and tasks share, such as `when`, `tags` and `vars`.
+
+        Any `module_defaults` among them are remembered, to validate the tasks that are parsed
+        later.
+        """
         settings = read_settings(reader)
         for word, reason in WITHOUT_EFFECT.items():
             if word in reader:

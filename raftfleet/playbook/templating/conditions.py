@@ -62,7 +62,11 @@ def _holds(condition: Any, scope: Scope) -> bool:
 
 
 def _evaluated(condition: str, scope: Scope) -> Any:
-    """Evaluate a conditional that is a single template. Its result can be an expression too."""
+    """Evaluate a conditional that is written as a single template, such as `when: "{{ x }}"`.
+
+    If the result is a string from a source file, other than a single word, it is evaluated again as
+    an expression.
+    """
     value = scope.evaluate(MarkedStr(condition.strip(), mark_of(condition)))
     word = isinstance(value, str) and value.isidentifier() and value not in {"true", "false"}
     return expression(value, scope) if isinstance(value, MarkedStr) and not word else value

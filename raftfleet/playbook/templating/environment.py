@@ -127,7 +127,7 @@ _HANDLE_UNDEFINED = frozenset(
 
 
 class _NativeCode(NativeCodeGenerator):
-    """Preserves the type of a single constant, which Jinja would convert to a string."""
+    """A Jinja code generator that keeps the type of a constant, so that `{{ 1 }}` is not a string."""
 
     def _output_const_repr(self, group: Iterable[Any]) -> str:
         return repr(joined(list(group)))
@@ -169,7 +169,10 @@ class _LazyTemplate(Template):
         shared: bool = False,  # noqa: FBT001, FBT002
         locals: Mapping[str, Any] | None = None,  # noqa: A002
     ) -> Context:
-        """Return the context of an included template. It has no variables unless ``shared``."""
+        """Return the Jinja context for rendering this template when another template includes it.
+
+        The context has the including template's variables only if ``shared`` is true.
+        """
         scope, _ = RENDERING.get()
         parent: Any = vars if shared else scope.nothing()
         context = LazyContext(self.environment, parent, self.name, self.blocks)
@@ -279,9 +282,10 @@ _KINDS: dict[str, type[_Environment]] = {
 def _result(
     work: Callable[..., Any], arguments: tuple[Any, ...], options: Mapping[str, Any]
 ) -> Any:
-    """Call a function, but return the undefined value if it receives or uses one.
+    """Call a filter, test or function and return its result, converting an iterator to a list.
 
-    An iterator result is converted to a list.
+    If an argument is undefined, or the call uses an undefined value, return that value instead of
+    raising an error.
     """
     given = (*arguments, *options.values())
     for value in given:
@@ -313,7 +317,10 @@ def _propagating_undefined(work: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def _raising_on_error(work: Callable[..., Any]) -> Callable[..., Any]:
-    """Wrap `default`, `defined` and similar so that they do not hide other template errors."""
+    """Wrap a filter or test such as `default` or `defined` so that it hides only undefined values.
+
+    If the value's own template failed for another reason, that error is raised.
+    """
 
     @functools.wraps(work)
     def checked(value: Any, *arguments: Any, **options: Any) -> Any:

@@ -216,7 +216,10 @@ def ini(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> 
 
 
 def csvfile(scope: TemplateVariables, terms: list[Any], options: dict[str, Any]) -> list[Any]:
-    """Implement the `csvfile` lookup: return a column of the key's first row, or the default."""
+    """Implement the `csvfile` lookup: find each key's first row, and return its column `col`.
+
+    A key without a row gives the option `default`.
+    """
     values: list[Any] = []
     for term in terms:
         key, settings = _split_options("csvfile", term, options, _CSV)

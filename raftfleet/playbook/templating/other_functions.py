@@ -20,10 +20,13 @@ __all__ = [
 
 
 class OtherFunctions(Protocol):
-    """An external provider of template plugins. ``kind`` is `filter`, `test` or `lookup`."""
+    """The interface for calling Jinja plugins that raftfleet delegates to the installed Ansible.
+
+    In all methods, ``kind`` is `filter`, `test` or `lookup`.
+    """
 
     def knows(self, kind: str, name: str) -> bool:
-        """Return whether the provider could have a plugin with this name."""
+        """Return whether the installed Ansible might have a filter, test or lookup with this name."""
         ...
 
     def add_folder(self, folder: Path) -> None:
@@ -37,7 +40,7 @@ class OtherFunctions(Protocol):
         ...
 
     def close(self) -> None:
-        """Stop the provider's process. The next call starts it again."""
+        """Stop the Ansible process that evaluates plugins. The next call starts it again."""
         ...
 
 
@@ -45,12 +48,12 @@ _others: list[OtherFunctions] = []
 
 
 def use_others(others: OtherFunctions) -> None:
-    """Set the external provider of filters, tests and lookups for all templates."""
+    """Set the object through which all templates call the installed Ansible's Jinja plugins."""
     _others[:] = [others]
 
 
 def close_others() -> None:
-    """Stop the external plugin provider's process. It restarts on the next call."""
+    """Stop the Ansible process that evaluates Jinja plugins. It restarts on the next call."""
     for provider in _others:
         provider.close()
 
@@ -62,19 +65,19 @@ def add_plugins(folder: Path) -> None:
 
 
 def known_elsewhere(kind: str, name: str) -> bool:
-    """Return whether the external provider could have this filter, test or lookup."""
+    """Return whether the installed Ansible might have this filter, test or lookup."""
     return any(provider.knows(kind, name) for provider in _others)
 
 
 def call_other(kind: str, name: str, arguments: Sequence[Any], options: Mapping[str, Any]) -> Any:
-    """Call a filter, test or lookup of the external provider."""
+    """Call a filter, test or lookup in the installed Ansible, and return its result."""
     return _others[0].call(kind, name, arguments, options)
 
 
 class WithOthers(dict[str, "Callable[..., Any]"]):
-    """A Jinja filter or test table that falls back to the external plugin provider.
+    """A table of Jinja filters or tests that falls back to the installed Ansible for other names.
 
-    ``prepare`` wraps the external functions in the same way as the functions in ``builtin``.
+    ``prepare`` wraps Ansible's functions in the same way as the functions in ``builtin``.
     """
 
     def __init__(
@@ -100,7 +103,7 @@ class WithOthers(dict[str, "Callable[..., Any]"]):
         return self._prepare(other)
 
     def get(self, name: str, default: Any = None) -> Any:
-        """Return a built-in or external function by name, or ``default``."""
+        """Return the filter or test with this name, from raftfleet or Ansible, or else ``default``."""
         try:
             return self[name]
         except KeyError:

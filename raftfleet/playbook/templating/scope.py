@@ -61,7 +61,11 @@ class Scope(TemplateVariables):
         raise KeyError(name)
 
     def read(self, name: str) -> Any:
-        """Return a templated variable, or `Missing` if its template fails. Raises `KeyError`."""
+        """Return a variable's value with its templates evaluated.
+
+        If a template fails, return a `Missing` value that raises the error when it is used. Raises
+        `KeyError` if the variable does not exist.
+        """
         if name in self._known:
             return self._known[name]
         raw = self.raw(name)

@@ -96,7 +96,10 @@ def _falsy(value: Any, convert_bool: bool = False) -> bool:  # noqa: FBT001, FBT
 
 
 def _flagged(key: str) -> Callable[[Any], bool]:
-    """Build the test `started` or `finished`. It is true for results of tasks without `async`."""
+    """Build the Jinja test `started` or `finished`, which reads ``key`` in a registered result.
+
+    Both tests are true for the result of a task without `async`.
+    """
     return lambda value: bool(_result(value, key).get(key, True))
 
 

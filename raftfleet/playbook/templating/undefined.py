@@ -80,12 +80,12 @@ class Missing(StrictUndefined):
 
     @property
     def failure(self) -> TemplatingError | None:
-        """The error of the value's own template, if that is why it is undefined."""
+        """The template error that made this value undefined, or None if the value does not exist."""
         return self._failure
 
     @property
     def broken(self) -> bool:
-        """Whether the value's template failed for a reason other than an undefined value."""
+        """Whether this value stands for a real template error, which `default()` must not hide."""
         return self._failure is not None and not self._failure.undefined
 
     def error(self, place: TemplateLine | None = None) -> MissingUsedError:

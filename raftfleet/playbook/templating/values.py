@@ -81,7 +81,11 @@ class TemplateVariables(Mapping[str, Any]):
 
     @abstractmethod
     def read(self, name: str) -> Any:
-        """Return a templated variable, or `Missing` if its template fails. Raises `KeyError`."""
+        """Return a variable's value with its templates evaluated.
+
+        If a template fails, return a `Missing` value that raises the error when it is used. Raises
+        `KeyError` if the variable does not exist.
+        """
 
     @abstractmethod
     def evaluate(self, text: str, *, of_file: bool = False, condition: bool = False) -> Any:

@@ -76,7 +76,7 @@ class ParsedAddress(Record, frozen=True):
         return shown(type(self.ip)(number))
 
     def near(self, steps: int) -> str | None:
-        """Return the address at this offset, or None if it is not a usable host address."""
+        """Return the address ``steps`` after this address, or None if that is not a usable host."""
         first, last = self.usable
         number = int(self.ip) + steps
         return self.at(number) if self.size > 1 and first <= number <= last else None
@@ -264,7 +264,11 @@ def _contains(outer: Network, inner: Network) -> bool:
 
 
 def _filter(version: int | None = None, *, keep: bool = False) -> Callable[..., Any]:
-    """Build the `ipaddr` filter, optionally for one IP version. ``keep`` passes other values on."""
+    """Build the `ipaddr` filter, or its variant for one IP ``version``.
+
+    With ``keep``, the filter puts IPv6 addresses in brackets and returns values that are not
+    addresses unchanged (`ipwrap`).
+    """
 
     def ipaddr(value: Any, query: Any = "") -> Any:
         if isinstance(value, list | tuple):

@@ -55,7 +55,10 @@ _MATCHES: Final[dict[str, Callable[[str, str], bool]]] = {
 
 
 def _finder(targets: Any, how: str) -> Callable[[Any], str | None]:
-    """Return a function that gives the first target that a key matches, or None."""
+    """Return a function that maps a dict key to the first of ``targets`` that matches it, or None.
+
+    ``how`` is the filter's `matching_parameter`, such as `equal` or `starts_with`.
+    """
     if how not in _MATCHES:
         raise ValueError(f"matching_parameter must be one of {', '.join(_MATCHES)}, not {how!r}")
     known = [
@@ -318,7 +321,10 @@ def _deep_matcher(how: str) -> Callable[[str, str], bool]:
 
 
 def _deep_keep_keys(data: Any, target: list[str], matching_parameter: str = "equality") -> Any:
-    """Keep the matching keys at any depth, and their parents. Containers need an exact match."""
+    """Return the data with only the keys that match ``target``, at any depth, and their parents.
+
+    A key whose value is a list or a dict has to equal a target, whatever ``matching_parameter`` is.
+    """
     matches = _deep_matcher(matching_parameter)
 
     def kept(value: Any) -> Any:
@@ -394,7 +400,11 @@ def _container(data: Any) -> Any:
 
 
 def _param_list_compare(base: list[str], target: list[str]) -> dict[str, list[str]]:
-    """Split ``target`` into the names in ``base`` and unsupported names. Handles `all`, `!NAME`."""
+    """Implement `param_list_compare`: check the names in ``target`` against those in ``base``.
+
+    Return the names found in ``base`` as `actionable`, and the rest as `unsupported`. In
+    ``target``, `all` selects every name in ``base``, and `!NAME` excludes a name from `all`.
+    """
     without = {name[1:] for name in target if name.startswith("!")}
     named = [name for name in target if name != "all" and not name.startswith("!")]
     chosen = {name for name in base if "all" in target and name not in without}

@@ -65,7 +65,10 @@ _KINDS: dict[str, Callable[[str], Any]] = {
 
 
 def _order(left: Any, right: Any) -> int:
-    """Return -1, 0 or 1. Raise for versions that cannot be ordered, whatever the operator."""
+    """Return -1, 0 or 1 if version ``left`` is lower than, equal to or higher than ``right``.
+
+    Versions that cannot be ordered raise an error, even if the playbook only tests for equality.
+    """
     return 0 if left == right else -1 if left < right else 1
 
 
